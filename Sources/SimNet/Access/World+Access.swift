@@ -11,7 +11,10 @@ extension World {
         let client = Int(connection.slot)
         guard options.load.tokens, client < clients.count else { return }
         let access = drawAccess(client, host)
-        clientLinks[client].access = access
+        // A node that was paused may hear of a connection that its client has long replaced.
+        if clientLinks[client].epoch == connection.generation {
+            clientLinks[client].access = access
+        }
         tell(host, .access(connection, access, lasts: true))
     }
 
@@ -34,12 +37,15 @@ extension World {
             write: scopes.compactMap { Scope($0) })
     }
 
-    /// Deliveries must end with the token. Nodes look at the time when they can: one that was paused is late.
+    /// Deliveries must end with the token. A node knows only the time that it has read: one that was paused is
+    /// late, and has not seen that its clock was set.
     mutating func checkDelivery(_ message: ServerMessage, to client: Int, _ host: Int) {
         guard case .chat(.newMessage) = message, let access = clientLinks[client].access else {
             return
         }
-        let late = hosts[host].clock.wall(at: now).milliseconds - access.expires.milliseconds
+        let wall = hosts[host].clock.wall(at: now).milliseconds
+        let read = hosts[host].lastWall.milliseconds
+        let late = min(wall, read) - access.expires.milliseconds
         let most = Access.leeway + .seconds(10) + options.pause
         if late > most.milliseconds {
             fail(Self.accessCheck, "client \(client) gets messages \(late) ms after its token")
