@@ -132,7 +132,7 @@ extension ServiceList {
         _ commands: [ServiceMessage], _ entry: inout Applied
     ) -> BatchAnswer {
         // The state is a value, so going back to this copy undoes everything.
-        let before = self
+        let before = areSure(commands) ? nil : self
         let effects = entry.effects.count
         let settled = entry.settled.count
         var answers: [ServiceMessage] = []
@@ -149,11 +149,23 @@ extension ServiceList {
                 failure = .refused(at: place, error)
             }
             guard let failure else { continue }
+            guard let before else { preconditionFailure("\(command) was sure to be done") }
             self = before
             entry.effects.removeSubrange(effects...)
             entry.settled.removeSubrange(settled...)
             return failure
         }
         return .done(answers)
+    }
+
+    private func areSure(_ commands: [ServiceMessage]) -> Bool {
+        guard commands.count <= Batch.maximumCount else { return false }
+        var named = OrderedMap<ServiceKey, Nothing>()
+        for command in commands {
+            let known = named.count
+            named[ServiceKey(command.service, TextKey(command.key))] = Nothing()
+            guard isSure(command, isFirst: named.count > known) else { return false }
+        }
+        return true
     }
 }

@@ -46,6 +46,14 @@ public struct Cache: TableService {
         }
     }
 
+    /// A write without a condition is always done; all else depends on the value's version.
+    public func isSure(_ command: CacheCommand, of key: String, isFirst: Bool) -> Bool {
+        if case .put(_, nil, _) = command { return true }
+        let version = table.values.read(TextKey(key)) { $0.version } ?? 0
+        if case .remove = command, version == 0 { return false }
+        return isFirst && command.expected ?? version == version
+    }
+
     /// Removing a value works even when the state is full.
     public static func traits(of command: CacheCommand) -> CommandTraits {
         if case .put = command { CommandTraits() } else { CommandTraits(adds: false) }

@@ -65,6 +65,16 @@ public struct Locks: Service {
         }
     }
 
+    /// The lock is free, or is held with this fence.
+    public func isSure(_ command: LockCommand, of name: String, isFirst: Bool) -> Bool {
+        switch command {
+        case .acquire: isFirst && !table.contains(TextKey(name))
+        case .renew(let fence, _), .release(let fence?):
+            isFirst && table.read(TextKey(name)) { $0.holders.contains(fence) } == true
+        case .release(nil): false
+        }
+    }
+
     /// A new lock is taken back if the client has gone before it heard of it; otherwise it would
     /// stay held until its lease ends. Renewing and releasing work even when the state is full.
     public static func traits(of command: LockCommand) -> CommandTraits {

@@ -69,6 +69,10 @@ public protocol Service: Equatable, Sendable {
     static func isSound(_ command: Command, for key: String) -> Bool
     /// False for an answer that says that nothing was done: it stops a batch.
     static func isDone(_ answer: Answer) -> Bool
+    /// True if a sound command will be done when its turn in a batch comes; false if that is not known. `isFirst`: no
+    /// earlier command of the batch is about this key. A batch of such commands needs no copy of the state to go
+    /// back to, which costs the more, the larger the state is.
+    func isSure(_ command: Command, of key: String, isFirst: Bool) -> Bool
     /// What the node has to know of a command.
     static func traits(of command: Command) -> CommandTraits
 
@@ -111,6 +115,8 @@ extension Service {
     public static func isSound(_ command: Command, for key: String) -> Bool { true }
     /// Every answer says that it was done.
     public static func isDone(_ answer: Answer) -> Bool { true }
+    /// Any command may fail.
+    public func isSure(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
     /// Every command may make the state larger, and is answered at once.
     public static func traits(of command: Command) -> CommandTraits { CommandTraits() }
 }

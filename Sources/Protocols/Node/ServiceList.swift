@@ -11,6 +11,8 @@ public protocol ServiceList: Equatable, Sendable {
     mutating func apply(
         _ command: ServiceMessage, _ entry: inout Applied
     ) throws(Refusal) -> ServiceReply
+    /// True if a command of a batch will be done; see `Service.isSure`.
+    func isSure(_ command: ServiceMessage, isFirst: Bool) -> Bool
     /// Answers a query; nil if no service of the list knows it.
     func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]?
     /// The answer as it is true now.
@@ -85,6 +87,8 @@ public struct NoService: ServiceList {
     public mutating func apply(
         _ command: ServiceMessage, _ entry: inout Applied
     ) throws(Refusal) -> ServiceReply { throw .malformed }
+    /// It is refused.
+    public func isSure(_ command: ServiceMessage, isFirst: Bool) -> Bool { false }
     /// No service knows the query.
     public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? { nil }
     /// There is nothing to put in.
@@ -169,6 +173,14 @@ public struct With<First: Service, Rest: ServiceList>: ServiceList {
         case .done(let answer): return .done(answer.encoded(), isDone: First.isDone(answer))
         case .waiting: return .waiting
         }
+    }
+
+    /// Asks the service that is meant.
+    public func isSure(_ command: ServiceMessage, isFirst: Bool) -> Bool {
+        guard command.service == First.number else { return rest.isSure(command, isFirst: isFirst) }
+        guard let decoded = command.command(to: First.self) else { return false }
+        return First.isSound(decoded, for: command.key)
+            && first.isSure(decoded, of: command.key, isFirst: isFirst)
     }
 
     /// Hands the query to its service.

@@ -47,6 +47,9 @@ struct Queue: Equatable, Sendable {
     /// True if nothing is lost when the queue is removed. A remembered key keeps it.
     var isEmpty: Bool { messages.isEmpty && consumers.isEmpty && keys.isEmpty }
 
+    /// True if a message can be received.
+    var hasReady: Bool { !ready.isEmpty }
+
     /// When the next delay, delivery, wait or key ends.
     var nextEnd: ClusterTime? { ends.first?.key.time }
 
@@ -169,7 +172,7 @@ struct Queue: Equatable, Sendable {
     }
 
     /// True if the receipt is that of the latest delivery, and its time has not ended.
-    private func holds(_ receipt: QueueReceipt) -> Bool {
+    func holds(_ receipt: QueueReceipt) -> Bool {
         guard case .taken(receipt.delivery, _, _)? = messages[receipt.message]?.place else {
             return false
         }

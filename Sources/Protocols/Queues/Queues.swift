@@ -62,7 +62,9 @@ public struct Queues: Service {
             (1...mostAtOnce).contains(wish.count) && isTime(wish.wait, longestWait)
                 && wish.visibility > .zero && isTime(wish.visibility, longestDelay)
         case .acknowledge(let receipts):
-            (1...mostAtOnce).contains(receipts.count) && Set(receipts).count == receipts.count
+            receipts.count == 1
+                || (2...mostAtOnce).contains(receipts.count)
+                    && Set(receipts).count == receipts.count
         case .giveBack(_, let delay): isTime(delay, longestDelay)
         case .extend(_, let time): time > .zero && isTime(time, longestDelay)
         case .revive, .purge: true
@@ -74,6 +76,20 @@ public struct Queues: Service {
         switch answer {
         case .sent, .received, .acknowledged, .givenBack, .extended, .revived, .purged: true
         case .full, .empty, .stale, .state, .list, .dead: false
+        }
+    }
+
+    /// There is room for all that a batch can send, or the receipts are those of the latest deliveries.
+    public func isSure(_ command: QueueCommand, of name: String, isFirst: Bool) -> Bool {
+        switch command {
+        case .send(let new):
+            (table.read(TextKey(name)) { $0.messages.count } ?? 0) + Batch.maximumCount <= new.limit
+        case .acknowledge(let receipts):
+            isFirst && table.read(TextKey(name)) { receipts.allSatisfy($0.holds) } == true
+        case .giveBack(let receipt, _), .extend(let receipt, _):
+            isFirst && table.read(TextKey(name)) { $0.holds(receipt) } == true
+        case .receive: isFirst && table.read(TextKey(name)) { $0.hasReady } == true
+        case .revive, .purge: true
         }
     }
 
@@ -117,7 +133,7 @@ public struct Queues: Service {
         _ change: (inout Queue, inout Applied, inout UInt64) -> Result
     ) -> Result {
         var numbers = lastNumber
-        let before = table[name].map(Queues.weight) ?? 0
+        let before = table.read(name) { Queues.weight($0) } ?? 0
         let (result, end, after) = table.update(name, default: Queue()) { queue in
             let result = change(&queue, &entry, &numbers)
             return (result, queue.nextEnd, queue.isEmpty ? 0 : Queues.weight(queue))

@@ -67,6 +67,12 @@ public struct Registers: Service {
         if case .mismatch = answer { false } else { true }
     }
 
+    /// Only a compare-and-set can fail.
+    public func isSure(_ command: RegisterOperation, of key: String, isFirst: Bool) -> Bool {
+        guard case .compareAndSet(let expected, _) = command else { return true }
+        return isFirst && version(of: key) == expected
+    }
+
     /// Reads a register, the only query.
     public func answer(
         _ query: Nothing, of key: String, at stamp: ClusterTime
