@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help up down status logs build test try demo-bug sim replay soak coverage kill-matrix bench bench-peers bench-services bench-images load-test rolling-restart partition live-check test-docker dist lint format recording docs clean
+.PHONY: help up down status logs build test try demo-bug sim replay soak coverage kill-matrix bench bench-peers bench-node bench-services bench-images load-test rolling-restart partition live-check test-docker dist lint format recording docs clean
 
 help: ## list these commands
 	@scripts/help $(firstword $(MAKEFILE_LIST))
@@ -53,7 +53,10 @@ bench: ## microbenchmarks, then a chat load on the running nodes; MICRO=0 or CHA
 bench-peers: ## compare Parley with NATS, Redis, etcd and nginx, if they are installed: ROUNDS=5
 	@scripts/bench-peers
 
-# The names of earlier parts of it.
+bench-node: ## measure what THREADS gains, and what ten times the data costs: PART=threads or growth
+	@scripts/bench-node
+
+# The names of earlier parts of bench-peers.
 bench-services bench-images: bench-peers
 
 load-test: ## call every HTTP route of the running nodes under load, with locust

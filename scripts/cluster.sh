@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # For scripts that start nodes of their own, on ports and in a directory that nothing else uses, and
 # that are gone at the end. Source it after lib.sh, with the programs that the script takes.
-# PROGRAMS=dir has programs that are built already; PORT_BASE=20000 chooses the ports. An array `needed`
+# PROGRAMS=dir has programs that are built already; PORT_BASE=20000 chooses the ports; THREADS goes to the nodes. An array `needed`
 # names packages that the script takes besides.
 # Some names are for the scripts that source it.
 # shellcheck disable=SC2034
@@ -37,7 +37,7 @@ start() {
     env -i PATH="$PATH" NODE_ID="$1" PEERS="$members" DATA_DIR="$work/node$1" CLUSTER_KEY="$key" \
         BIND=127.0.0.1 PORT="$(port "$1" 2)" WEBSOCKET_HOST=127.0.0.1 \
         WEBSOCKET_PORT="$(port "$1" 1)" XMLRPC_HOST=127.0.0.1 XMLRPC_PORT="$(port "$1" 3)" \
-        "${@:2}" "$programs/parley-node" >>"$work/node$1.log" 2>&1 &
+        THREADS="${THREADS:-}" "${@:2}" "$programs/parley-node" >>"$work/node$1.log" 2>&1 &
     pids[$1]=$!
 }
 

@@ -7,9 +7,9 @@ import Protocols
 ///
 /// ## Overview
 /// Everything in this module runs on the thread that calls `run`, except for work with a thread of its
-/// own (`startThread`). A turn is what libuv does between two waits for events. It ends with these steps,
-/// in this order: `onDeadline` if the deadline has passed, the `onTurnEnd` handlers, a flush of every
-/// stream that was written to. That happens after the events of a poll (`uv_check`) and once more before
+/// own (`startThread`) and what belongs to another loop. A turn is what libuv does between two waits for events. It ends with these steps,
+/// in this order: the `onMail` handlers, `onDeadline` if the deadline has passed, the `onTurnEnd` handlers, a flush
+/// of every stream that was written to. That happens after the events of a poll (`uv_check`) and once more before
 /// the next (`uv_prepare`), because timers run in between.
 ///
 /// ## Function
@@ -45,6 +45,9 @@ public final class Loop {
     private var wakeHandlers: [() -> Void] = []
     private var wakers = 0
     private var turnEndHandlers: [() -> Void] = []
+    private var mailHandlers: [() -> Void] = []
+    /// A mail handler has left something for another one of this loop.
+    var hasMail = false
 
     /// Makes a loop. From then on the process ignores SIGPIPE: a write to a closed connection returns an
     /// error and does not end the process.
@@ -132,6 +135,17 @@ public final class Loop {
     /// Calls `handler` at the end of each turn, before streams are flushed. It must be cheap.
     public func onTurnEnd(_ handler: @escaping () -> Void) { turnEndHandlers.append(handler) }
 
+    /// Calls `handler` whenever the parts of a node hand each other what has gathered.
+    func onMail(_ handler: @escaping () -> Void) { mailHandlers.append(handler) }
+
+    /// Calls the mail handlers until none has anything left for another one of this loop.
+    func exchangeMail() {
+        repeat {
+            hasMail = false
+            for handler in mailHandlers { handler() }
+        } while hasMail
+    }
+
     /// Closes every handle, runs the loop until the last close callback, and frees it.
     ///
     /// Unsent bytes are lost: flush and close streams first where that matters. Close storage first. Call
@@ -142,6 +156,7 @@ public final class Loop {
         onDeadline = nil
         wakeHandlers = []
         turnEndHandlers = []
+        mailHandlers = []
         uv_walk(
             raw,
             { handle, _ in
@@ -166,17 +181,21 @@ public final class Loop {
     private func endTurn() {
         // A flush may report a backlog, and the stream's handler may write again: hence rounds. More than
         // a few would starve the sockets, so the rest waits for the next turn.
-        for round in 0..<8 {
+        var rounds = 0
+        repeat {
+            exchangeMail()
             // Run the deadline handler once per turn, so that sockets are not starved.
-            if round == 0, let deadline, now >= deadline {
+            if rounds == 0, let deadline, now >= deadline {
                 self.deadline = nil
                 onDeadline?(now)
+                exchangeMail()
             }
             for handler in turnEndHandlers { handler() }
             if dirty.isEmpty { break }
             flushDirty()
-        }
-        if !dirty.isEmpty { uv_async_send(async) }
+            rounds += 1
+        } while rounds < 8
+        if rounds == 8 { uv_async_send(async) }
         armTimer()
     }
 

@@ -38,6 +38,12 @@ public protocol StreamHandler: AnyObject {
     func stream(_ stream: Stream, closed end: StreamEnd)
 }
 
+/// A connection on its way from one loop to another.
+struct Socket {
+    fileprivate let descriptor: Int32
+    fileprivate let tls: TLSSession?
+}
+
 /// One TCP connection.
 ///
 /// ## Overview
@@ -107,6 +113,25 @@ public final class Stream: Handle {
         super.init(loop: loop)
         must(uv_tcp_init(loop.raw, tcp), "uv_tcp_init")
         adopt(tcp)
+    }
+
+    /// Goes on with a connection that another stream has released.
+    convenience init(loop: Loop, _ socket: Socket) {
+        self.init(loop: loop)
+        tls = socket.tls
+        must(uv_tcp_open(tcp, socket.descriptor), "uv_tcp_open")
+    }
+
+    /// Closes the stream and not its connection; the handler hears nothing more. Returns nil, and the connection
+    /// ends, if what was written cannot be sent at once or no descriptor is left.
+    func release() -> Socket? {
+        handler = nil
+        flush()
+        defer { close() }
+        var own: uv_os_fd_t = -1
+        guard !isClosed, backlog == 0, uv_fileno(asHandle(tcp), &own) == 0 else { return nil }
+        let descriptor = fcntl(own, F_DUPFD_CLOEXEC, 0)
+        return descriptor < 0 ? nil : Socket(descriptor: descriptor, tls: tls)
     }
 
     var rawTCP: UnsafeMutablePointer<uv_tcp_t> { tcp }
@@ -188,7 +213,8 @@ public final class Stream: Handle {
             let plain = try tls.open(bytes)
             markDirty()
             plain.withUnsafeBytes { if !$0.isEmpty { handler?.stream(self, received: $0) } }
-            if tls.hasEnded, !isClosed, !sawEnd { onEnd() }
+            // A stream that was released must not touch the session any more.
+            if !isClosed, !sawEnd, tls.hasEnded { onEnd() }
         } catch {
             // Send the TLS alert, which tells the other side the reason.
             flush()

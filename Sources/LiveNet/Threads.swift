@@ -1,3 +1,4 @@
+import CUV
 import Glibc
 
 private final class ThreadBody {
@@ -40,6 +41,21 @@ private func createThread(
         }, body.toOpaque())
     if status != 0 { body.release() }
     return status
+}
+
+/// How many cores the process may use: those that it may run on, unless a container's quota allows fewer.
+func usableCores() -> Int {
+    let cores = Int(uv_available_parallelism())
+    // Control groups of version 2: "max 100000", or the microseconds of processor time in each period.
+    guard let file = fopen("/sys/fs/cgroup/cpu.max", "r") else { return cores }
+    defer { fclose(file) }
+    var line = [CChar](repeating: 0, count: 64)
+    guard fgets(&line, 64, file) != nil else { return cores }
+    let numbers = line.split { $0 <= 32 }.compactMap {
+        Int(String(decoding: $0.map { UInt8(bitPattern: $0) }, as: UTF8.self))
+    }
+    guard numbers.count == 2, numbers[1] > 0 else { return cores }
+    return min(cores, (numbers[0] + numbers[1] - 1) / numbers[1])
 }
 
 /// Runs a slow call on its own thread. If no thread can be started, `init` runs the call and waits for it.

@@ -30,8 +30,18 @@ public protocol WebSocketClientHandler: AnyObject {
     func webSocketOpened(_ client: WebSocketClient)
     /// A complete message arrived, text or binary.
     func webSocket(_ client: WebSocketClient, received message: [UInt8])
+    /// A text lies whole in the read buffer, and is valid only during the call; its UTF-8 is not checked. Returns
+    /// true if that is enough. Otherwise the text arrives as usual.
+    func webSocket(_ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer) -> Bool
     /// The last call. It comes exactly once, even if the connection never opened.
     func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd)
+}
+
+extension WebSocketClientHandler {
+    /// All messages are copied and checked.
+    public func webSocket(
+        _ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer
+    ) -> Bool { false }
 }
 
 /// The client's side of one WebSocket connection (RFC 6455), from connecting to its end.
@@ -173,10 +183,27 @@ public final class WebSocketClient: StreamHandler {
             state = .upgrading(reply)
             readReply(reply)
         case .open, .closing:
-            parser.feed(Array(bytes))
+            var rest = bytes[...]
+            if parser.isBetweenMessages { offerInPlace(&rest) }
+            parser.feed(Array(rest))
             readMessages()
         case .connecting, .over:
             break
+        }
+    }
+
+    /// Offers the handler the plain texts at the front, so that a load program is not slower than the server.
+    private func offerInPlace(_ bytes: inout Slice<UnsafeRawBufferPointer>) {
+        guard let handler else { return }
+        while isOpen, bytes.count >= 4, bytes.first == 0x81 {
+            let start = bytes.startIndex
+            let short = Int(bytes[start + 1])
+            let length = short == 126 ? Int(bytes[start + 2]) << 8 | Int(bytes[start + 3]) : short
+            let text = bytes.dropFirst(short == 126 ? 4 : 2)
+            guard short <= 126, length <= text.count,
+                handler.webSocket(self, takesInPlace: .init(rebasing: text.prefix(length)))
+            else { return }
+            bytes = text.dropFirst(length)
         }
     }
 

@@ -44,7 +44,7 @@ extension Fault {
             [.messageLost, .messageDuplicated, .messageReordered, .messageLate, .messageEchoed]
         ),
         ("cuts", [.partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset]),
-        ("clients", [.clientReset, .clientUnreachable, .slowReader, .clientGarbage]),
+        ("clients", [.clientReset, .clientUnreachable, .slowReader, .clientGarbage, .lateBatch]),
         ("restarts", [.crash, .crashMidStep, .crashOfAll, .drain, .syncFailed, .diskFull]),
         ("slowness", [.pause, .slowNode, .diskSlow, .diskStall]),
         ("unsynced", [.writeLost, .writeTorn, .writeReordered, .directoryLost]),

@@ -21,4 +21,6 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case setBack
     // Network. New kinds go to the end, because each draws from a random stream with its number.
     case messageEchoed
+    // Between a node and the threads of its clients
+    case lateBatch
 }

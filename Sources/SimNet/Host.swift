@@ -61,6 +61,8 @@ struct Host: Sendable {
     var caused: [NodeEvent] = []
     /// The server's ends of connections over HTTP.
     var http: [ConnectionID: HTTPServerEnd] = [:]
+    /// The letters between these and the node while a batch is late; else nil.
+    var mail: [Letter]?
     /// The epoch of each client's open connection, 0 where there is none.
     var connected: [UInt32]
     /// Connections whose clients vanished without closing them. The node still considers them open.

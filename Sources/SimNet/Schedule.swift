@@ -8,7 +8,7 @@ enum ScheduledKind: UInt8, Sendable {
     // Events of a host
     case tick, peerUp, peerDown, peerMessage, peerBytes, persisted, snapshotSaved
     case clientConnect, clientRequest, clientBytes, clientGone, backlog, edgeTick, wallClock, drain
-    case foreign, imageFile, transfer
+    case foreign, imageFile, mail, transfer
     // Events of the world
     case wake, linkTry, peerFlush, logWritten, snapshotWritten, wallSecond
     case clientOpened, clientMessage, serverBytes, clientClosed, clientWake, clientDrain

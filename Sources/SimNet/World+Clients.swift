@@ -114,7 +114,7 @@ extension World {
             return
         }
         if hosts[host].http[connection] != nil {
-            return stepHTTP(connection, host, .answer(message))
+            return post(.toConversation(connection, .answer(message)), host)
         }
         guard hosts[host].connected[client] == connection.generation,
             clientLinks[client].epoch == connection.generation
@@ -133,7 +133,7 @@ extension World {
     mutating func close(_ connection: ConnectionID, _ reason: CloseReason, _ host: Int) {
         let client = Int(connection.slot)
         if hosts[host].http[connection] != nil {
-            return stepHTTP(connection, host, .close(reason))
+            return post(.toConversation(connection, .close(reason)), host)
         }
         hosts[host].vanishedConnections.removeAll { $0 == connection }
         guard client < clientLinks.count, hosts[host].connected[client] == connection.generation
@@ -396,19 +396,5 @@ extension World {
     private mutating func clientDelay(_ client: Int) -> Int64 {
         options.latency.nanoseconds
             + Int64(clientLinks[client].prng.below(UInt64(options.jitter.nanoseconds) + 1))
-    }
-}
-
-extension ServerMessage {
-    /// About how many bytes the message takes on the wire.
-    var estimatedSize: Int {
-        switch self {
-        case .chat(.newMessage(_, let message)): 160 + message.content.utf8.count
-        case .chat(.roomsList(let rooms)), .chat(.globalRoomsList(let rooms, _)):
-            60 + rooms.count * 160
-        case .chat(.joined(let reply)): 200 + reply.members.count * 12
-        case .answered(let answer): 80 + answer.body.count
-        default: 140
-        }
     }
 }

@@ -193,6 +193,7 @@ extension World {
         }
         hosts[host].vanishedConnections = []
         hosts[host].http = [:]
+        hosts[host].mail = nil
         for client in clients.indices where hosts[host].connected[client] != 0 {
             dropClient(client, host, code: 0, within: .milliseconds(200))
             hosts[host].connected[client] = 0
@@ -339,7 +340,8 @@ extension World {
         case .transfer: break
         case .foreign: receiveFromCluster(event, host)
         case .imageFile where event.epoch == hosts[host].life: onImageFile(host)
-        case .imageFile: break
+        case .mail where event.epoch == hosts[host].life: onMail(host)
+        case .imageFile, .mail: break
         default: preconditionFailure("\(event.kind) is not for a host")
         }
     }

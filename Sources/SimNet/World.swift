@@ -66,6 +66,8 @@ public struct World: Sendable {
     var pathStreams: [Prng]
     /// The random stream of each pair of hosts, by `network.link`.
     var linkStreams: [Prng]
+    /// The random stream for batches of letters that are late.
+    var lateMail: Prng
     var schedule = Schedule()
     var hosts: [Host]
     var network: Network
@@ -136,6 +138,7 @@ public struct World: Sendable {
         self.plan = plan
         self.codecs = codecs
         streams = seed
+        lateMail = Stream.fault(.lateBatch).prng(seed)
         self.abroad = abroad
         clients = Workload.draw(options, plan, seed: seed) + guests
         let firstGuest = clients.count - guests.count
@@ -296,7 +299,7 @@ public struct World: Sendable {
         case .checkConverged: checkConverged()
         case .tick, .peerUp, .peerDown, .peerMessage, .peerBytes, .persisted, .snapshotSaved,
             .clientConnect, .clientRequest, .clientBytes, .clientGone, .backlog, .edgeTick,
-            .wallClock, .drain, .transfer, .foreign, .imageFile:
+            .wallClock, .drain, .transfer, .foreign, .imageFile, .mail:
             preconditionFailure("\(event.kind) is for a host")
         }
     }
@@ -304,6 +307,7 @@ public struct World: Sendable {
     /// Switches to other random streams: another future of the same past.
     mutating func reseed(_ future: UInt64) {
         streams = seed ^ future &* 0x9FB2_1C65_1E98_DF25
+        lateMail = Stream.fault(.lateBatch).prng(streams)
         for host in hosts.indices {
             hosts[host].ticks = Stream.ticks(host).prng(streams)
             hosts[host].writes = Stream.disk(host).prng(streams)

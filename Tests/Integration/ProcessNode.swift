@@ -40,6 +40,9 @@ final class NodeProcess {
             "RATE_LIMIT": "0",
         ]
         environment["PEERS"] = peers
+        // Clusters have both kinds of nodes, unless the tests are run with THREADS.
+        environment["THREADS"] =
+            getenv("THREADS").map { String(cString: $0) } ?? (number == 2 ? "1" : "3")
     }
 
     var name: String { "node\(number)" }

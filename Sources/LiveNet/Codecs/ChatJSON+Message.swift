@@ -87,9 +87,9 @@ extension ChatJSON {
     private static func newMessage(
         _ room: UniqueID, _ message: ChatMessage, _ out: inout [UInt8]
     ) {
-        // One growth instead of several; escapes, which are rare, may need another.
+        // One growth instead of several. It doubles, since many messages may share the array.
         let needed = out.count + 256 + message.user.utf8.count + message.content.utf8.count
-        if out.capacity < needed { out.reserveCapacity(needed) }
+        if out.capacity < needed { out.reserveCapacity(needed + out.count) }
         out.text(#"{"type":"new_message","data":{"message_id":"#, message.id)
         out.text(#","room_id":"#, room)
         out.text(#","username":"#, message.user)

@@ -11,18 +11,8 @@ public protocol HTTPHost {
     /// What a token allows; nil if the node wants none. Throws the reason why the token does not count, or that there
     /// is none.
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access?
-    /// The response if the caller may not ask a question to a service; nil if it may.
-    func refusal(of question: ServiceMessage, by access: Access?) -> HTTPProblem?
-    /// Answers what concerns the node itself, if the caller may ask for it; nil if the path is another, or has other
-    /// methods. It adds these to `allowed`.
-    func respond(
-        _ request: HTTPRequest, by access: Access?, at path: ArraySlice<String>,
-        allowed: inout [HTTPMethod]
-    ) -> HTTPResponse?
-    /// Answers a question from this node's copy.
-    func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse
-    /// Why there is no backup now; nil if there is.
-    func refusalOfBackup(_ request: HTTPRequest, by access: Access?) -> HTTPResponse?
+    /// The methods that a path about the node itself takes; none for other paths.
+    func methods(at path: [String]) -> [HTTPMethod]
     /// Reads the calls of an XML-RPC request.
     func calls(in body: [UInt8]) -> RPCRequest
 }
@@ -38,10 +28,13 @@ public enum HTTPEntrance {
         let subject = takesCalls ? HTTPSubject.other : ImageEdge.subject(of: request)
         if let problem = request.codingProblem { return (.answer(problem), subject, nil) }
         do throws(HTTPProblem) {
+            guard host.wantsTokens else {
+                return (try errand(of: request, takesCalls, subject, host), subject, nil)
+            }
             var request = request
             let access = try access(of: &request, host)
             if let access { request.ownKey(of: access) }
-            let errand = try errand(of: request, by: access, takesCalls, subject, host)
+            let errand = try errand(of: request, takesCalls, subject, host)
             return (errand, subject, access)
         } catch {
             return (.refuse(error), subject, nil)
@@ -51,7 +44,6 @@ public enum HTTPEntrance {
     private static func access(
         of request: inout HTTPRequest, _ host: any HTTPHost
     ) throws(HTTPProblem) -> Access? {
-        guard host.wantsTokens else { return nil }
         if let field = request.fields["authorization"], let access = host.access(knownBy: field) {
             return access
         }
@@ -65,14 +57,13 @@ public enum HTTPEntrance {
     }
 
     private static func errand(
-        of request: HTTPRequest, by access: Access?, _ takesCalls: Bool, _ subject: HTTPSubject,
-        _ host: any HTTPHost
+        of request: HTTPRequest, _ takesCalls: Bool, _ subject: HTTPSubject, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPErrand {
         if !takesCalls, let errand = try HTTPErrand.ofImage(request) { return errand }
         let isForeign = request.isFromForeignPage && subject == .other
         if isForeign, ![.get, .head, .options].contains(request.method) { throw foreignPage }
         if takesCalls, ![.get, .head].contains(request.method) { return try calls(request, host) }
-        let errand = try errand(of: request, by: access, host)
+        let errand = try errand(of: request, host)
         try check(errand, request, takesCalls: takesCalls, isForeign: isForeign)
         return errand
     }
@@ -108,14 +99,14 @@ public enum HTTPEntrance {
     ) throws(HTTPProblem) {
         let isCommand: Bool
         switch errand {
-        case .backUp: isCommand = true
+        case .backUp, .inquire(.backup): isCommand = true
         case .ask(let asked), .begin(let asked, _): isCommand = !asked.message.isQuery
-        case .answer, .refuse, .upload, .download, .call: return
+        case .answer, .refuse, .inquire, .upload, .download, .call: return
         }
         guard isCommand else { return }
         if takesCalls { throw HTTPProblem(.notFound, "No such resource", "Ask the HTTP port.") }
         if isForeign { throw foreignPage }
-        if errand != .backUp, request.isBrowsersGet {
+        if request.isBrowsersGet, errand != .inquire(.backup) {
             throw HTTPProblem(
                 HTTPStatus(403), "Forbidden",
                 "Any page can make a browser send this GET. POST to /queue/{name}/receive instead.")
@@ -133,7 +124,7 @@ public enum HTTPEntrance {
     // MARK: Routes
 
     private static func errand(
-        of request: HTTPRequest, by access: Access?, _ host: any HTTPHost
+        of request: HTTPRequest, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPErrand {
         guard let target = try? HTTPTarget(request.target) else {
             throw HTTPProblem(.badRequest, "Bad request target", "The path cannot be decoded.")
@@ -143,28 +134,24 @@ public enum HTTPEntrance {
                 HTTPStatus(403), "Forbidden",
                 "Any site may have given the node this name: use its IP address.")
         }
-        if target.segments == ["backup"], request.method == .get {
-            return host.refusalOfBackup(request, by: access).map { .answer($0) } ?? .backUp
+        if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
+            return .inquire(.backup)
         }
         let found = try ServiceRoutes.ask(request, target, host.reader)
         if let asked = found.asked {
-            guard asked.asked != nil else {
-                if host.wantsTokens, let problem = host.refusal(of: asked.message, by: access) {
-                    throw problem
-                }
-                return .answer(host.answerFromCopy(asked))
-            }
+            guard asked.asked != nil else { return .inquire(.copy(asked)) }
             guard request.method == .post, ImageEdge.isMeant(by: request),
                 ImageEdge.hasBytes(request.fields)
             else { return .ask(asked) }
             return .begin(asked, isChecked: try Checksum.read(request.fields) != nil)
         }
-        var allowed = found.allowed
         // A slash at the end changes nothing.
-        let path = target.segments.last == "" ? target.segments.dropLast() : target.segments[...]
-        if let response = host.respond(request, by: access, at: path, allowed: &allowed) {
-            return .answer(response)
+        let path = target.segments.last == "" ? target.segments.dropLast() : target.segments
+        let own = host.methods(at: path)
+        if own.contains(where: { $0.answers(request.method) }) {
+            return .inquire(.status(request, path: path))
         }
+        let allowed = found.allowed + own
         guard !allowed.isEmpty else {
             throw HTTPProblem(
                 .notFound, "No such resource",

@@ -22,6 +22,12 @@ public final class HTTPRoute: Sendable {
     /// The names in the body's object.
     let bodyNames: [String]
     private let segments: [String]
+    /// Which of them is `{name}`.
+    private let namePlace: Int?
+    /// The most bytes of the name. A token has the name of a queue in it, encoded.
+    let longestName: Int
+    /// All that can be said in the query.
+    let queryNames: [String]
     /// The first segment of the path.
     var start: String { segments[0] }
 
@@ -48,6 +54,10 @@ public final class HTTPRoute: Sendable {
             bodyNames = []
         }
         segments = path.split(separator: "/").map(String.init)
+        namePlace = segments.firstIndex { $0.hasPrefix("{") }
+        precondition(segments.count { $0.hasPrefix("{") } <= 1, "\(path) has several names")
+        longestName = path.hasSuffix("{ack_token}") ? 1_024 : 255
+        queryNames = parameters.map(\.key) + (method == .get ? Self.common : [])
     }
 
     /// What stands for `{name}` in these segments, empty for a path without one; nil if the route is
@@ -55,29 +65,19 @@ public final class HTTPRoute: Sendable {
     ///
     /// A slash at the end changes nothing (`/images/`), but where it may belong to a name.
     public func key(in others: [String]) -> String? {
-        var others = others[...]
-        let endsInName = segments.last?.hasPrefix("{") == true && start != "images"
-        if others.count == segments.count + 1, others.last == "", !endsInName {
-            others.removeLast()
+        let hasSlash = others.count == segments.count + 1 && others[segments.count].isEmpty
+        let endsInName = namePlace == segments.count - 1 && start != "images"
+        guard others.count == segments.count || hasSlash && !endsInName else { return nil }
+        for place in segments.indices where place != namePlace && segments[place] != others[place] {
+            return nil
         }
-        guard others.count == segments.count else { return nil }
-        var key = ""
-        for (segment, other) in zip(segments, others) {
-            if segment.utf8.first == UInt8(ascii: "{") {
-                guard !other.isEmpty else { return nil }
-                key = other
-            } else if segment != other {
-                return nil
-            }
-        }
-        return key
+        guard let namePlace else { return "" }
+        return others[namePlace].isEmpty ? nil : others[namePlace]
     }
 
     /// The path that is meant if slashes in these segments belong to a name; nil if they cannot.
     func path(ofNameIn others: [String]) -> String? {
-        guard let place = segments.firstIndex(where: { $0.hasPrefix("{") }),
-            others.count > segments.count
-        else { return nil }
+        guard let place = namePlace, others.count > segments.count else { return nil }
         let (start, end) = (segments[..<place], segments[(place + 1)...])
         guard others.starts(with: start), others.suffix(end.count).elementsEqual(end) else {
             return nil
@@ -99,9 +99,6 @@ public final class HTTPRoute: Sendable {
 
     /// What all questions take.
     static let common = ["consistency", "index", "wait"]
-
-    /// All that can be said in the query.
-    var queryNames: [String] { parameters.map(\.key) + (method == .get ? Self.common : []) }
 }
 
 /// What the body of a request may be.
@@ -153,16 +150,15 @@ public struct AnswerContext {
     public var isAlone: Bool
     /// The member that leads.
     public var leader: NodeID?
-    /// The members that this node can reach, and itself, ascending; made when it is wanted.
-    public let live: () -> [NodeID]
-    /// The fingerprint of the answer, for a client who wants to wait for another one; made when it is
-    /// wanted.
-    public let index: () -> UInt64
+    /// The members that this node can reach, and itself, ascending.
+    public let live: [NodeID]
+    /// The fingerprint of the answer, for a client who wants to wait for another one; 0 unless its edge
+    /// has an `indexedQuery`.
+    public let index: UInt64
 
     /// Makes a context.
     public init(
-        request: ServiceMessage, isAlone: Bool, leader: NodeID?, live: @escaping () -> [NodeID],
-        index: @escaping () -> UInt64
+        request: ServiceMessage, isAlone: Bool, leader: NodeID?, live: [NodeID], index: UInt64
     ) {
         self.request = request
         self.isAlone = isAlone
@@ -199,9 +195,8 @@ public enum ServiceRoutes {
         let routes = near(target)
         for (route, edge) in routes where route.method.answers(request.method) {
             guard let key = route.key(in: target.segments) else { continue }
-            // A token has the name of a queue in it, encoded.
-            let longest = route.path.hasSuffix("{ack_token}") ? 1_024 : 255
-            guard key.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }), key.utf8.count <= longest
+            guard key.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }),
+                key.utf8.count <= route.longestName
             else {
                 throw .invalid("name", "A name has 1 to 255 bytes and no control characters.")
             }

@@ -34,6 +34,14 @@ extension [UInt8] {
 
     /// Appends a string with its quotes (RFC 8259, 7); the text is UTF-8.
     fileprivate mutating func quoted(_ text: UnsafeBufferPointer<UInt8>) {
+        if text.count <= 254, Self.endOfPlainRun(text, from: 0) == text.count {
+            // One append instead of three, each of which costs more than the copy.
+            return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 256) { out in
+                (out[0], out[text.count + 1]) = (0x22, 0x22)
+                _ = out[1...].initialize(fromContentsOf: text)
+                append(contentsOf: UnsafeBufferPointer(rebasing: out[..<(text.count + 2)]))
+            }
+        }
         append(0x22)
         var start = 0
         while true {

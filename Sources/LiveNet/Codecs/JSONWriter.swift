@@ -25,10 +25,25 @@ public struct JSONWriter: Sendable {
     /// Closes an array.
     public mutating func endArray() { close(UInt8(ascii: "]")) }
 
+    /// Writes the key of the next value, which must need no escapes.
+    public mutating func key(_ key: StaticString) {
+        let length = key.utf8CodeUnitCount
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: length + 4) { text in
+            (text[0], text[1]) = (UInt8(ascii: ","), UInt8(ascii: "\""))
+            key.withUTF8Buffer { _ = text[2...].initialize(fromContentsOf: $0) }
+            (text[length + 2], text[length + 3]) = (UInt8(ascii: "\""), UInt8(ascii: ":"))
+            bytes.append(
+                contentsOf: UnsafeBufferPointer(rebasing: text[(needsComma ? 0 : 1)..<length + 4]))
+        }
+        needsComma = false
+    }
+
     /// Writes the key of the next value.
-    public mutating func key(_ key: StaticString) { write(key: key) }
-    /// Writes the key of the next value.
-    public mutating func key(_ key: String) { write(key: key) }
+    public mutating func key(_ key: String) {
+        value(key)
+        bytes.append(UInt8(ascii: ":"))
+        needsComma = false
+    }
 
     /// Writes a value.
     public mutating func value(_ value: some JSONValue) {
@@ -74,12 +89,6 @@ public struct JSONWriter: Sendable {
     private mutating func close(_ bracket: UInt8) {
         bytes.append(bracket)
         needsComma = true
-    }
-
-    private mutating func write(key: some JSONValue) {
-        value(key)
-        bytes.append(UInt8(ascii: ":"))
-        needsComma = false
     }
 
     private mutating func separate() {

@@ -21,6 +21,8 @@ public protocol ServiceEdge: Sendable {
     static var routes: [HTTPRoute] { get }
     /// The answer of the service as an HTTP response.
     static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    /// The query whose fingerprint the response to this answer of a query shows; nil if it shows none.
+    static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage?
     /// The HTTP request that asks for this; nil if no route takes it.
     static func httpRequest(for message: ServiceMessage) -> HTTPRequest?
 
@@ -45,11 +47,24 @@ public protocol ServiceEdge: Sendable {
 extension ServiceEdge {
     /// Our own clients do not use the service over HTTP.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? { nil }
+    /// Responses show no index.
+    public static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage? { nil }
+}
+
+extension ServiceMessage {
+    /// The query whose fingerprint is the `index` in the response to this answer; nil if that has none.
+    public var indexedQuery: ServiceMessage? {
+        isQuery ? edge(of: service).indexedQuery(of: self) : nil
+    }
+}
+
+private let edgesByNumber = (0...UInt8.max).map { number in
+    serviceEdges.first { $0.service == number }
 }
 
 /// The edge of a service that is in the list.
 func edge(of service: UInt8) -> any ServiceEdge.Type {
-    guard let edge = serviceEdges.first(where: { $0.service == service }) else {
+    guard let edge = edgesByNumber[Int(service)] else {
         preconditionFailure("service \(service) has no edge")
     }
     return edge
@@ -117,9 +132,8 @@ extension HTTPResponse {
     ]
 
     /// The same response with the version as its entity tag. Version 0 means that there is no value, and gets no tag.
-    func tagged(_ version: UInt64) -> HTTPResponse {
-        var response = self
-        if version > 0 { response.fields.append("ETag", "\"\(version)\"") }
-        return response
+    consuming func tagged(_ version: UInt64) -> HTTPResponse {
+        if version > 0 { fields.append("ETag", "\"\(version)\"") }
+        return self
     }
 }

@@ -7,7 +7,9 @@ extension ServiceRequest {
         _ message: ServiceMessage, _ edge: any ServiceEdge.Type, _ request: RouteRequest
     ) throws(HTTPProblem) {
         let ignored = FieldNames.shown(request.names.list)
-        let waits = ["wait", "timeout", "index"].contains { request[$0] != nil }
+        let waits = request.parameters.contains {
+            $0.name == "wait" || $0.name == "timeout" || $0.name == "index"
+        }
         guard !message.isQuery else {
             self.init(
                 message, service: edge.service, asked: try Self.asked(message, request),
@@ -56,10 +58,9 @@ extension ServiceRequest {
     /// The answer as an HTTP response, which lists the ignored names.
     public func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse {
         var response = plainResponse(answer, in: context)
-        let isObject = response.fields["content-type"]?.hasSuffix("json") == true
-        guard !ignored.isEmpty, isObject, response.body.last == UInt8(ascii: "}") else {
-            return response
-        }
+        guard !ignored.isEmpty, response.fields["content-type"]?.hasSuffix("json") == true,
+            response.body.last == UInt8(ascii: "}")
+        else { return response }
         response.body.removeLast()
         response.body.text(#","ignored":"#, ignored)
         response.body.append(UInt8(ascii: "}"))

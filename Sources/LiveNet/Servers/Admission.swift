@@ -10,18 +10,24 @@ struct Admission {
     /// The most files and sockets that the process may have open.
     let descriptors: Int
 
+    /// Those that the loops of clients take themselves.
+    private let ofLoops: Int
+
     /// With fewer descriptors the node warns at its start.
     static let usual = 4096
     /// Chat clients leave this many descriptors free, or half of all if that is less.
     private static let kept = 128
 
-    /// Uses the current limit of the process.
-    init() { self.init(descriptors: Self.allowed) }
-
-    init(descriptors: Int) { self.descriptors = descriptors }
+    /// Uses the current limit of the process, unless another is named.
+    init(descriptors: Int = Self.allowed, threads: Int = 1) {
+        self.descriptors = descriptors
+        // Each has four, and one more while it hands a connection on.
+        ofLoops = threads > 1 ? 5 * threads : 0
+    }
 
     /// The limit for accepting a connection of this kind. Connections of both kinds count.
     func maximum(_ kind: EdgeKind) -> Int {
+        let descriptors = descriptors - ofLoops
         let kept = min(Self.kept, descriptors / 2)
         return switch kind {
         case .webSocket: descriptors - kept

@@ -1,51 +1,58 @@
 import Protocols
 
-/// A client's connection, whatever its protocol is.
+/// A client's connection, whatever its protocol is. Used on the thread of its loop only.
 class Caller {
-    final unowned let server: LiveNode
+    final let server: ClientLoop
     final let stream: Stream
-    private(set) final var id = ConnectionID(slot: 0, generation: 0)
+    final let id: ConnectionID
     /// The node knows of the connection.
     private(set) final var isConnected = false
-    /// What the server's `intake` counts for this connection.
+    /// What the budget `intake` counts for this connection.
     final var heldBytes = 0
 
-    init(_ stream: Stream, _ server: LiveNode) {
+    /// Takes the place of any other caller with this id.
+    init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
         self.stream = stream
+        self.id = id
         self.server = server
+        server[id] = self
     }
 
-    /// Takes the node's answer. Returns false if no request waits for it; then it is sent as a message.
-    func take(answer: ServerMessage) -> Bool { false }
-    /// Adds to an answer what is meant for this client only.
-    func complete(_ answer: inout [UInt8]) {}
-    /// Sends one message, if the client takes messages.
-    func send(_ message: inout OutgoingText) {}
+    /// Takes what the node says to this client alone.
+    func take(answer: ServerMessage, _ facts: AnswerFacts) {}
+    /// Sends the messages from this one on, if the client takes messages.
+    func send(_ messages: inout OutgoingText, from first: Int = 0) {}
     /// Ends the connection.
     func close(_ reason: CloseReason) {}
-    /// Called when the connection's entry in the server's `edgeTimers` is due.
+    /// Called at the time that was scheduled with the server.
     func onTimer() {}
-
-    /// Adds the connection to those of the server.
-    final func register() { id = server.connections.insert(self) }
 
     /// Tells the node about the connection, once.
     final func connected() {
         guard !isConnected else { return }
         isConnected = true
-        server.step(.connected(id))
+        server.tell(.connected(id))
     }
 
     /// Tells the node that the connection has ended, once.
     final func disconnected() {
         guard isConnected else { return }
         isConnected = false
-        server.step(.disconnected(id))
+        server.tell(.disconnected(id))
     }
 
     /// Removes the connection from those of the server, because it has ended or got another owner.
     final func unregister() {
-        server.edgeTimers.cancel(id)
-        server.connections.remove(id)
+        server.budgets.intake.change(&heldBytes, to: 0)
+        disconnected()
+        server[id] = nil
+        server.tellGone(id)
+    }
+
+    /// The connection is that of another member: the node's loop goes on with it.
+    final func handToMembers(leftover: [UInt8]) {
+        unregister()
+        guard let socket = stream.release() else { return }
+        server.onNode { $0.links.accept(Stream(loop: $0.loop, socket), leftover: leftover) }
     }
 }

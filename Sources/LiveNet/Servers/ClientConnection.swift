@@ -8,9 +8,9 @@ final class ClientConnection: Caller, StreamHandler {
     private var outbox = Outbox<ConversationEffect>()
     /// The time for which the connection is in the server's timers.
     private var timer: Instant?
-    /// What the server's `unread` counts for this connection.
+    /// What the budget `unread` counts for this connection.
     private var unreadBytes = 0
-    /// The server's `lists` counts this connection.
+    /// The budget `lists` counts this connection.
     private var isListing = false
     /// When the node was asked something that it answers at once.
     private var askedAt: Instant?
@@ -24,26 +24,36 @@ final class ClientConnection: Caller, StreamHandler {
     private let takesCalls: Bool
     /// A page of another site opened the WebSocket; nil if there is none.
     private var isForeign: Bool?
+    /// The time of the present step.
+    private var now = Instant.zero
+    /// What the node knew when it gave the last answer.
+    private var facts = AnswerFacts()
+    /// The request that is being answered is for a backup.
+    private var isBackingUp = false
+    /// The node's state, during the step that begins to send it.
+    private var fetched: [Backup] = []
 
     /// A chat client that has so much to read is cut off at once.
     private static let mostUnread = 8 << 20
 
-    private init(_ stream: Stream, _ kind: EdgeKind, takesCalls: Bool, _ server: LiveNode) {
+    private init(
+        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool,
+        _ server: ClientLoop
+    ) {
         self.takesCalls = takesCalls
         var limits = server.settings.edge
         limits.http.streamsPatches = kind == .http && !takesCalls
         limits.allowsWebSocket = !takesCalls
         conversation = Conversation(kind: kind, limits: limits, at: server.loop.now)
-        super.init(stream, server)
+        super.init(stream, id, server)
     }
 
     /// Begins to serve an accepted stream, of which some bytes may have been read.
     static func accept(
-        _ stream: Stream, _ kind: EdgeKind, takesCalls: Bool = false, _ server: LiveNode,
-        leftover: [UInt8] = []
+        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool = false,
+        _ server: ClientLoop, leftover: [UInt8] = []
     ) {
-        let connection = ClientConnection(stream, kind, takesCalls: takesCalls, server)
-        connection.register()
+        let connection = ClientConnection(stream, id, kind, takesCalls: takesCalls, server)
         stream.start(connection)
         connection.updateTimer()
         if !leftover.isEmpty { connection.step(.edge(.received(leftover))) }
@@ -53,18 +63,31 @@ final class ClientConnection: Caller, StreamHandler {
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         step(.edge(.received(Array(bytes))))
+        server.didRead(bytes.count)
     }
 
-    func streamReachedEnd(_ stream: Stream) { step(.edge(.endOfStream)) }
+    /// A client that has sent several requests and then its end gets all answers that the node has at once. So
+    /// the conversation hears of the end when no more of them come.
+    func streamReachedEnd(_ stream: Stream) {
+        guard !conversation.standing.isOpen, heldBytes > 0 else { return step(.edge(.endOfStream)) }
+        let held = heldBytes
+        afterEarlierAnswers { [self] in
+            heldBytes < held ? streamReachedEnd(stream) : step(.edge(.endOfStream))
+        }
+    }
+
+    /// Does something behind the answers that the node has at once to all that it was asked so far.
+    private func afterEarlierAnswers(_ work: @escaping () -> Void) {
+        server.ask(for: id, { _ in }, then: work)
+    }
 
     func stream(_ stream: Stream, backlog bytes: Int) { step(.unread(bytes: bytes)) }
 
     func stream(_ stream: Stream, closed end: StreamEnd) {
         step(.edge(.reset))
-        if isListing { server.lists -= 1 }
+        if isListing { server.budgets.lists.subtract(1, ordering: .relaxed) }
         isListing = false
-        _ = server.unread.change(&unreadBytes, to: 0)
-        disconnected()
+        server.budgets.unread.change(&unreadBytes, to: 0)
         unregister()
     }
 
@@ -78,16 +101,25 @@ final class ClientConnection: Caller, StreamHandler {
     }
 
     /// Takes the node's answer to a request over HTTP; a chat client gets it as a message.
-    override func take(answer: ServerMessage) -> Bool {
-        guard !conversation.standing.isOpen else {
-            // The node may still speak of an upload that was answered before the WebSocket opened.
-            if case .images = answer { return true }
-            return false
-        }
-        if let askedAt { server.counters.answers.add(server.loop.now - askedAt) }
-        askedAt = nil
+    override func take(answer: ServerMessage, _ facts: AnswerFacts) {
+        // The node may have answered before it heard that the client has gone.
+        guard isConnected else { return }
+        guard !conversation.standing.isOpen else { return send(answer) }
+        guard !isBackingUp else { return fetchBackup(for: answer) }
+        self.facts = facts
+        let asked = exchange(&askedAt, with: nil)
         step(.answer(answer))
-        return true
+        if let asked { server.counters.withLock { $0.answers.add(now - asked) } }
+    }
+
+    /// The answer has shown that the node's state is new enough: it is sent as it is now.
+    private func fetchBackup(for answer: ServerMessage) {
+        isBackingUp = false
+        server.ask(for: id, { $0.look { $0.backup } }) { [self] in
+            fetched = [$0]
+            step(.answer(answer))
+            fetched = []
+        }
     }
 
     /// Ends the client's connection.
@@ -97,16 +129,18 @@ final class ClientConnection: Caller, StreamHandler {
 
     private func step(_ event: ConversationEvent) {
         let isInner = !outbox.effects.isEmpty
-        conversation.step(event, at: server.loop.now, by: self, into: &outbox)
-        // What the node answers at once comes while the effects are performed, and waits for its turn.
+        now = server.loop.now
+        conversation.step(event, at: now, by: self, into: &outbox)
+        // What an effect causes waits for its turn.
         guard !isInner else { return }
         var place = 0
         while place < outbox.effects.count {
             perform(outbox.effects[place])
             place += 1
         }
-        server.counters.count(outbox.marks)
+        if !outbox.marks.isEmpty { server.counters.withLock { $0.count(outbox.marks) } }
         outbox.removeAll()
+        guard server[id] === self else { return }
         updateBudgets()
         updateTimer()
         if conversation.standing.wantsBytes {
@@ -121,13 +155,14 @@ final class ClientConnection: Caller, StreamHandler {
     private func updateBudgets() {
         if conversation.standing.isListing != isListing {
             isListing = conversation.standing.isListing
-            server.lists += isListing ? 1 : -1
+            server.budgets.lists.add(isListing ? 1 : -1, ordering: .relaxed)
         }
         let unread = conversation.standing.unreadBytes
-        if !server.unread.change(&unreadBytes, to: unread), unread >= 1 << 20 {
+        if !server.budgets.unread.change(&unreadBytes, to: unread), unread >= 1 << 20 {
             return stream.close()
         }
-        guard !server.intake.change(&heldBytes, to: conversation.standing.heldBytes) else { return }
+        let held = conversation.standing.heldBytes
+        guard !server.budgets.intake.change(&heldBytes, to: held) else { return }
         server.noteIntake()
         step(.edge(.overfull))
     }
@@ -138,8 +173,7 @@ final class ClientConnection: Caller, StreamHandler {
         guard !stream.isClosed, let due = conversation.standing.deadline else { return }
         if let timer, timer <= due { return }
         timer = due
-        server.edgeTimers.schedule(id, at: due)
-        server.updateDeadline()
+        server.schedule(id, at: due)
     }
 
     // MARK: Effects
@@ -149,13 +183,19 @@ final class ClientConnection: Caller, StreamHandler {
         case .edge(let effect): perform(effect)
         case .connected: connected()
         case .access(let access):
-            server.step(.access(id, access, lasts: conversation.standing.isOpen))
+            server.tell(.access(id, access, lasts: conversation.standing.isOpen))
         case .ask(let request): ask(request)
+        case .inquire(let inquiry, let access):
+            let id = id
+            server.ask(for: id, { $0.decide(inquiry, by: access, from: id) }) {
+                self.isBackingUp = $0 == .backUp
+                self.step(.decided($0))
+            }
         case .piece(let bytes):
             checksum?.add(bytes)
             ask(.images(.piece(bytes, hash: sha256(bytes))))
         case .verify: step(.verified(checksum?.isRight != false))
-        case .backlog(let bytes): server.step(.backlog(id, bytes: bytes))
+        case .backlog(let bytes): server.tell(.backlog(id, bytes: bytes))
         case .disconnected: disconnected()
         case .cut: stream.close()
         }
@@ -166,16 +206,15 @@ final class ClientConnection: Caller, StreamHandler {
         case .write(let bytes): stream.write(bytes)
         case .opened(let isForeign):
             self.isForeign = isForeign
-            server.counters.connections += 1
+            server.counters.withLock { $0.connections += 1 }
             server.log.info("connected", ["connection": .text(name)])
         case .text(let text): take(text)
         case .compressed(let kind, let bytes): inflate(kind, bytes)
         case .binary: send(.notJSON)
         case .request, .part, .bodyEnd: preconditionFailure("a conversation takes requests itself")
         case .upgradePeer(_, let leftover):
-            _ = server.unread.change(&unreadBytes, to: 0)
-            unregister()
-            server.links.accept(stream, leftover: leftover)
+            server.budgets.unread.change(&unreadBytes, to: 0)
+            handToMembers(leftover: leftover)
         case .closed(let code):
             server.log.info(
                 "disconnected", ["connection": .text(name), "code": .int(code.rawValue)])
@@ -190,33 +229,38 @@ final class ClientConnection: Caller, StreamHandler {
         }
     }
 
-    private func ask(_ request: ClientRequest) {
-        server.stepWallClock()
-        server.step(.request(id, request))
-    }
+    private func ask(_ request: ClientRequest) { server.tell(.request(id, request)) }
+
+    private func count() { server.counters.withLock { $0.requests += 1 } }
 
     private var name: String { "\(id.slot).\(id.generation)" }
 
     // MARK: WebSocket
 
-    /// Sends one message, if the client has an open WebSocket.
-    override func send(_ message: inout OutgoingText) {
+    /// Sends messages, if the client has an open WebSocket.
+    override func send(_ messages: inout OutgoingText, from first: Int = 0) {
         guard conversation.standing.isOpen else { return }
-        stream.write(
-            message.frame(
-                isCompressed: conversation.standing.allowsCompression, server.loop.deflate))
+        let codec = conversation.standing.allowsCompression ? server.loop.deflate : nil
+        stream.write(messages.frames(from: first, codec))
         // The node hears at the end of the turn what its client has not read: that may be too late.
         guard stream.backlog > Self.mostUnread else { return }
         stream.flush()
         if stream.backlog > Self.mostUnread { stream.close() }
     }
 
-    /// The answer says which fields of the request were ignored.
-    override func complete(_ answer: inout [UInt8]) {
-        guard !ignored.isEmpty else { return }
-        if let place = ignored.firstIndex(where: { $0.add(to: &answer) }) {
+    /// Sends what the node says to this client alone. An answer says which fields of its request were ignored.
+    private func send(_ message: ServerMessage) {
+        // The node may still speak of an upload that was answered before the WebSocket opened.
+        if case .images = message { return }
+        var text: [UInt8] = []
+        text.reserveCapacity(256)
+        ChatJSON.encode(message, in: server.cluster, into: &text)
+        if let place = ignored.firstIndex(where: { $0.add(to: &text) }) {
             ignored.remove(at: place)
         }
+        var outgoing = OutgoingText(text)
+        send(&outgoing)
+        if message.isHistory { stream.reportFlush() }
     }
 
     private func inflate(_ kind: WebSocketOpcode, _ bytes: [UInt8]) {
@@ -225,6 +269,7 @@ final class ClientConnection: Caller, StreamHandler {
             server.settings.edge.maximumMessageBytes, max(64 << 10, 64 * bytes.count))
         do {
             let message = try server.loop.deflate.inflated(bytes, as: kind, limit: limit)
+            server.charge(message.count)
             if kind == .text { take(message) } else { send(.notJSON) }
         } catch {
             let wasOpen = conversation.standing.isOpen
@@ -237,7 +282,7 @@ final class ClientConnection: Caller, StreamHandler {
     private func take(_ text: [UInt8]) {
         // Behind a message that ended the conversation more may stand in the same segment.
         guard isConnected else { return }
-        server.counters.requests += 1
+        count()
         switch ChatJSON.wholeRequest(parsing: text, with: server.reader) {
         case .success(let read):
             if let refusal = ChatJSON.refusal(
@@ -263,18 +308,23 @@ final class ClientConnection: Caller, StreamHandler {
         let answer: [UInt8]
         do throws(HTTPProblem) {
             let access = try access(by: HTTPToken(text: token, isInAddress: false))
-            if let access { server.step(.access(id, access, lasts: true)) }
+            if let access { server.tell(.access(id, access, lasts: true)) }
             answer = ChatJSON.authenticated(access, at: server.loop.wallTime)
         } catch {
             answer = ChatJSON.notAuthenticated(error.detail)
         }
-        var message = OutgoingText(answer)
-        send(&message)
+        send(own: answer)
     }
 
-    private func send(_ refusal: ChatJSON.Refusal) {
-        var message = OutgoingText(refusal.answer)
-        send(&message)
+    private func send(_ refusal: ChatJSON.Refusal) { send(own: refusal.answer) }
+
+    /// Sends an answer that the node has no part in. It must not overtake the refusal of an earlier request.
+    private func send(own answer: [UInt8]) {
+        server.charge(answer.count)
+        afterEarlierAnswers { [self] in
+            var message = OutgoingText(answer)
+            send(&message)
+        }
     }
 }
 
@@ -288,31 +338,36 @@ extension ClientConnection: ConversationCodec {
             known = (field, access)
         }
         switch errand {
-        case .call: server.counters.calls += 1
+        case .call: server.counters.withLock { $0.calls += 1 }
         case .ask(let request):
-            server.counters.requests += 1
-            askedAt = request.waits ? nil : server.loop.now
+            count()
+            askedAt = request.waits ? nil : now
         case .begin, .upload:
-            server.counters.requests += 1
+            count()
             checksum = (try? Checksum.read(request.fields)) ?? nil
-        case .download: server.counters.requests += 1
-        case .answer, .refuse, .backUp: break
+        case .download: count()
+        case .answer, .refuse, .inquire, .backUp: break
         }
         return (errand, subject, access)
     }
 
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {
-        request.response(answer, in: server.context(of: request.message))
+        let context = AnswerContext(
+            request: request.message, isAlone: facts.isAlone, leader: server.view.leader,
+            live: server.view.live, index: facts.index)
+        return request.response(answer, in: context)
     }
 
     func response(_ problem: HTTPProblem) -> HTTPResponse { problem.response }
     func date(in interval: Interval) -> String {
-        interval == .zero ? server.date : ImageEdge.date(in: interval)
+        interval == .zero ? server.date(at: now) : ImageEdge.date(in: interval)
     }
     func fields(about subject: HTTPSubject) -> HTTPFields { ImageEdge.fields }
-    var backup: Backup { server.node.backup }
-    var hasLeader: Bool { server.node.raft.leader != nil }
-    var mayListRooms: Bool { server.lists < LiveNode.mostLists }
+    var backup: Backup { fetched[0] }
+    var hasLeader: Bool { server.view.leader != nil }
+    var mayListRooms: Bool {
+        server.budgets.lists.load(ordering: .relaxed) < ClientBudgets.mostLists
+    }
 }
 
 extension ClientConnection: HTTPHost {
@@ -324,26 +379,11 @@ extension ClientConnection: HTTPHost {
         return known.access
     }
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access? {
-        try server.access(by: token, from: stream.peerAddress)
+        try server.access(by: token, from: id)
     }
-    func refusal(of question: ServiceMessage, by access: Access?) -> HTTPProblem? {
-        server.refusal(of: question, by: access, from: stream.peerAddress)
+    func methods(at path: [String]) -> [HTTPMethod] { LiveNode.methods(at: path) }
+    func calls(in body: [UInt8]) -> RPCRequest {
+        let federation = server.settings.federation
+        return RPCRequest(RPCPlan(reading: body), to: federation.name, at: federation.address)
     }
-    func respond(
-        _ request: HTTPRequest, by access: Access?, at path: ArraySlice<String>,
-        allowed: inout [HTTPMethod]
-    ) -> HTTPResponse? {
-        server.respond(
-            request, by: access, from: stream.peerAddress, at: path, allowed: &allowed)
-    }
-    func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
-        server.counters.requests += 1
-        return server.answerFromCopy(request)
-    }
-    func refusalOfBackup(_ request: HTTPRequest, by access: Access?) -> HTTPResponse? {
-        let refusal = server.refusalOfBackup(request, by: access, from: stream.peerAddress)
-        if refusal == nil { server.noteBackup(by: access?.caller, to: stream.peerAddress) }
-        return refusal
-    }
-    func calls(in body: [UInt8]) -> RPCRequest { server.calls(in: body) }
 }

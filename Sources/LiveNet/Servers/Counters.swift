@@ -29,6 +29,16 @@ struct Counters {
 
     subscript(mark: Mark) -> UInt64 { marks[Int(mark.rawValue)] }
 
+    /// Adds what a loop of clients has counted.
+    mutating func add(_ loop: Counters) {
+        connections += loop.connections
+        requests += loop.requests
+        unauthenticated += loop.unauthenticated
+        calls += loop.calls
+        answers.add(loop.answers)
+        for place in marks.indices { marks[place] += loop.marks[place] }
+    }
+
     mutating func count(_ taken: MarkSet) {
         for mark in taken { marks[Int(mark.rawValue)] += 1 }
     }

@@ -20,17 +20,16 @@ final class FrameConnection: Caller, StreamHandler {
     /// Where clients listen for answers that do not say where.
     private static let answerPort: UInt16 = 7100
 
-    private override init(_ stream: Stream, _ server: LiveNode) {
+    private override init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
         frames = UploadFrames(server.settings.clientKey)
         acceptedAt = server.loop.now
         conversation = FrameConversation(at: acceptedAt)
-        super.init(stream, server)
+        super.init(stream, id, server)
     }
 
     /// Begins to serve an accepted stream.
-    static func accept(_ stream: Stream, _ server: LiveNode) {
-        let connection = FrameConnection(stream, server)
-        connection.register()
+    static func accept(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
+        let connection = FrameConnection(stream, id, server)
         stream.start(connection)
         connection.schedule()
     }
@@ -43,14 +42,12 @@ final class FrameConnection: Caller, StreamHandler {
         first = known
         // A frame's length begins with a small byte, and a method of HTTP with a letter.
         if known[0] >= UInt8(ascii: "A"), known[0] <= UInt8(ascii: "Z") {
-            forget()
-            return ClientConnection.accept(stream, .http, server, leftover: known)
+            return ClientConnection.accept(stream, id, .http, server, leftover: known)
         }
         guard known.count >= 8 else { return }
         first = nil
         if Array(known[4..<8]) == SecureChannel.magic {
-            forget()
-            server.links.accept(stream, leftover: known)
+            handToMembers(leftover: known)
         } else if server.settings.access == .closed, server.settings.clientKey == .none {
             refuse("a closed cluster takes images in frames only with ENCRYPTION_KEY")
         } else {
@@ -71,17 +68,11 @@ final class FrameConnection: Caller, StreamHandler {
 
     func stream(_ stream: Stream, backlog bytes: Int) {}
 
-    func stream(_ stream: Stream, closed end: StreamEnd) { forget() }
-
-    private func forget() {
-        _ = server.intake.change(&heldBytes, to: 0)
-        disconnected()
-        unregister()
-    }
+    func stream(_ stream: Stream, closed end: StreamEnd) { unregister() }
 
     private func refuse(_ reason: String) {
-        server.logRarely(
-            .warning, "a client on the TCP port is refused",
+        server.warnRarely(
+            "a client on the TCP port is refused",
             ["from": .text(stream.peerAddress ?? "unknown"), "why": .text(reason)])
         stream.close()
     }
@@ -89,8 +80,7 @@ final class FrameConnection: Caller, StreamHandler {
     private func schedule() {
         let due = first == nil ? conversation.deadline : acceptedAt + Self.patience
         guard let due, !stream.isClosed else { return }
-        server.edgeTimers.schedule(id, at: due)
-        server.updateDeadline()
+        server.schedule(id, at: due)
     }
 
     override func onTimer() {
@@ -102,28 +92,18 @@ final class FrameConnection: Caller, StreamHandler {
 
     override func close(_ reason: CloseReason) { stream.closeAfterFlush() }
 
-    override func take(answer: ServerMessage) -> Bool {
-        step(.answer(answer))
-        return true
-    }
+    override func take(answer: ServerMessage, _ facts: AnswerFacts) { step(.answer(answer)) }
 
     // MARK: Effects
 
     private func step(_ event: FrameEvent) {
-        let isInner = !outbox.effects.isEmpty
         conversation.step(event, at: server.loop.now, into: &outbox)
-        // The answers of the node to what is asked here come while the effects are performed.
-        guard !isInner else { return }
-        var place = 0
-        while place < outbox.effects.count {
-            perform(outbox.effects[place])
-            place += 1
-        }
+        for effect in outbox.effects { perform(effect) }
         outbox.removeAll()
         if conversation.wantsBytes { stream.resumeReading() } else { stream.pauseReading() }
         schedule()
         let held = frames.heldBytes + conversation.heldBytes
-        guard server.intake.change(&heldBytes, to: held) else {
+        guard server.budgets.intake.change(&heldBytes, to: held) else {
             server.noteIntake()
             return refuse("too many images are under way")
         }
@@ -133,9 +113,9 @@ final class FrameConnection: Caller, StreamHandler {
         switch effect {
         case .tellLeader: tellLeader()
         case .begin(let image): begin(image)
-        case .ask(let request): server.step(.request(id, .images(request)))
+        case .ask(let request): server.tell(.request(id, .images(request)))
         case .piece(let bytes):
-            server.step(.request(id, .images(.piece(bytes, hash: sha256(bytes)))))
+            server.tell(.request(id, .images(.piece(bytes, hash: sha256(bytes)))))
         case .finished(let image, let error): finish(image, error)
         case .refuse(let reason): refuse(reason)
         case .close: stream.closeAfterFlush()
@@ -143,14 +123,10 @@ final class FrameConnection: Caller, StreamHandler {
     }
 
     private func begin(_ image: UploadedImage) {
-        if server.settings.clientKey == .none, !server.hasWarnedOfKey {
-            server.hasWarnedOfKey = true
-            server.log.warning(
-                "no ENCRYPTION_KEY: whoever is on the way can read the images of clients")
-        }
+        if server.settings.clientKey == .none { server.onNode { $0.warnOfPlainFrames() } }
         connected()
         if server.settings.access != .open, server.settings.clientKey != .none {
-            server.step(.access(id, .forFrames, lasts: false))
+            server.tell(.access(id, .forFrames, lasts: false))
         }
         let host = (stream.peerAddress ?? "").prefix { $0 != ":" }
         let user = image.user.isEmpty ? String(host) : image.user
@@ -160,13 +136,13 @@ final class FrameConnection: Caller, StreamHandler {
             length: UInt64(image.bytes.count),
             name: "\(user)_\(at.milliseconds / 1_000).\(ending ?? "bin")",
             metadata: "", at: at)
-        server.step(.request(id, .service(.image(image.id, .make(new)), request: nil)))
+        server.tell(.request(id, .service(.image(image.id, .make(new)), request: nil)))
     }
 
     // MARK: Answers
 
     private func tellLeader() {
-        let coordinator = server.node.state.images.coordinator
+        let coordinator = server.view.coordinator
         say("LeaderInfo") {
             $0.key("leader_id")
             if let node = coordinator?.node { $0.value(Int(node.rawValue)) } else { $0.null() }

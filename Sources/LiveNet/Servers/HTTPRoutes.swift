@@ -4,45 +4,42 @@ import Protocols
 
 /// What a node answers about itself: health, status, metrics.
 extension LiveNode {
-    /// Answers requests about the node itself; nil if the path is not one of these, or has other methods.
-    func respond(
-        _ request: HTTPRequest, by access: Access?, from address: String?,
-        at path: ArraySlice<String>,
-        allowed: inout [HTTPMethod]
-    ) -> HTTPResponse? {
-        for route in Self.routes where path.elementsEqual(route.path) {
-            allowed.append(route.method)
-            guard route.method.answers(request.method) else { continue }
-            if !request.isForEverybody,
-                let problem = refusal(
-                    of: need(of: route), by: access, from: address)
-            {
-                return problem.response
+    /// The methods that a path about the node itself takes.
+    static func methods(at path: [String]) -> [HTTPMethod] {
+        routes.filter { $0.path == path }.map(\.method)
+    }
+
+    /// Says what becomes of a request that only the node can answer.
+    func decide(_ inquiry: HTTPInquiry, by access: Access?, from id: ConnectionID) -> HTTPErrand {
+        let address = clients.address(of: id)
+        switch inquiry {
+        case .copy(let request):
+            if let problem = refusal(of: request.message, by: access, from: address) {
+                return .refuse(problem)
             }
-            return route.answer(self)(request)
+            return .answer(answerFromCopy(request))
+        case .status(let request, let path):
+            let found = Self.routes.first { $0.path == path && $0.method.answers(request.method) }
+            guard let route = found else { preconditionFailure("no route for \(path)") }
+            if !request.isForEverybody,
+                let problem = refusal(of: need(of: route), by: access, from: address)
+            {
+                return .refuse(problem)
+            }
+            return .answer(route.answer(self)(request))
+        case .backup:
+            let everything = Need(Need.everything, nil, isWrite: false)
+            if let problem = refusal(of: everything, by: access, from: address) {
+                return .refuse(problem)
+            }
+            if let why = node.notReady { return .answer(notReady(why)) }
+            noteBackup(by: access?.caller, to: address)
+            return .backUp
         }
-        return nil
     }
 
     private func need(of route: Route) -> Need {
         Need(Need.node, settings.node.description, isWrite: route.method == .post)
-    }
-
-    /// The response if no backup can be made now; nil if one can.
-    func refusalOfBackup(
-        _ request: HTTPRequest, by access: Access?, from address: String?
-    ) -> HTTPResponse? {
-        let everything = Need(Need.everything, nil, isWrite: false)
-        if let problem = refusal(of: everything, by: access, from: address) {
-            return problem.response
-        }
-        return node.isReady ? nil : ready(request)
-    }
-
-    /// Reads the calls of an XML-RPC request.
-    func calls(in body: [UInt8]) -> RPCRequest {
-        RPCRequest(
-            RPCPlan(reading: body), to: settings.federation.name, at: settings.federation.address)
     }
 
     private struct Route {
@@ -124,21 +121,20 @@ extension LiveNode {
                 ).utf8))
     }
 
-    /// What is known when a service's answer to a request goes out.
-    func context(of request: ServiceMessage) -> AnswerContext {
-        AnswerContext(
-            request: request, isAlone: outbox.marks.contains(.readAlone), leader: node.raft.leader,
-            live: { [unowned self] in look { $0.liveMembers } },
-            index: { [unowned self] in node.state.fingerprint(of: request) })
-    }
-
     /// Answers a query from this node's copy of the state. `Age` says how old the copy may be.
-    func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
+    private func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
+        counters.requests += 1
         let now = loop.now
         guard let age = look({ $0.copyAge(at: now) }),
             let answer = look({ $0.answer(request.message, at: now) })
         else { return HTTPProblem(.unavailable).response }
-        var response = request.response(answer, in: context(of: request.message))
+        let context = look {
+            AnswerContext(
+                request: request.message, isAlone: false, leader: $0.raft.leader,
+                live: $0.liveMembers,
+                index: answer.indexedQuery.map($0.state.fingerprint) ?? 0)
+        }
+        var response = request.response(answer, in: context)
         response.fields.append("Age", "\((age.milliseconds + 999) / 1_000)")
         return response
     }
@@ -173,21 +169,21 @@ extension LiveNode {
         if node.notReady == .diskStalled {
             return problem(.serviceUnavailable, "Not healthy", text(of: .diskStalled))
         }
-        return .json { writer in
-            writer.field("status", "ok")
-            writer.field("node", "\(settings.node)")
-        }
+        return .healthy(settings.node)
     }
 
     private func ready(_ request: HTTPRequest) -> HTTPResponse {
-        guard let why = node.notReady else { return .json { $0.field("status", "ready") } }
-        return problem(.serviceUnavailable, "Not ready", text(of: why))
+        node.notReady.map(notReady) ?? .json { $0.field("status", "ready") }
+    }
+
+    private func notReady(_ why: NotReady) -> HTTPResponse {
+        problem(.serviceUnavailable, "Not ready", text(of: why))
     }
 
     /// What the node does, in a line for people.
     var summary: String {
         node.notReady.map(text(of:))
-            ?? "\(node.raft.role.name) of \(node.members.count) members, \(connections.count) clients"
+            ?? "\(node.raft.role.name) of \(node.members.count) members, \(clients.count) clients"
     }
 
     private func text(of why: NotReady) -> String {

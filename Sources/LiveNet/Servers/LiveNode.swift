@@ -5,7 +5,7 @@ import Protocols
 /// Drives one `Node` in the real world: brings it events, performs its effects.
 ///
 /// ## Overview
-/// Everything happens on the loop's thread. An event is stepped with the time at which it is
+/// Everything here happens on the loop's thread; `ClientLoop`s serve the clients. An event is stepped with the time at which it is
 /// handled; its effects are performed at once, in order. Streams and storage gather what they are
 /// given until the loop's turn ends, so that a turn's messages leave in one write and its log
 /// records in one sync.
@@ -17,35 +17,25 @@ public final class LiveNode: PeerLinkOwner {
     let log: Log
     let settings: NodeSettings
     let storage: Storage
-    let reader = JSONReader()
     /// The node itself, for status.
     public private(set) var node: Node
     var links: PeerLinks!
     var federation: FederationLinks!
-    var connections = SlotMap<Caller>()
-    var edgeTimers = TimerHeap<Instant, ConnectionID>()
+    private(set) var clients: ClientLoops!
+    /// How many steps there were when the loops were last shown the cluster.
+    private var shownSteps: UInt64 = 0
     var counters = Counters()
     private var listeners: [Listener] = []
-    private let admission = Admission()
-    /// What clients have begun to send and not finished.
-    var intake = IntakeBudget()
-    /// The bytes of answers over HTTP that clients have not read.
-    var unread = IntakeBudget(limit: 256 << 20)
-    /// How many lists of rooms are on their way to other clusters. Each may have 12 MB.
-    var lists = 0
-    static let mostLists = 8
+    private let admission: Admission
     var rareLines = RareLines()
     var hasWarnedOfKey = false
-    /// Verifies clients' tokens.
-    let keys: AccessKeys
     /// What clients need who encrypt; nil if there is no certificate.
     private var certificate: TLSContext?
-    private(set) var outbox = Outbox<NodeEffect>()
+    private var outbox = Outbox<NodeEffect>()
     /// Events that effects caused while they were performed.
     private var caused: [NodeEvent] = []
     private var isPerforming = false
     private var wallSentAt = Instant.zero
-    private var dateNow: (seconds: Int64, text: String) = (-1, "")
     /// Writes to the log that are not durable yet, and since when.
     private var writing: [(token: PersistToken, since: Instant)] = []
     private var recorder: Recorder?
@@ -72,6 +62,9 @@ public final class LiveNode: PeerLinkOwner {
     public init(loop: Loop, log: Log, settings: NodeSettings) throws(StartError) {
         self.loop = loop
         self.log = log
+        admission = Admission(threads: settings.threads)
+        let starting = StartingNode(settings)
+        defer { starting.stop() }
         let opened: OpenedStorage
         do {
             opened = try Storage.open(
@@ -84,8 +77,6 @@ public final class LiveNode: PeerLinkOwner {
         let settings = settings.of(opened.identity.node)
         self.settings = settings
         LiveNode.tell(of: opened, settings, log)
-        keys = AccessKeys(
-            cluster: settings.keySource == .cluster ? settings.key : nil, issuers: settings.issuers)
         var configuration = NodeConfiguration(
             id: settings.node, members: settings.members.map(\.id),
             incarnation: opened.identity.incarnation, boot: opened.identity.boot,
@@ -123,17 +114,19 @@ public final class LiveNode: PeerLinkOwner {
             onResult: { [unowned self] in step(.called($0, $1)) })
         recorder = Recorder.begin(settings, log: log, node, opened.durable, now: now)
         attach()
+        starting.stop()
         do { try listen() } catch {
             _ = storage.close()
             images.stop()
             recorder?.close(node)
             throw StartError("\(error)")
         }
+        startClients()
         log.info(
             "Node server ready",
             [
                 "node": "\(settings.node)", "boot": .int(opened.identity.boot.rawValue),
-                "members": .int(settings.members.count),
+                "members": .int(settings.members.count), "threads": .int(settings.threads),
                 "data_dir": .text(settings.dataDirectory),
             ])
         noteDescriptors(admission)
@@ -178,31 +171,36 @@ public final class LiveNode: PeerLinkOwner {
     }
 
     private func listen() throws(ListenError) {
-        func open(
-            _ endpoint: Endpoint?, _ name: String, _ kind: EdgeKind,
-            _ accept: @escaping (Stream) -> Void
-        ) throws(ListenError) {
-            guard let endpoint else { return }
+        let ports: [(Endpoint?, name: String, ClientPort)] = [
+            (settings.webSocket, "WebSocket", .webSocket), (settings.http, "HTTP", .http),
+            (settings.xmlRPC, "XML-RPC", .xmlRPC), (settings.tcp, "TCP", .frames),
+        ]
+        for case (let endpoint?, let name, let port) in ports {
+            let most = admission.maximum(port == .webSocket ? .webSocket : .http)
             listeners.append(
                 try Listener.listen(
                     loop: loop, host: endpoint.host, port: endpoint.port
                 ) { [unowned self] stream in
-                    guard connections.count < admission.maximum(kind) else { return refuse(stream) }
-                    stream.certificate = certificate
-                    accept(stream)
+                    guard clients.count < most else { return refuse(stream) }
+                    clients.accept(stream, at: port, certificate)
                 })
             log.info("\(name) server started", ["address": "\(endpoint)"])
         }
-        try open(settings.webSocket, "WebSocket", .webSocket) { [unowned self] in
-            ClientConnection.accept($0, .webSocket, self)
+    }
+
+    private func startClients() {
+        clients = ClientLoops(loop: loop, log: log, settings: settings)
+        loop.onMail { [unowned self] in
+            showCluster()
+            clients.exchange(with: self)
         }
-        try open(settings.http, "HTTP", .http) { [unowned self] in
-            ClientConnection.accept($0, .http, self)
-        }
-        try open(settings.xmlRPC, "XML-RPC", .http) { [unowned self] in
-            ClientConnection.accept($0, .http, takesCalls: true, self)
-        }
-        try open(settings.tcp, "TCP", .http) { [unowned self] in FrameConnection.accept($0, self) }
+    }
+
+    /// Answers name the leader, and tokens must not be revoked.
+    private func showCluster() {
+        guard shownSteps != counters.steps else { return }
+        shownSteps = counters.steps
+        clients.show(ClusterView(of: &node))
     }
 
     /// Reads the certificate again; those who are connected keep what they have.
@@ -221,14 +219,6 @@ public final class LiveNode: PeerLinkOwner {
             .warning, "connections are refused: too few files may be open (ulimit -n)",
             ["allowed": .int(admission.descriptors)])
         stream.close()
-    }
-
-    /// A client's unfinished request or message was refused, for there are too many of them.
-    func noteIntake() {
-        logRarely(
-            .warning,
-            "unfinished requests and messages are refused: they take too much memory together",
-            ["limit_bytes": .int(intake.limit)])
     }
 
     /// Logs what clients can bring about at will: once in ten seconds, with how often it was so far.
@@ -259,7 +249,7 @@ public final class LiveNode: PeerLinkOwner {
             stepNow(caused[position])
             position += 1
         }
-        caused.removeAll(keepingCapacity: true)
+        if position > 0 { caused.removeAll(keepingCapacity: true) }
         isPerforming = false
         updateDeadline()
     }
@@ -271,34 +261,8 @@ public final class LiveNode: PeerLinkOwner {
         node.step(event, at: now, into: &outbox)
         if let recorder, recorder.stepped(outbox.effects) { recorder.endBlock(node) }
         counters.count(outbox.marks)
-        performEffects()
+        for position in outbox.effects.indices { perform(outbox.effects[position]) }
         outbox.removeAll()
-    }
-
-    /// Performs the effects in order. What the same clients are to hear one after the other becomes one text
-    /// that their streams share: when thousands leave a room at once, thousands hear of each of them.
-    private func performEffects() {
-        var news: (receivers: [ConnectionID], text: OutgoingText)?
-        func deliver() {
-            guard let receivers = news?.receivers, var text = news?.text else { return }
-            news = nil
-            for receiver in receivers { connections[receiver]?.send(&text) }
-        }
-        for effect in outbox.effects {
-            guard case .deliver(let receivers, let message) = effect else {
-                deliver()
-                perform(effect)
-                continue
-            }
-            counters.deliveries += UInt64(receivers.count)
-            if news?.receivers == receivers {
-                news?.text.append(encoded(message))
-            } else {
-                deliver()
-                news = (receivers, OutgoingText(encoded(message)))
-            }
-        }
-        deliver()
     }
 
     private func noteDurable(_ token: PersistToken) {
@@ -312,22 +276,12 @@ public final class LiveNode: PeerLinkOwner {
         writing.removeFirst(done)
     }
 
-    /// The most connections whose time limits are looked at before the streams are flushed.
-    private static let timersOfARound = 64
-
     /// Tells the node what the wall clock shows; before client events, and once a second.
     func stepWallClock() {
         let now = loop.now
         guard now - wallSentAt >= .milliseconds(5) else { return }
         wallSentAt = now
         step(.wallClock(loop.wallTime))
-    }
-
-    /// The time as HTTP writes it (RFC 9110, 6.6.1); the text is made once a second.
-    var date: String {
-        let seconds = loop.wallTime.milliseconds / 1_000
-        if dateNow.seconds != seconds { dateNow = (seconds, ImageEdge.date(in: .zero)) }
-        return dateNow.text
     }
 
     /// Members may have moved.
@@ -345,12 +299,6 @@ public final class LiveNode: PeerLinkOwner {
             }
             step(.tick)
         }
-        // What else is due comes with the next round, so that pings of thousands of clients do not
-        // keep the loop from its sockets.
-        for _ in 0..<Self.timersOfARound {
-            guard let (id, _) = edgeTimers.popFirst(through: now) else { break }
-            connections[id]?.onTimer()
-        }
         links.onDeadline(now)
         if let recorder, recorder.deadline <= now { recorder.handOver(node, now) }
         updateDeadline()
@@ -358,7 +306,6 @@ public final class LiveNode: PeerLinkOwner {
 
     func updateDeadline() {
         var earliest = node.deadline ?? .distantFuture
-        if let time = edgeTimers.next { earliest = min(earliest, time) }
         earliest = min(earliest, links.deadline)
         if let recorder { earliest = min(earliest, recorder.deadline) }
         loop.setDeadline(earliest)
@@ -372,17 +319,13 @@ public final class LiveNode: PeerLinkOwner {
             storage.persist(write, token)
         case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
         case .compactLog(let index): storage.compact(through: index)
-        case .reply(let connection, let message):
-            report(message)
-            guard let client = connections[connection], !client.take(answer: message) else {
-                return
+        case .reply(let id, let message): reply(id, message)
+        case .deliver(let receivers, let message):
+            counters.deliveries += UInt64(receivers.count)
+            for id in clients.deliver(message, to: receivers) {
+                step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
             }
-            var answer = encoded(message)
-            client.complete(&answer)
-            var text = OutgoingText(answer)
-            client.send(&text)
-        case .deliver: preconditionFailure("performEffects delivers")
-        case .close(let connection, let reason): connections[connection]?.close(reason)
+        case .close(let id, let reason): clients.onLoop(of: id) { $0[id]?.close(reason) }
         case .call(let id, let cluster, let call, let context):
             federation.call(id, cluster, call, context)
         case .abandonCall(let id): federation.abandon(id)
@@ -392,18 +335,15 @@ public final class LiveNode: PeerLinkOwner {
         }
     }
 
-    private func encoded(_ message: ServerMessage) -> [UInt8] {
-        var text: [UInt8] = []
-        ChatJSON.encode(message, in: cluster, into: &text)
-        return text
-    }
-
-    /// What some answers say of the cluster besides what the node decided.
-    private var cluster: ChatJSON.Cluster {
-        let (available, members) = look { ($0.liveMembers, $0.members) }
-        return ChatJSON.Cluster(
-            node: settings.node, available: available,
-            unavailable: members.filter { !available.contains($0) })
+    private func reply(_ id: ConnectionID, _ message: ServerMessage) {
+        report(message)
+        var facts = AnswerFacts(isAlone: outbox.marks.contains(.readAlone))
+        if case .answered(let answer) = message, let query = answer.indexedQuery {
+            facts.index = look { $0.state.fingerprint(of: query) }
+        }
+        clients.reply(id, message, facts)
+        // The next batch of history waits until the loop has said how much of this one the client took.
+        if message.isHistory, caused.last != .backlog(id, bytes: 1) { step(.backlog(id, bytes: 1)) }
     }
 
     /// Reads computed properties of the node. Without `inout`, each would first copy the node, which takes
@@ -471,7 +411,7 @@ public final class LiveNode: PeerLinkOwner {
         isDraining = true
         log.info(
             "draining: handing over and closing clients with 1012",
-            ["connections": .int(connections.count)])
+            ["connections": .int(clients.count)])
         manager?.tell("STOPPING=1")
         for listener in listeners { listener.close() }
         listeners = []
@@ -494,7 +434,8 @@ public final class LiveNode: PeerLinkOwner {
         for listener in listeners { listener.close() }
         // What was written last, such as close frames, is given a moment to leave.
         let patience = loop.now + .milliseconds(300)
-        while connections.count > 0, loop.now < patience { loop.runOnce(waiting: false) }
+        while clients.count > 0, loop.now < patience { loop.runOnce(waiting: false) }
+        clients.stop()
         links.close()
         federation.close()
         redis?.stop()

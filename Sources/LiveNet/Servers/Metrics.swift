@@ -25,14 +25,18 @@ extension LiveNode {
         }
     }
 
+    /// The counters of the node and of all loops together.
+    private var total: Counters { clients.counters.reduce(into: counters) { $0.add($1) } }
+
     private var figures: [Figure] {
-        [
+        let counters = total
+        return [
             Figure("steps_total", counters.steps, "Events that the node has handled."),
             Figure("connections_total", counters.connections, "WebSocket connections opened."),
             Figure(
                 "connections_refused_total", counters.connectionsRefused,
                 "Connections closed at once, for want of descriptors."),
-            Figure("connections", connections.count, "Open connections of clients."),
+            Figure("connections", clients.count, "Open connections of clients."),
             Figure("client_requests_total", counters.requests, "Requests of clients."),
             Figure("rpc_requests_total", counters.calls, "Requests over XML-RPC."),
             Figure(
@@ -134,7 +138,8 @@ extension LiveNode {
     }
 
     private var histograms: [(name: String, Histogram, help: String)] {
-        [
+        let counters = total
+        return [
             ("log_sync_seconds", counters.syncs, "How long the disk took for a batch of the log."),
             (
                 "log_append_seconds", counters.appends,
@@ -167,6 +172,7 @@ extension LiveNode {
             text += histogram.text("parley_\(name)")
         }
         begin("rare_paths_total", "counter", "How often each rare path of the machines was taken.")
+        let counters = total
         for mark in Mark.allCases {
             text += "parley_rare_paths_total{path=\"\(mark)\"} \(counters[mark])\n"
         }
@@ -204,6 +210,12 @@ struct Histogram {
             buckets[place] += 1
             return
         }
+    }
+
+    mutating func add(_ other: Histogram) {
+        count += other.count
+        sum += other.sum
+        for place in buckets.indices { buckets[place] += other.buckets[place] }
     }
 
     /// The lines of the Prometheus format.

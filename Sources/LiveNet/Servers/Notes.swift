@@ -22,6 +22,13 @@ extension LiveNode {
             ])
     }
 
+    /// Warns once that images in frames come unencrypted.
+    func warnOfPlainFrames() {
+        guard !hasWarnedOfKey else { return }
+        hasWarnedOfKey = true
+        log.warning("no ENCRYPTION_KEY: whoever is on the way can read the images of clients")
+    }
+
     func write(_ note: Note) {
         switch note {
         case .waitingForMembers(let missing):
@@ -80,14 +87,14 @@ extension LiveNode {
                 ])
         case .accessRefused(let connection, let caller, let needs, let isRefused):
             noteRefusal(
-                by: caller, from: connections[connection]?.stream.peerAddress, needs: needs,
+                by: caller, from: clients.address(of: connection), needs: needs,
                 isRefused: isRefused)
         case .administered(let connection, let caller, let what):
             log.info(
                 "the cluster is changed",
                 [
                     "by": .text(caller ?? "no token"),
-                    "from": .text(connections[connection]?.stream.peerAddress ?? "unknown"),
+                    "from": .text(clients.address(of: connection)),
                     "what": .text(what),
                 ])
         case .roomsTakenOver(let member, let count):

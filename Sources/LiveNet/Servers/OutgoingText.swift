@@ -1,36 +1,61 @@
 import EdgeCodecs
 import Protocols
 
-/// One text, or several in a row, for any number of clients. The plain and the compressed frames are each
+/// One text, or several in a row, for any number of clients. The plain and the compressed frame of a text are each
 /// made only once, when the first client needs them.
 struct OutgoingText {
-    private let text: [UInt8]
-    /// Texts that the same clients get right after it.
-    private var more: [[UInt8]] = []
-    private lazy var plain = more.reduce(into: Self.plain(text)) { $0 += Self.plain($1) }
-    private var compressed: [UInt8]?
+    /// Pieces of bytes, one behind the other.
+    private struct Row {
+        var bytes: [UInt8] = []
+        /// Where each piece but the first begins.
+        private var starts: [Int] = []
+        private(set) var count = 0
 
-    init(_ text: [UInt8]) { self.text = text }
-
-    /// Adds another text. Call it before `frame`.
-    mutating func append(_ text: [UInt8]) { more.append(text) }
-
-    /// The frames for a client that takes compressed messages, or for one that does not. A text that
-    /// compression would not make shorter is sent to all clients uncompressed.
-    mutating func frame(isCompressed: Bool, _ codec: MessageDeflate) -> [UInt8] {
-        guard isCompressed else { return plain }
-        if let compressed { return compressed }
-        let frames = more.reduce(into: Self.compressed(text, codec)) {
-            $0 += Self.compressed($1, codec)
+        func start(of piece: Int) -> Int {
+            piece == 0 ? 0 : piece < count ? starts[piece - 1] : bytes.count
         }
-        compressed = frames
-        return frames
+
+        mutating func append(_ write: (inout [UInt8]) -> Void) {
+            if count > 0 { starts.append(bytes.count) }
+            count += 1
+            write(&bytes)
+        }
     }
 
-    private static func plain(_ text: [UInt8]) -> [UInt8] { WebSocketFrame.encoded(.text, text) }
+    private var texts = Row()
+    private var plain = Row()
+    private var compressed = Row()
 
-    private static func compressed(_ text: [UInt8], _ codec: MessageDeflate) -> [UInt8] {
-        codec.deflated(text).map { WebSocketFrame.encoded(.text, $0, isCompressed: true) }
-            ?? plain(text)
+    init() {}
+    init(_ text: [UInt8]) { append { $0 = text } }
+
+    /// How many texts there are.
+    var count: Int { texts.count }
+    /// More texts would only make clients wait longer for the first.
+    var isLong: Bool { texts.bytes.count >= 64 << 10 }
+
+    /// Adds a text, which `encode` appends.
+    mutating func append(_ encode: (inout [UInt8]) -> Void) { texts.append(encode) }
+
+    /// The frames of the texts from this one on. With a codec they are compressed, each if that makes it shorter.
+    mutating func frames(from first: Int, _ codec: MessageDeflate?) -> [UInt8] {
+        codec == nil
+            ? Self.frames(of: texts, from: first, &plain, nil)
+            : Self.frames(of: texts, from: first, &compressed, codec)
+    }
+
+    private static func frames(
+        of texts: Row, from first: Int, _ frames: inout Row, _ codec: MessageDeflate?
+    ) -> [UInt8] {
+        if frames.count == 0 { frames.bytes.reserveCapacity(texts.bytes.count + 4 * texts.count) }
+        for piece in frames.count..<texts.count {
+            let text = texts.bytes[texts.start(of: piece)..<texts.start(of: piece + 1)]
+            if let short = codec?.deflated(Array(text)) {
+                frames.append { $0 += WebSocketFrame.encoded(.text, short, isCompressed: true) }
+            } else {
+                frames.append { WebSocketFrame.append(text: text, to: &$0) }
+            }
+        }
+        return first == 0 ? frames.bytes : Array(frames.bytes[frames.start(of: first)...])
     }
 }

@@ -6,6 +6,9 @@ extension NodeSettings {
         limits.stateBytes =
             try source.size("STATE_LIMIT", from: 1 << 20, "a size of at least 1M, as 512M or 2G")
             ?? limits.stateBytes
+        threads =
+            try source.number("THREADS", of: "threads", in: 1...64)
+            ?? Self.threads(cores: usableCores())
         limits.imageQuota = UInt64(
             try source.size("IMAGE_QUOTA", from: 1, "a size, as 500M or 50G") ?? 0)
         limits.inactivityTimeout =
@@ -39,4 +42,8 @@ extension NodeSettings {
         edge.pingInterval = try source.seconds("PING_INTERVAL", in: 1...3_600) ?? .seconds(25)
         edge.pongTimeout = try source.seconds("PING_TIMEOUT", in: 1...3_600) ?? .seconds(20)
     }
+
+    /// One core is left to the node's machine. With two, handing requests over would cost more than it gains; more
+    /// than eight threads would only wait for that machine.
+    static func threads(cores: Int) -> Int { max(1, min(cores - 1, 8)) }
 }

@@ -48,6 +48,8 @@ public struct NodeSettings: Sendable {
     public var limits = NodeLimits()
     /// Bounds and times of one client's connection.
     public var edge = EdgeLimits()
+    /// How many threads serve clients. A single one is the node's own.
+    public var threads = 1
     /// Where the queues are copied to; `nil`: nowhere.
     public var redis: RedisSettings?
     /// Where the node's inputs are recorded; `nil`: nowhere.

@@ -63,6 +63,7 @@ extension Setting {
         .init("image_quota", "50G", "how large all images may be together"),
         .init("raft_heartbeat_ms", "100", "how often a leader says that it is alive"),
         .init("raft_election_ms", "400-800", "how long a silent leader is waited for"),
+        .init("threads", "number", "how many threads serve clients (one less than cores, up to 8)"),
         .init("state_limit", "512M", "the most memory that the replicated state may take"),
         .init(
             "record", "directory",

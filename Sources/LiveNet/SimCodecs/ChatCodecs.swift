@@ -63,7 +63,7 @@ private let httpCodecs = HTTPCodecs(
         request.response(
             answer,
             in: AnswerContext(
-                request: request.message, isAlone: false, leader: nil, live: { [] }, index: { 0 }))
+                request: request.message, isAlone: false, leader: nil, live: [], index: 0))
     },
     problem: { $0.response },
     error: { response in
@@ -86,15 +86,7 @@ private struct SimulatedHost: HTTPHost {
     let wantsTokens = false
     func access(knownBy field: String) -> Access? { nil }
     func access(by token: HTTPToken?) -> Access? { nil }
-    func refusal(of question: ServiceMessage, by access: Access?) -> HTTPProblem? { nil }
-    func respond(
-        _ request: HTTPRequest, by access: Access?, at path: ArraySlice<String>,
-        allowed: inout [HTTPMethod]
-    ) -> HTTPResponse? { nil }
-    func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
-        HTTPProblem(.unavailable).response
-    }
-    func refusalOfBackup(_ request: HTTPRequest, by access: Access?) -> HTTPResponse? { nil }
+    func methods(at path: [String]) -> [HTTPMethod] { [] }
     func calls(in body: [UInt8]) -> RPCRequest {
         RPCRequest(RPCPlan(reading: body), to: ClusterName("node1"), at: nil)
     }

@@ -18,9 +18,6 @@ extension Node {
             of: request.needs(RequestFacts(question), core.state).rights, by: access)
     }
 
-    /// True if a token counts now.
-    public func accepts(_ access: Access) -> Bool { core.refusal(of: [], by: access) == nil }
-
     /// A client has shown a token, or goes on without one.
     mutating func onAccess(_ access: Access?, of connection: ConnectionID, lasts: Bool) {
         guard core.clients.isOpen(connection) else { return }
@@ -28,6 +25,8 @@ extension Node {
         core.clients.setAccess(access, of: connection)
         core.callers.move(from: former, to: access)
         guard core.configuration.access == .closed, lasts else { return }
+        // The driver may have accepted the token just before it was revoked.
+        if let access, core.state.isRevoked(access) { return drop(connection, .noAccess) }
         // It may be in rooms that the new token does not allow: it can join those it may read again. Requests over HTTP
         // that came before on the connection may have been those of others.
         if let former, core.callers.lasts(connection), access.map({ $0.includes(former) }) != true {
@@ -107,6 +106,7 @@ extension Node {
         core.setWallTime(reading)
         guard abs(shift) > 1_000 else { return }
         for connection in core.callers.lasting { core.callers.expect(connection, until: core.now) }
+        endAccess()
     }
 
     /// Ends the connections whose token is over.

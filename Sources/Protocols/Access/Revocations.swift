@@ -24,7 +24,7 @@ public struct Revocations: TableService {
     public static func isList(_ query: Nothing) -> Bool { true }
 
     /// True if the tokens of a caller count no more.
-    func has(_ access: Access) -> Bool {
+    public func has(_ access: Access) -> Bool {
         guard count > 0 else { return false }
         return table[TextKey(access.issuer)] != nil
             || access.user != nil && table[access.callerKey] != nil

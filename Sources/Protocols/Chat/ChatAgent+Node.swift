@@ -15,7 +15,7 @@ extension ChatAgent: ServiceAgent {
         return true
     }
 
-    func facts(of request: ClientRequest, _ node: NodeCore) -> RequestFacts? {
+    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
         guard case .chat(let request) = request else { return nil }
         var facts = RequestFacts(fault: request.fault)
         switch request {
@@ -40,7 +40,7 @@ extension ChatAgent: ServiceAgent {
 
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: inout NodeCore
     ) -> RequestError? {
         guard case .chat(let request) = request else { return nil }
         return refusal(of: request, from: connection, node)

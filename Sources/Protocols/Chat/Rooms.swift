@@ -190,12 +190,10 @@ public struct Rooms: Equatable, Sendable {
         guard isMember(submission.user, of: room, via: connection) else {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
-        // Messages to a mirror go to the room's host.
-        guard table.read(room, { $0.host == nil }) == true else {
-            throw .hostUnavailable
-        }
         var sweepAt: ClusterTime?
-        let sending = change(room) { held in
+        let sending = change(room) { held -> Result<Room.Sent, Refusal> in
+            // Messages to a mirror go to the room's host.
+            guard held.host == nil else { return .failure(.hostUnavailable) }
             let sending = held.send(
                 submission, at: entry.stamp, version: entry.version, limits: limits)
             if held.sweepAt == nil, let oldest = held.keys.oldest {

@@ -37,9 +37,7 @@ public struct ClientEdge: Equatable, Sendable {
     }
 
     /// True when messages may be sent compressed, as long as `isOpen`.
-    public var allowsCompression: Bool {
-        if case .open(let session) = state { session.parser.allowsCompression } else { false }
-    }
+    public var allowsCompression: Bool { standing.allowsCompression }
 
     /// True after `disconnect` or `upgradePeer`, when the machine can be dropped.
     public var isOver: Bool {
@@ -47,37 +45,38 @@ public struct ClientEdge: Equatable, Sendable {
     }
 
     /// False while the driver should not read, since the client sends faster than it is answered.
-    public var wantsBytes: Bool {
-        switch state {
-        case .answering(let answering):
-            answering.parser.bufferedBytes < limits.maximumBacklogBytes
-        case .reading, .open, .closing, .lingering: true
-        case .over: false
-        }
-    }
-
+    public var wantsBytes: Bool { standing.wantsBytes }
     /// The bytes of unfinished requests and messages that the connection holds.
-    public var heldBytes: Int {
-        switch state {
-        case .reading(let reading): reading.parser.heldBytes
-        case .answering(let answering): answering.parser.heldBytes
-        case .open(let session): session.parser.heldBytes
-        case .closing(let closing): closing.parser.heldBytes
-        case .lingering, .over: 0
-        }
-    }
-
+    public var heldBytes: Int { standing.heldBytes }
     /// When the connection wants a tick.
-    public var deadline: Instant? {
+    public var deadline: Instant? { standing.deadline }
+
+    /// All of that with one look at the state.
+    @inline(__always)
+    var standing: Conversation.Standing {
+        var standing = Conversation.Standing()
         switch state {
-        case .reading(let reading): reading.deadline
+        case .reading(let reading):
+            standing.heldBytes = reading.parser.heldBytes
+            standing.deadline = reading.deadline
         case .answering(let answering):
-            answering.parser.isStreaming ? answering.heardAt + limits.bodyTimeout : nil
-        case .over: nil
-        case .open(let session): session.deadline(limits)
-        case .closing(let closing): closing.deadline
-        case .lingering(let deadline): deadline
+            standing.wantsBytes = answering.parser.bufferedBytes < limits.maximumBacklogBytes
+            standing.heldBytes = answering.parser.heldBytes
+            if answering.parser.isStreaming {
+                standing.deadline = answering.heardAt + limits.bodyTimeout
+            }
+        case .open(let session):
+            standing.isOpen = true
+            standing.allowsCompression = session.parser.allowsCompression
+            standing.heldBytes = session.parser.heldBytes
+            standing.deadline = session.deadline(limits)
+        case .closing(let closing):
+            standing.heldBytes = closing.parser.heldBytes
+            standing.deadline = closing.deadline
+        case .lingering(let deadline): standing.deadline = deadline
+        case .over: (standing.isOver, standing.wantsBytes) = (true, false)
         }
+        return standing
     }
 
     /// Decides what an event changes.

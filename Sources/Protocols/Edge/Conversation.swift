@@ -48,20 +48,17 @@ public struct Conversation: Equatable, Sendable {
 
     private var readingDeadline: Instant? { readAt.map { $0 + edge.limits.bodyTimeout } }
 
+    @inline(__always)  // A call would copy the conversation.
     private func look() -> Standing {
-        var standing = Standing()
-        standing.isOpen = edge.isOpen
-        standing.allowsCompression = edge.allowsCompression
-        standing.isOver = edge.isOver
+        var standing = edge.standing
         standing.wantsBytes =
-            edge.isOver || edge.wantsBytes && !isHeldBack && transfer?.isFull != true
+            standing.isOver || standing.wantsBytes && !isHeldBack && transfer?.isFull != true
         standing.awaitsReading =
-            response != nil || isListing && calls == nil || transfer?.awaitsReading == true
+            response.isThere || isListing && !calls.isThere || transfer?.awaitsReading == true
         standing.isListing = isListing
-        standing.heldBytes = edge.heldBytes
         // Images are read from the disk no faster than the client takes them.
-        standing.unreadBytes = edge.isOpen || transfer != nil ? 0 : unread
-        standing.deadline = earliest(edge.deadline, readingDeadline)
+        standing.unreadBytes = standing.isOpen || transfer.isThere ? 0 : unread
+        standing.deadline = earliest(standing.deadline, readingDeadline)
         return standing
     }
 
@@ -81,12 +78,14 @@ public struct Conversation: Equatable, Sendable {
         case .edge(.tick) where readingDeadline.map { $0 <= now } ?? false: cut()
         case .edge(let event): drive(event, codec)
         case .answer(let answer): hear(answer, codec)
+        case .decided(let errand):
+            let isAwaited = question.take().isThere || errand != .backUp
+            if isAwaited, !edge.isOver { run(errand, codec) }
         case .unread(let bytes): onUnread(bytes, codec)
         case .verified(let isRight): perform(transfer?.verified(isRight) ?? [], codec)
         case .close(let reason): close(reason, codec)
         }
-        while let response, unread + written <= edge.limits.maximumUnreadBytes {
-            self.response = nil
+        while unread + written <= edge.limits.maximumUnreadBytes, let response = response.take() {
             drive(.respond(response), codec)
         }
         standing = look()
@@ -147,12 +146,14 @@ public struct Conversation: Equatable, Sendable {
         var inner = Outbox<EdgeEffect>()
         edge.step(event, at: now, into: &inner)
         out.merge(inner.marks)
-        var effects = inner.effects[...]
-        while let effect = effects.popFirst() {
-            if case .write(let bytes) = effect, case .refused? = effects.first {
+        let effects = inner.effects
+        for place in effects.indices {
+            if place + 1 < effects.count, case .refused = effects[place + 1],
+                case .write(let bytes) = effects[place]
+            {
                 take(.write(dated(bytes, codec)), codec)
             } else {
-                take(effect, codec)
+                take(effects[place], codec)
             }
         }
     }
@@ -198,6 +199,7 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func cut() {
+        question = nil
         leave()
         out.emit(.cut)
     }
@@ -215,7 +217,15 @@ public struct Conversation: Equatable, Sendable {
             connect()
             out.emit(.access(caller))
         }
+        run(errand, codec)
+    }
+
+    private mutating func run(_ errand: HTTPErrand, _ codec: any ConversationCodec) {
         switch errand {
+        case .inquire(let inquiry):
+            // The node is asked more for a backup: not if it has ended the conversation by then.
+            question = inquiry == .backup ? errand : nil
+            out.emit(.inquire(inquiry, by: access))
         case .answer(let response): respond(response, codec)
         case .refuse(let problem): refuse(problem, codec)
         case .ask(let request): ask(request.asked, for: errand)
@@ -271,8 +281,7 @@ public struct Conversation: Equatable, Sendable {
         case .images(let reply): return perform(transfer?.hear(reply) ?? [], codec)
         case .answered, .serviceFailed, .failed, .sessionOpened, .chat: break
         }
-        guard let question else { return }
-        self.question = nil
+        guard let question = question.take() else { return }
         switch (question, answer) {
         case (.ask(let request), .serviceFailed(_, _, .forbidden)):
             refuse(.forbidden(request.message), codec)
@@ -330,6 +339,8 @@ public struct Conversation: Equatable, Sendable {
             case .refuse(let problem, let offset):
                 var response = codec.response(problem)
                 if let offset { response.fields.append("Upload-Offset", "\(offset)") }
+                // What the node says about the upload until it hears of this must not be taken for the next one.
+                response.closes = problem.status == ImageTransfer.wrongChecksum
                 transfer = nil
                 respond(response, codec)
             case .send(let bytes): drive(.respondPart(bytes), codec)
@@ -358,8 +369,9 @@ public struct Conversation: Equatable, Sendable {
     }
 
     /// Answers the request that was read last, as soon as the client has read enough.
-    private mutating func respond(_ response: HTTPResponse, _ codec: any ConversationCodec) {
-        var response = response
+    private mutating func respond(
+        _ response: consuming HTTPResponse, _ codec: any ConversationCodec
+    ) {
         response.fields.append("Date", codec.date(in: .zero))
         if subject != .other {
             for (name, value) in codec.fields(about: subject).pairs {
@@ -374,6 +386,12 @@ public struct Conversation: Equatable, Sendable {
         }
         self.response = response
     }
+}
+
+extension Optional {
+    /// The same as `!= nil`, which for an `Equatable` value first copies it.
+    @inline(__always)
+    fileprivate var isThere: Bool { if case .some = self { true } else { false } }
 }
 
 extension Conversation {
@@ -406,6 +424,8 @@ public enum ConversationEvent: Equatable, Sendable {
     case edge(EdgeEvent)
     /// The node answers what was asked last.
     case answer(ServerMessage)
+    /// The node says what becomes of the request that it was asked about.
+    indirect case decided(HTTPErrand)
     /// So many bytes that were written have not been taken by the client.
     case unread(bytes: Int)
     /// The pieces of an upload have the checksum that the client has named, or another one.
@@ -424,6 +444,8 @@ public enum ConversationEffect: Equatable, Sendable {
     case access(Access?)
     /// Ask the node; what it answers comes back as `answer`.
     indirect case ask(ClientRequest)
+    /// Ask the node what becomes of this request of this caller, and step `decided`.
+    indirect case inquire(HTTPInquiry, by: Access?)
     /// Hand a piece of an image to the node, with its hash.
     case piece([UInt8])
     /// Compare the pieces with the checksum that the client has named, and step `verified`.

@@ -7,14 +7,14 @@ extension HTTP1Parser {
         else { throw .badRequestLine }
         let methodBytes = buffer[line.lowerBound..<first]
         guard methodBytes.allSatisfy(HTTP1Parser.isTokenByte) else { throw .badRequestLine }
-        let version = try parseVersion(buffer[(last + 1)..<line.upperBound])
+        let version = try Self.parseVersion(buffer[(last + 1)..<line.upperBound])
         guard let method = HTTPMethod(methodBytes) else { throw .unknownMethod }
         draft.method = method
         draft.version = version
         try parseTarget((first + 1)..<last)
     }
 
-    func parseVersion(_ bytes: ArraySlice<UInt8>) throws(HTTP1Error) -> HTTPVersion {
+    static func parseVersion(_ bytes: ArraySlice<UInt8>) throws(HTTP1Error) -> HTTPVersion {
         let base = bytes.startIndex
         guard bytes.count == 8, bytes.prefix(5).elementsEqual("HTTP/".utf8),
             HTTP1Parser.isDigit(bytes[base + 5]), bytes[base + 6] == UInt8(ascii: "."),

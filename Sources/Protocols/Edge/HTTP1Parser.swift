@@ -57,7 +57,7 @@ public struct HTTP1Parser: Equatable, Sendable {
     /// What `HTTP1ResponseParser` knows of the response under construction; `nil` for requests.
     var response: ResponseHead?
 
-    static let emptyDraft = HTTPRequest(method: .get, target: "")
+    static var emptyDraft: HTTPRequest { HTTPRequest(method: .get, target: "") }
 
     /// Makes a parser for a new connection.
     public init(limits: HTTP1Limits = HTTP1Limits()) { self.limits = limits }
@@ -106,7 +106,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         do {
             while true {
                 if let step = try advance() {
-                    if step == .needsBytes { compact() }
+                    if case .needsBytes = step { compact() }
                     return step
                 }
             }
@@ -160,7 +160,7 @@ public struct HTTP1Parser: Equatable, Sendable {
     private mutating func readFieldLine() throws(HTTP1Error) -> Step? {
         guard let (name, value) = try nextField() else { return .needsBytes }
         if !name.isEmpty {
-            draft.fields.append(buffer[name], buffer[value])
+            draft.fields.append(name: name, value: value, in: buffer)
             return nil
         }
         if response != nil { return try finishResponseHead() }
@@ -265,9 +265,9 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     /// Ends the message under construction; a response's fields and body come as a request's.
     mutating func finishRequest() -> Step {
-        let step = isStreaming ? Step.end : .request(draft)
+        let request = exchange(&draft, with: HTTP1Parser.emptyDraft)
+        let step = isStreaming ? Step.end : .request(request)
         isStreaming = false
-        draft = HTTP1Parser.emptyDraft
         phase = response == nil ? .requestLine(skippedEmptyLine: false) : .statusLine
         if start == buffer.count { releaseAll() }
         return step

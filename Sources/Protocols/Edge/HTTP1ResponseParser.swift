@@ -75,7 +75,7 @@ extension HTTP1Parser {
             buffer.hasNoControls(in: line)
         else { throw .badStatusLine }
         do {
-            draft.version = try parseVersion(buffer[line.lowerBound..<line.lowerBound + 8])
+            draft.version = try Self.parseVersion(buffer[line.lowerBound..<line.lowerBound + 8])
         } catch {
             throw error == .unsupportedVersion ? error : .badStatusLine
         }

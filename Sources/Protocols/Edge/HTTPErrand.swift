@@ -5,9 +5,11 @@ public enum HTTPErrand: Equatable, Sendable {
     /// Nothing, for this reason.
     case refuse(HTTPProblem)
     /// A service does or tells something.
-    indirect case ask(ServiceRequest)
+    case ask(ServiceRequest)
+    /// Only the node knows; it says what becomes of the request.
+    indirect case inquire(HTTPInquiry)
     /// An image begins with the bytes in the body of the request. If `isChecked`, the client has named a checksum.
-    indirect case begin(ServiceRequest, isChecked: Bool)
+    case begin(ServiceRequest, isChecked: Bool)
     /// The body has the next bytes of an image, which belong at `offset`.
     case upload(id: String, offset: UInt64, isChecked: Bool)
     /// The bytes of an image, or a part; none if the client knows the present ones.
@@ -16,6 +18,16 @@ public enum HTTPErrand: Equatable, Sendable {
     case backUp
     /// The calls of an XML-RPC request.
     indirect case call(RPCRequest)
+}
+
+/// What a node answers from what it has, without asking another member.
+public enum HTTPInquiry: Equatable, Sendable {
+    /// A question to a service, which the node's copy of the state may answer however old it is.
+    case copy(ServiceRequest)
+    /// A request about the node itself, such as its health.
+    case status(HTTPRequest, path: [String])
+    /// Whether the caller can have a backup now.
+    case backup
 }
 
 /// What the answers to a request have in common.
@@ -30,33 +42,44 @@ public enum HTTPSubject: UInt8, Equatable, Sendable {
 
 /// What a client asks of a service over HTTP, and what its answer depends on.
 public struct ServiceRequest: Equatable, Sendable {
+    private struct Fields: Equatable, Sendable {
+        let message: ServiceMessage
+        let service: UInt8
+        let named: ServiceMessage?
+        let asked: ClientRequest?
+        let waits: Bool
+        let knownTag: String?
+        let ignored: [String]
+    }
+
+    /// An array of one: a request is passed on a dozen times, and so each copy counts one reference, not ten.
+    private let fields: [Fields]
+
     /// The command or the question.
-    public let message: ServiceMessage
+    public var message: ServiceMessage { fields[0].message }
     /// The number of the service whose edge writes the answer.
-    public let service: UInt8
+    public var service: UInt8 { fields[0].service }
     /// The command by itself, if `message` is a batch only because the client has named it.
-    public let named: ServiceMessage?
+    public var named: ServiceMessage? { fields[0].named }
     /// What the node is asked; nil if its own copy will do, however old it is.
-    public let asked: ClientRequest?
+    public var asked: ClientRequest? { fields[0].asked }
     /// The client may have asked to wait, so that the time until the answer says nothing about the node.
-    public let waits: Bool
+    public var waits: Bool { fields[0].waits }
     /// The entity tag that the client knows: the same answer is not sent again.
-    public let knownTag: String?
+    public var knownTag: String? { fields[0].knownTag }
     /// What the client said and nobody has understood.
-    public let ignored: [String]
+    public var ignored: [String] { fields[0].ignored }
 
     /// Makes a request.
     public init(
         _ message: ServiceMessage, service: UInt8, named: ServiceMessage? = nil,
         asked: ClientRequest?, waits: Bool = false, knownTag: String? = nil, ignored: [String] = []
     ) {
-        self.message = message
-        self.service = service
-        self.named = named
-        self.asked = asked
-        self.waits = waits
-        self.knownTag = knownTag
-        self.ignored = ignored
+        fields = [
+            Fields(
+                message: message, service: service, named: named, asked: asked, waits: waits,
+                knownTag: knownTag, ignored: ignored)
+        ]
     }
 }
 

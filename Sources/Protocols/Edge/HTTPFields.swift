@@ -16,6 +16,8 @@ public struct HTTPFields: Equatable, Sendable {
 
     private(set) var bytes: [UInt8] = []
     private(set) var spans: [Span] = []
+    /// A bit for the length of each name: most fields that are looked for are not there.
+    private var lengths: UInt64 = 0
 
     /// Makes an empty list.
     public init() {}
@@ -29,9 +31,19 @@ public struct HTTPFields: Equatable, Sendable {
         name.withUTF8 { name in value.withUTF8 { append(name, $0) } }
     }
 
-    /// Adds a field at the end.
-    mutating func append(_ name: some Collection<UInt8>, _ value: some Collection<UInt8>) {
-        if bytes.isEmpty { bytes.reserveCapacity(160) }
+    /// Adds a field that lies in these bytes.
+    mutating func append(name: Range<Int>, value: Range<Int>, in line: [UInt8]) {
+        line.withUnsafeBufferPointer {
+            append(.init(rebasing: $0[name]), .init(rebasing: $0[value]))
+        }
+    }
+
+    private mutating func append(
+        _ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>
+    ) {
+        bytes.reserveCapacity(192)
+        spans.reserveCapacity(6)
+        lengths |= 1 &<< UInt64(name.count)
         let start = UInt32(bytes.count)
         bytes.append(contentsOf: name)
         let middle = UInt32(bytes.count)
@@ -40,7 +52,13 @@ public struct HTTPFields: Equatable, Sendable {
     }
 
     /// How many fields have this name.
-    public func count(of name: String) -> Int { places(of: name).count }
+    public func count(of name: String) -> Int {
+        var (count, position) = (0, 0)
+        while let (next, _) = place(of: name, from: position) {
+            (count, position) = (count + 1, next + 1)
+        }
+        return count
+    }
 
     /// The value of the first field of this name; bytes that are not UTF-8 are replaced.
     public subscript(name: String) -> String? {
@@ -66,6 +84,7 @@ public struct HTTPFields: Equatable, Sendable {
 
     /// The members of all comma-separated lists under this name, in lower case, in order.
     public func tokens(of name: String) -> [String] {
+        guard mayHave(name) else { return [] }
         var found: [String] = []
         for value in places(of: name) {
             for part in bytes[value].split(separator: UInt8(ascii: ",")) {
@@ -94,21 +113,29 @@ public struct HTTPFields: Equatable, Sendable {
         return found
     }
 
+    @inline(__always)
+    private func mayHave(_ name: String) -> Bool { lengths & 1 &<< UInt64(name.utf8.count) != 0 }
+
     /// The first field of this name from a position on.
-    private func place(
-        of name: String, from start: Int
-    ) -> (position: Int, value: Range<Int>)? {
+    @inline(__always)
+    private func place(of name: String, from start: Int) -> (position: Int, value: Range<Int>)? {
+        mayHave(name) ? search(name, from: start) : nil
+    }
+
+    private func search(_ name: String, from start: Int) -> (position: Int, value: Range<Int>)? {
         var name = name
         // Unlike `name.utf8`, this has a buffer, whose bytes are read ten times as fast.
-        let found = name.withUTF8 { name in
-            spans[start...].firstIndex { span in
-                span.name.count == name.count
-                    && name.indices.allSatisfy {
-                        Self.folded(bytes[span.name.lowerBound + $0]) == Self.folded(name[$0])
-                    }
+        return name.withUTF8 { name in
+            for position in start..<spans.count where spans[position].name.count == name.count {
+                let first = spans[position].name.lowerBound
+                if name.indices.allSatisfy({
+                    Self.folded(bytes[first + $0]) == Self.folded(name[$0])
+                }) {
+                    return (position, spans[position].value)
+                }
             }
+            return nil
         }
-        return found.map { ($0, spans[$0].value) }
     }
 
     /// An ASCII capital letter in lower case; any other byte as it is.

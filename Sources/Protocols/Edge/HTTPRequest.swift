@@ -19,11 +19,8 @@ public enum HTTPMethod: String, Equatable, Sendable, CaseIterable {
     public var name: String { rawValue }
 
     init?(_ bytes: ArraySlice<UInt8>) {
-        for method in HTTPMethod.allCases where bytes.elementsEqual(method.name.utf8) {
-            self = method
-            return
-        }
-        return nil
+        guard bytes.count <= 7 else { return nil }
+        self.init(rawValue: String(decoding: bytes, as: UTF8.self))
     }
 }
 
@@ -131,29 +128,36 @@ public struct HTTPTarget: Equatable, Sendable {
 
     /// Takes a target apart; a broken escape or one that is not UTF-8 is a `badTarget`.
     public init(_ target: String) throws(HTTP1Error) {
-        let bytes = Array(target.utf8)
-        let mark = bytes.firstIndex(of: UInt8(ascii: "?"))
+        var target = target
         segments = []
         query = []
-        var path = bytes[..<(mark ?? bytes.count)]
-        if path.first == UInt8(ascii: "/") { path = path.dropFirst() }
-        if !path.isEmpty {
-            for part in path.split(
-                separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-            {
-                segments.append(try HTTPTarget.decoded(part, plusIsSpace: false))
+        guard target.withUTF8({ read($0) }) else { throw .badTarget }
+    }
+
+    private typealias Bytes = Slice<UnsafeBufferPointer<UInt8>>
+
+    private mutating func read(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+        let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
+        var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
+        if start < mark { segments.reserveCapacity(3) } else { start = mark + 1 }
+        while start <= mark {
+            let end = bytes[start..<mark].firstIndex(of: UInt8(ascii: "/")) ?? mark
+            guard let name = Self.decoded(bytes[start..<end], plusIsSpace: false) else {
+                return false
             }
+            segments.append(name)
+            start = end + 1
         }
-        guard let mark else { return }
-        for part in bytes[(mark + 1)...].split(separator: UInt8(ascii: "&")) {
-            let equals = part.firstIndex(of: UInt8(ascii: "="))
-            let name = part[..<(equals ?? part.endIndex)]
-            let value = equals.map { part[($0 + 1)...] } ?? []
-            query.append(
-                HTTPParameter(
-                    name: try HTTPTarget.decoded(name, plusIsSpace: true),
-                    value: try HTTPTarget.decoded(value, plusIsSpace: true)))
+        while start < bytes.count {
+            let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
+            let equals = bytes[start..<end].firstIndex(of: UInt8(ascii: "=")) ?? end
+            guard let name = Self.decoded(bytes[start..<equals], plusIsSpace: true),
+                let value = Self.decoded(bytes[min(equals + 1, end)..<end], plusIsSpace: true)
+            else { return false }
+            if start < end { query.append(HTTPParameter(name: name, value: value)) }
+            start = end + 1
         }
+        return true
     }
 
     /// The first value of a query parameter; `nil` when it is absent.
@@ -162,13 +166,11 @@ public struct HTTPTarget: Equatable, Sendable {
         return nil
     }
 
-    /// Undoes percent-encoding; the result must be UTF-8.
-    static func decoded(
-        _ bytes: ArraySlice<UInt8>, plusIsSpace: Bool
-    ) throws(HTTP1Error) -> String {
+    /// Undoes percent-encoding; nil if an escape is broken or the result is not UTF-8.
+    private static func decoded(_ bytes: Bytes, plusIsSpace: Bool) -> String? {
         guard bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
             // Always valid UTF-8: a string that was cut at ASCII characters.
-            return String(decoding: bytes, as: UTF8.self)
+            return String(decoding: UnsafeBufferPointer(rebasing: bytes), as: UTF8.self)
         }
         var plain: [UInt8] = []
         plain.reserveCapacity(bytes.count)
@@ -178,7 +180,7 @@ public struct HTTPTarget: Equatable, Sendable {
             if byte == UInt8(ascii: "%") {
                 guard index + 2 < bytes.endIndex, let high = bytes[index + 1].hexadecimalValue,
                     let low = bytes[index + 2].hexadecimalValue
-                else { throw .badTarget }
+                else { return nil }
                 plain.append(high << 4 | low)
                 index += 3
             } else {
@@ -186,7 +188,6 @@ public struct HTTPTarget: Equatable, Sendable {
                 index += 1
             }
         }
-        guard let text = String(validating: plain, as: UTF8.self) else { throw .badTarget }
-        return text
+        return String(validating: plain, as: UTF8.self)
     }
 }

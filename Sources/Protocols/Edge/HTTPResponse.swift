@@ -139,44 +139,75 @@ public struct HTTPResponse: Equatable, Sendable {
     public func encoded(
         keepsAlive: Bool, version: HTTPVersion = .http11, omitsBody: Bool = false
     ) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.reserveCapacity(192 + fields.bytes.count + body.count)
-        bytes.append(contentsOf: "HTTP/1.1 ".utf8)
-        HTTPResponse.append(Int(status.code), to: &bytes)
-        bytes.append(0x20)
-        bytes.append(contentsOf: status.reason.utf8)
-        bytes.append(contentsOf: "\r\n".utf8)
-        for span in fields.spans { append(span, to: &bytes) }
-        var options: [String] = []
-        if fields.count(of: "upgrade") > 0 { options.append("Upgrade") }
-        if status != .switchingProtocols, status != .continue {
-            if !keepsAlive {
-                options.append("close")
-            } else if version == .http10 {
-                options.append("keep-alive")
+        let hasBody = !omitsBody && !status.forbidsBody
+        // The status line and the fields of the encoder take less than 160 bytes.
+        let most = 160 + fields.bytes.count + 4 * fields.count + (hasBody ? body.count : 0)
+        return [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
+            var out = Cursor(buffer: buffer)
+            out.put("HTTP/1.1 ")
+            out.put(number: Int(status.code))
+            out.put(" ")
+            var reason = status.reason
+            reason.withUTF8 { out.put($0) }
+            out.put("\r\n")
+            fields.bytes.withUnsafeBufferPointer { bytes in
+                for span in fields.spans {
+                    out.put(
+                        field: .init(rebasing: bytes[span.name]), .init(rebasing: bytes[span.value])
+                    )
+                }
             }
+            putConnection(keepsAlive: keepsAlive, version, &out)
+            if !status.forbidsBody {
+                out.put("Content-Length: ")
+                out.put(number: length ?? body.count)
+                out.put("\r\n")
+            }
+            out.put("\r\n")
+            if hasBody { body.withUnsafeBufferPointer { out.put($0) } }
+            count = out.count
         }
-        if !options.isEmpty {
-            bytes.append(contentsOf: "Connection: \(options.joined(separator: ", "))\r\n".utf8)
-        }
-        if !status.forbidsBody {
-            bytes.append(contentsOf: "Content-Length: ".utf8)
-            HTTPResponse.append(length ?? body.count, to: &bytes)
-            bytes.append(contentsOf: "\r\n".utf8)
-        }
-        bytes.append(0x0D)
-        bytes.append(0x0A)
-        if !omitsBody, !status.forbidsBody { bytes.append(contentsOf: body) }
-        return bytes
     }
 
-    private static func append(_ number: Int, to bytes: inout [UInt8]) {
-        if number >= 10 { append(number / 10, to: &bytes) }
-        bytes.append(0x30 + UInt8(number % 10))
+    private func putConnection(keepsAlive: Bool, _ version: HTTPVersion, _ out: inout Cursor) {
+        let upgrades = fields.firstValue(of: "upgrade") != nil
+        let isFinal = status != .switchingProtocols && status != .continue
+        let option: StaticString? =
+            !isFinal ? nil : !keepsAlive ? "close" : version == .http10 ? "keep-alive" : nil
+        guard upgrades || option != nil else { return }
+        out.put("Connection: ")
+        if upgrades { out.put(option == nil ? "Upgrade" : "Upgrade, ") }
+        if let option { out.put(option) }
+        out.put("\r\n")
+    }
+}
+
+/// Fills a buffer that is known to be long enough. An array would look at its owners and its room for each piece.
+private struct Cursor {
+    let buffer: UnsafeMutableBufferPointer<UInt8>
+    var count = 0
+
+    @inline(__always)
+    mutating func put(_ bytes: UnsafeBufferPointer<UInt8>) {
+        precondition(bytes.count <= buffer.count - count, "a response is longer than was reckoned")
+        guard let source = bytes.baseAddress, let start = buffer.baseAddress else { return }
+        (start + count).initialize(from: source, count: bytes.count)
+        count += bytes.count
     }
 
-    private func append(_ span: HTTPFields.Span, to bytes: inout [UInt8]) {
-        let name = fields.bytes[span.name]
+    @inline(__always)
+    mutating func put(_ text: StaticString) {
+        put(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+    }
+
+    mutating func put(number: Int) {
+        if number >= 10 { put(number: number / 10) }
+        withUnsafePointer(to: 0x30 + UInt8(number % 10)) {
+            put(UnsafeBufferPointer(start: $0, count: 1))
+        }
+    }
+
+    mutating func put(field name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
         // `encoded` writes these three itself.
         let owned =
             switch name.count {
@@ -186,15 +217,13 @@ public struct HTTPResponse: Equatable, Sendable {
             default: ""
             }
         if !owned.isEmpty, name.lazy.map(HTTPFields.folded).elementsEqual(owned.utf8) { return }
-        bytes.append(contentsOf: name)
-        bytes.append(contentsOf: ": ".utf8)
-        let start = bytes.count
-        bytes.append(contentsOf: fields.bytes[span.value])
-        for place in start..<bytes.count
-        where bytes[place] < 0x20 && bytes[place] != 0x09 || bytes[place] == 0x7F {
-            bytes[place] = 0x20
+        put(name)
+        put(": ")
+        put(value)
+        for place in count - value.count..<count {
+            let byte = buffer[place]
+            if byte < 0x20 && byte != 0x09 || byte == 0x7F { buffer[place] = 0x20 }
         }
-        bytes.append(0x0D)
-        bytes.append(0x0A)
+        put("\r\n")
     }
 }

@@ -46,6 +46,8 @@ struct ImageTransfer: Equatable, Sendable {
     /// The answer to the request that began the upload, if this is that request.
     var creation: HTTPResponse?
 
+    /// The status of the only refusal that does not come from the node.
+    static let wrongChecksum = HTTPStatus(460)
     /// Bytes that are read before the node can take them.
     private static let readAhead = 64 << 10
 
@@ -119,7 +121,7 @@ struct ImageTransfer: Equatable, Sendable {
     func verified(_ isRight: Bool) -> [Step] {
         guard !isRight else { return [.ask(.finish)] }
         let problem = HTTPProblem(
-            HTTPStatus(460), "Checksum mismatch",
+            Self.wrongChecksum, "Checksum mismatch",
             "The bytes are not those of Upload-Checksum; none of them is kept.")
         return [.ask(.discard), .refuse(problem, offset: nil)]
     }

@@ -44,7 +44,7 @@ public struct UpgradeReply: Equatable, Sendable {
                 return UpgradeReply(
                     status: HTTPStatus(code), fields: fields, rest: lines.takeRest())
             }
-            fields.append(bytes[name], bytes[value])
+            fields.append(name: name, value: value, in: bytes)
         }
         return nil
     }

@@ -116,17 +116,7 @@ public enum WebSocketFrame {
         var frame: [UInt8] = []
         frame.reserveCapacity(payload.count + 14)
         frame.append((isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0) | opcode.rawValue)
-        let maskBit: UInt8 = mask == nil ? 0 : 0x80
-        switch payload.count {
-        case ...125:
-            frame.append(maskBit | UInt8(payload.count))
-        case ...0xFFFF:
-            frame.append(maskBit | 126)
-            append(UInt64(payload.count), width: 2, to: &frame)
-        default:
-            frame.append(maskBit | 127)
-            append(UInt64(payload.count), width: 8, to: &frame)
-        }
+        append(length: payload.count, maskBit: mask == nil ? 0 : 0x80, to: &frame)
         if let mask { append(UInt64(mask.key), width: 4, to: &frame) }
         let start = frame.count
         frame.append(contentsOf: payload)
@@ -137,6 +127,13 @@ public enum WebSocketFrame {
             }
         }
         return frame
+    }
+
+    /// Appends a server's frame with a whole text.
+    public static func append(text: ArraySlice<UInt8>, to frames: inout [UInt8]) {
+        frames.append(0x80 | WebSocketOpcode.text.rawValue)
+        append(length: text.count, maskBit: 0, to: &frames)
+        frames.append(contentsOf: text)
     }
 
     /// A close frame; the reason is cut at a character's end to fit into 123 bytes.
@@ -155,6 +152,19 @@ public enum WebSocketFrame {
             payload.append(contentsOf: bytes)
         }
         return encoded(.close, payload, mask: mask)
+    }
+
+    private static func append(length: Int, maskBit: UInt8, to frame: inout [UInt8]) {
+        switch length {
+        case ...125:
+            frame.append(maskBit | UInt8(length))
+        case ...0xFFFF:
+            frame.append(maskBit | 126)
+            append(UInt64(length), width: 2, to: &frame)
+        default:
+            frame.append(maskBit | 127)
+            append(UInt64(length), width: 8, to: &frame)
+        }
     }
 
     private static func append(_ number: UInt64, width: Int, to frame: inout [UInt8]) {

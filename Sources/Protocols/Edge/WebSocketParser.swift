@@ -80,6 +80,11 @@ public struct WebSocketParser: Equatable, Sendable {
     /// How many bytes of unfinished frames and messages the parser holds.
     public var heldBytes: Int { buffer.count - start + message.count }
 
+    /// True if the next byte is the first of a message or of a control frame.
+    public var isBetweenMessages: Bool {
+        phase == .header && start == buffer.count && messageKind == nil
+    }
+
     /// Adds bytes at the end.
     public mutating func feed(_ bytes: [UInt8]) {
         if start == buffer.count {

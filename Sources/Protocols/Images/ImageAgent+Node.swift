@@ -15,14 +15,14 @@ extension ImageAgent: ServiceAgent {
         return true
     }
 
-    func facts(of request: ClientRequest, _ node: NodeCore) -> RequestFacts? {
+    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
         guard case .images = request else { return nil }
         return RequestFacts(since: Images.since)
     }
 
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: inout NodeCore
     ) -> RequestError? {
         // A lazy sequence would keep a copy of the whole node.
         for message in facts.messages {

@@ -17,12 +17,18 @@ public struct ByteWriter: Equatable, Sendable {
 
     /// Writes a number in as few bytes as it needs.
     public mutating func write(_ number: UInt64) {
-        var rest = number
-        while rest >= 0x80 {
-            bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
-            rest >>= 7
+        guard number >= 0x80 else { return bytes.append(UInt8(truncatingIfNeeded: number)) }
+        // One append for all bytes: each costs more than the arithmetic.
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 10) { digits in
+            var (rest, count) = (number, 0)
+            while rest >= 0x80 {
+                digits[count] = UInt8(truncatingIfNeeded: rest) | 0x80
+                rest >>= 7
+                count += 1
+            }
+            digits[count] = UInt8(truncatingIfNeeded: rest)
+            bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[...count]))
         }
-        bytes.append(UInt8(truncatingIfNeeded: rest))
     }
 
     /// Writes a count, which must not be negative.
@@ -38,12 +44,12 @@ public struct ByteWriter: Equatable, Sendable {
 
     /// Writes four bytes, little-endian.
     public mutating func write(fixed32 number: UInt32) {
-        withUnsafeBytes(of: number.littleEndian) { bytes.append(contentsOf: $0) }
+        append(raw: number.littleEndian)
     }
 
     /// Writes eight bytes, little-endian.
     public mutating func write(fixed64 number: UInt64) {
-        withUnsafeBytes(of: number.littleEndian) { bytes.append(contentsOf: $0) }
+        append(raw: number.littleEndian)
     }
 
     /// Writes a length and the bytes.
@@ -63,8 +69,13 @@ public struct ByteWriter: Equatable, Sendable {
 
     /// Writes the 16 bytes of an id.
     public mutating func write(_ id: UniqueID) {
-        withUnsafeBytes(of: (id.high.littleEndian, id.low.littleEndian)) {
-            bytes.append(contentsOf: $0)
+        append(raw: (id.high.littleEndian, id.low.littleEndian))
+    }
+
+    @inline(__always)
+    private mutating func append(raw value: some BitwiseCopyable) {
+        withUnsafeBytes(of: value) {
+            bytes.append(contentsOf: $0.assumingMemoryBound(to: UInt8.self))
         }
     }
 }
@@ -183,7 +194,9 @@ public struct ByteReader: Sendable {
     public mutating func take(_ length: Int) throws(DecodeError) -> [UInt8] {
         guard length <= remaining else { throw .truncated }
         defer { offset += length }
-        return Array(bytes[offset..<offset + length])
+        return bytes.withUnsafeBufferPointer {
+            Array(UnsafeBufferPointer(rebasing: $0[offset..<offset + length]))
+        }
     }
 
     /// Reads a string of at most `limit` bytes; broken UTF-8 is malformed.

@@ -194,18 +194,25 @@ extension UniqueID {
 
     /// Writes the text form into the first 36 bytes.
     public func write(to text: UnsafeMutableBufferPointer<UInt8>) {
-        let digits: StaticString = "0123456789abcdef"
-        var position = 0
-        for place in 0..<16 {
-            if place == 4 || place == 6 || place == 8 || place == 10 {
-                text[position] = UInt8(ascii: "-")
-                position += 1
-            }
-            let byte = Int((place < 8 ? high : low) >> (56 - 8 * UInt64(place & 7)) & 0xFF)
-            text[position] = digits.utf8Start[byte >> 4]
-            text[position + 1] = digits.utf8Start[byte & 15]
-            position += 2
+        /// The eight digits of 32 bits, all at once; the first is the lowest byte.
+        func digits(_ bits: UInt64) -> UInt64 {
+            var spread = (bits & 0xFFFF_0000) << 16 | bits & 0xFFFF
+            spread = (spread << 8 | spread) & 0x00FF_00FF_00FF_00FF
+            spread = (spread << 4 | spread) & 0x0F0F_0F0F_0F0F_0F0F
+            let letters = (spread &+ 0x0606_0606_0606_0606) >> 4 & 0x0101_0101_0101_0101
+            return (spread &+ 0x3030_3030_3030_3030 &+ letters &* 0x27).byteSwapped
         }
+        func put(_ digits: UInt64, _ first: Int, _ second: Int) {
+            let raw = UnsafeMutableRawBufferPointer(text)
+            let (front, back) = (UInt32(truncatingIfNeeded: digits), UInt32(digits >> 32))
+            raw.storeBytes(of: front.littleEndian, toByteOffset: first, as: UInt32.self)
+            raw.storeBytes(of: back.littleEndian, toByteOffset: second, as: UInt32.self)
+        }
+        put(digits(high >> 32), 0, 4)
+        put(digits(high), 9, 14)
+        put(digits(low >> 32), 19, 24)
+        put(digits(low), 28, 32)
+        for place in stride(from: 8, through: 23, by: 5) { text[place] = UInt8(ascii: "-") }
     }
 
     /// Reads the text form, upper or lower case; `nil` for anything else.

@@ -33,7 +33,7 @@ extension OrderedMap {
 /// A map in sorted blocks: ordered iteration, no hashing, fast at a million keys.
 ///
 /// ## Overview
-/// Pairs lie in blocks of at most 256, large values in blocks of 64; one array of separators finds the
+/// Pairs lie in blocks of at most 256, large values in blocks of 32; one array of separators finds the
 /// block. Look-up is O(log n); insertion and removal move at most one block's pairs. The blocks are shared between
 /// copies, so the first write after a copy duplicates the list of blocks and the one block it
 /// touches, never all pairs. In large maps blocks are longer, so that both cost about the square root of the
@@ -55,7 +55,7 @@ public struct OrderedMap<Key: Comparable, Value> {
         }
     }
 
-    /// The keys of block `i` are not below `separators[i]` and all below the next separator. No block is
+    /// The keys of block `i` are all below `separators[i]`, and those of the next block are not. No block is
     /// empty, except in an empty map that keeps a small one for the next key.
     @usableFromInline var separators: [Key] = []
     @usableFromInline var blocks: [Block] = []
@@ -66,7 +66,7 @@ public struct OrderedMap<Key: Comparable, Value> {
 
     /// The most pairs in a block.
     @inlinable var blockLimit: Int {
-        Swift.max(MemoryLayout<Value>.stride > 64 ? 64 : 256, blocks.count / 4)
+        Swift.max(MemoryLayout<Value>.stride > 64 ? 32 : 256, blocks.count / 16)
     }
     @inlinable var mergeBelow: Int { blockLimit / 4 }
     @inlinable var mergedLimit: Int { blockLimit / 4 * 3 }
@@ -177,15 +177,18 @@ public struct OrderedMap<Key: Comparable, Value> {
 
     @usableFromInline typealias Place = (block: Int, offset: Int)
 
-    /// The number of keys in a sorted array that are below `key`.
+    /// How many keys of a sorted array are `isBefore`. The search has no branch that depends on a key, because a
+    /// processor guesses half of those wrong.
     @inlinable @inline(__always)
-    static func countBelow(_ key: Key, in keys: [Key]) -> Int {
+    static func count(in keys: [Key], _ isBefore: (Key) -> Bool) -> Int {
         keys.withUnsafeBufferPointer { keys in
-            var low = 0
-            var high = keys.count
-            while low < high {
-                let middle = (low + high) >> 1
-                if keys[middle] < key { low = middle + 1 } else { high = middle }
+            var (low, rest) = (0, keys.count)
+            // Numbers and times mostly come in ascending order.
+            guard rest > 0, !isBefore(keys[rest &- 1]) else { return rest }
+            while rest > 1 {
+                let half = rest >> 1
+                low &+= isBefore(keys[low &+ half &- 1]) ? half : 0
+                rest &-= half
             }
             return low
         }
@@ -195,13 +198,8 @@ public struct OrderedMap<Key: Comparable, Value> {
     @inlinable
     func lowerBound(of key: Key) -> Place {
         guard !blocks.isEmpty else { return (block: 0, offset: 0) }
-        var block = 0
-        if separators.count > 1 {
-            let below = OrderedMap.countBelow(key, in: separators)
-            let exact = below < separators.count && separators[below] == key
-            block = exact || below == 0 ? below : below - 1
-        }
-        return (block: block, offset: OrderedMap.countBelow(key, in: blocks[block].keys))
+        let block = Self.count(in: separators) { !(key < $0) }
+        return (block: block, offset: Self.count(in: blocks[block].keys) { $0 < key })
     }
 
     @inlinable
@@ -225,8 +223,15 @@ public struct OrderedMap<Key: Comparable, Value> {
         if blocks.isEmpty || size >= blockLimit {
             // Ascending keys fill each block to the brim instead of leaving halves behind.
             if place.block >= blocks.count - 1, place.offset == size {
-                separators.append(key)
-                blocks.append(Block(keys: [key], values: [value]))
+                var block = Block(keys: [], values: [])
+                if !blocks.isEmpty {
+                    separators.append(key)
+                    block.keys.reserveCapacity(size)
+                    block.values.reserveCapacity(size)
+                }
+                block.keys.append(key)
+                block.values.append(value)
+                blocks.append(block)
                 return (block: blocks.count - 1, offset: 0)
             }
             split(place.block)
@@ -235,9 +240,14 @@ public struct OrderedMap<Key: Comparable, Value> {
                 place = (block: place.block + 1, offset: place.offset - half)
             }
         }
-        if place.offset == 0 { separators[place.block] = key }
-        blocks[place.block].keys.insert(key, at: place.offset)
-        blocks[place.block].values.insert(value, at: place.offset)
+        if place.offset == blocks[place.block].keys.count {
+            // A quarter of what `insert` costs at the end.
+            blocks[place.block].keys.append(key)
+            blocks[place.block].values.append(value)
+        } else {
+            blocks[place.block].keys.insert(key, at: place.offset)
+            blocks[place.block].values.insert(value, at: place.offset)
+        }
         return place
     }
 
@@ -249,7 +259,7 @@ public struct OrderedMap<Key: Comparable, Value> {
         )
         blocks[number].keys.removeSubrange(half...)
         blocks[number].values.removeSubrange(half...)
-        separators.insert(upper.keys[0], at: number + 1)
+        separators.insert(upper.keys[0], at: number)
         blocks.insert(upper, at: number + 1)
     }
 
@@ -262,7 +272,7 @@ public struct OrderedMap<Key: Comparable, Value> {
         if isEmpty, blocks[0].keys.capacity <= 16 { return (key, value) }
         if size == 0 {
             blocks.remove(at: place.block)
-            separators.remove(at: place.block)
+            if !separators.isEmpty { separators.remove(at: Swift.max(0, place.block - 1)) }
         } else if size < mergeBelow {
             if place.block + 1 < blocks.count {
                 merge(place.block)
@@ -279,7 +289,7 @@ public struct OrderedMap<Key: Comparable, Value> {
         let size = blocks[number].keys.count + blocks[number + 1].keys.count
         guard size <= mergedLimit else { return }
         let next = blocks.remove(at: number + 1)
-        separators.remove(at: number + 1)
+        separators.remove(at: number)
         blocks[number].keys.append(contentsOf: next.keys)
         blocks[number].values.append(contentsOf: next.values)
     }
@@ -338,6 +348,10 @@ extension OrderedMap: Equatable where Value: Equatable {
     @inlinable
     public static func == (a: OrderedMap, b: OrderedMap) -> Bool {
         guard a.count == b.count else { return false }
+        let isCopy = a.blocks.withUnsafeBufferPointer { own in
+            b.blocks.withUnsafeBufferPointer { $0.baseAddress == own.baseAddress }
+        }
+        if isCopy { return true }
         var others = b.makeIterator()
         for (key, value) in a {
             guard let other = others.next(), other.key == key, other.value == value else {

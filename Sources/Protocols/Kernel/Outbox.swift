@@ -22,7 +22,7 @@ public struct Outbox<Effect: Equatable & Sendable>: Equatable, Sendable {
 
     /// Empties the outbox and keeps its storage.
     public mutating func removeAll() {
-        effects.removeAll(keepingCapacity: true)
+        if !effects.isEmpty { effects.removeAll(keepingCapacity: true) }
         marks = MarkSet()
     }
 }

@@ -83,7 +83,7 @@ public struct SortedMap<Key: Comparable, Value> {
 
     @inlinable
     func lowerBound(of key: Key) -> Int {
-        OrderedMap<Key, Value>.countBelow(key, in: sortedKeys)
+        OrderedMap<Key, Value>.count(in: sortedKeys) { $0 < key }
     }
 }
 

@@ -5,31 +5,37 @@
 public struct TextKey: Comparable, Sendable {
     /// The string.
     public let text: String
-    /// Its first eight bytes as a number, which orders most keys without a look at their strings.
+    /// Its first 16 bytes as two numbers, which order most keys without a look at their strings.
     private let head: UInt64
+    private let neck: UInt64
 
     /// Makes a key.
     public init(_ text: String) {
         self.text = text
         var text = text
-        head = text.withUTF8 { bytes in
-            guard bytes.count < 8 else {
-                return UInt64(
-                    bigEndian: UnsafeRawBufferPointer(bytes).loadUnaligned(as: UInt64.self))
-            }
-            // A shift by all 64 bits gives 0.
-            return bytes.reduce(0) { $0 << 8 | UInt64($1) } << (8 * (8 - bytes.count))
+        (head, neck) = text.withUTF8 { (Self.number($0, from: 0), Self.number($0, from: 8)) }
+    }
+
+    /// Eight bytes as a number; those behind the end count as 0.
+    @inline(__always)
+    private static func number(_ bytes: UnsafeBufferPointer<UInt8>, from start: Int) -> UInt64 {
+        guard bytes.count < start + 8 else {
+            let raw = UnsafeRawBufferPointer(bytes)
+            return UInt64(bigEndian: raw.loadUnaligned(fromByteOffset: start, as: UInt64.self))
         }
+        guard bytes.count > start else { return 0 }
+        return bytes[start...].reduce(0) { $0 << 8 | UInt64($1) } << (8 * (start + 8 - bytes.count))
     }
 
     /// True when the bytes are equal.
     public static func == (a: TextKey, b: TextKey) -> Bool {
-        a.head == b.head && order(a.text, b.text) == 0
+        a.head == b.head && a.neck == b.neck && order(a.text, b.text) == 0
     }
 
     /// Orders by the first byte that differs, then by length.
     public static func < (a: TextKey, b: TextKey) -> Bool {
-        a.head == b.head ? order(a.text, b.text) < 0 : a.head < b.head
+        guard a.head == b.head else { return a.head < b.head }
+        return a.neck == b.neck ? order(a.text, b.text) < 0 : a.neck < b.neck
     }
 
     /// Below 0 when the key orders before these bytes, 0 when they are its own.
@@ -39,6 +45,8 @@ public struct TextKey: Comparable, Sendable {
     }
 
     private static func order(_ a: String, _ b: String) -> Int {
+        // The first 16 bytes are equal, and the shorter text has no more.
+        if min(a.utf8.count, b.utf8.count) <= 16 { return a.utf8.count - b.utf8.count }
         var a = a
         var b = b
         return a.withUTF8 { left in

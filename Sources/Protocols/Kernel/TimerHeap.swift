@@ -46,10 +46,12 @@ public struct TimerHeap<Time: Comparable, ID: Comparable> {
     /// Sets the deadline of an id, in place of the one it had.
     @inlinable
     public mutating func schedule(_ id: ID, at time: Time) {
-        let old = times[id]
-        guard old != time else { return }
-        if let old { order.removeValue(forKey: Place(old, id)) }
-        times[id] = time
+        let known = times.count
+        let old = times.update(id, default: time) { exchange(&$0, with: time) }
+        if times.count == known {
+            guard old != time else { return }
+            order.removeValue(forKey: Place(old, id))
+        }
         order[Place(time, id)] = Nothing()
     }
 

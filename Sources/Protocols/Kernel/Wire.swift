@@ -14,7 +14,7 @@ public protocol Writable: Equatable, Sendable {
 extension Writable {
     /// The value's bytes.
     public func encoded() -> [UInt8] {
-        var writer = ByteWriter(capacity: 32)
+        var writer = ByteWriter(capacity: 56)
         write(to: &writer)
         return writer.bytes
     }

@@ -7,7 +7,7 @@ extension MemberAgent: ServiceAgent {
 
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: inout NodeCore
     ) -> RequestError? {
         // A lazy sequence would keep a copy of the whole node.
         for message in facts.messages {

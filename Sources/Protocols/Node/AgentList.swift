@@ -50,15 +50,15 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.acceptsBeyondLimits(request, from: connection, pendingCount, &node)
             || rest.acceptsBeyondLimits(request, from: connection, pendingCount, &node)
     }
-    func facts(of request: ClientRequest, _ node: NodeCore) -> RequestFacts? {
-        first.facts(of: request, node) ?? rest.facts(of: request, node)
+    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
+        first.facts(of: request, &node) ?? rest.facts(of: request, &node)
     }
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: inout NodeCore
     ) -> RequestError? {
-        first.refusal(of: request, facts, from: connection, node)
-            ?? rest.refusal(of: request, facts, from: connection, node)
+        first.refusal(of: request, facts, from: connection, &node)
+            ?? rest.refusal(of: request, facts, from: connection, &node)
     }
     mutating func answersRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,

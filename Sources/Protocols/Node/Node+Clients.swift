@@ -41,8 +41,7 @@ extension Node {
         }
     }
 
-    @inline(__always)  // A call would copy the node.
-    private func facts(of request: ClientRequest) -> RequestFacts {
+    private mutating func facts(of request: ClientRequest) -> RequestFacts {
         switch request {
         case .openSession: return RequestFacts(growth: .full)
         case .service(let message, let numbering):
@@ -52,7 +51,7 @@ extension Node {
             facts.patience = wait
             if !query.isQuery || wait > Watches.longestWait { facts.fault = .invalidRequest }
             return facts
-        default: return agents.facts(of: request, core) ?? RequestFacts()
+        default: return agents.facts(of: request, &core) ?? RequestFacts()
         }
     }
 
@@ -82,7 +81,7 @@ extension Node {
             return .overloaded
         }
         if !mayGrow(facts.growth), !isAnswered(facts.name) { return .stateFull }
-        return agents.refusal(of: request, facts, from: connection, core)
+        return agents.refusal(of: request, facts, from: connection, &core)
     }
 
     /// True if the replicated state may grow by a request.

@@ -19,12 +19,11 @@ extension NodeCore {
 
     /// Proposes a command, if there is a leader to propose to and a session to propose in.
     mutating func propose(_ number: UInt64) {
-        guard raft.leader != nil, let session, let pending = requests.commands[number] else {
-            return
-        }
+        guard let pending = requests.commands[number] else { return }
+        guard raft.leader != nil, let session else { return requests.postpone(number) }
         if let numbering = pending.numbering {
             // A client's session may not be known here yet; no client may use that of a node.
-            guard numbering.session <= state.lastSession else { return }
+            guard numbering.session <= state.lastSession else { return requests.postpone(number) }
             guard state.session(numbering.session)?.node == nil else {
                 _ = requests.removeCommand(number)
                 fail(pending, .sessionExpired)

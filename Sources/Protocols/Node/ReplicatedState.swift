@@ -192,9 +192,11 @@ public struct ReplicatedState: Equatable, Sendable {
             return
         }
         let outcome = decide(header, operation, &entry)
-        entry.effects.insert(
-            .outcome(session: header.session, sequence: header.sequence, outcome),
-            at: entry.firstEffect)
+        // It goes before the facts that the command caused, of which there are seldom many.
+        entry.effects.append(.outcome(session: header.session, sequence: header.sequence, outcome))
+        for place in (entry.firstEffect..<entry.effects.count - 1).reversed() {
+            entry.effects.swapAt(place, place + 1)
+        }
     }
 
     /// Executes a request if it is new, and remembers its outcome.
@@ -239,16 +241,18 @@ public struct ReplicatedState: Equatable, Sendable {
             guard since <= spokenVersion else { return .refused(.malformed) }
             if let batch {
                 let answer = services.apply(batch, &entry)
-                if case .done = answer { noteChanges(of: batch.commands, &entry) }
+                if case .done = answer {
+                    for command in batch.commands { noteChange(by: command, &entry) }
+                }
                 return .answered(answer.encoded())
             }
             do throws(Refusal) {
                 switch try services.apply(command, &entry) {
                 case .done(let answer, let isDone):
-                    if isDone { noteChanges(of: [command], &entry) }
+                    if isDone { noteChange(by: command, &entry) }
                     return .answered(answer)
                 case .waiting:
-                    noteChanges(of: [command], &entry)
+                    noteChange(by: command, &entry)
                     sessions.tickets.wait(entry.ticket, for: command)
                     return .waiting
                 }
@@ -265,11 +269,10 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     /// Each is named once, however many commands were about it.
-    private func noteChanges(of commands: [ServiceMessage], _ entry: inout Applied) {
-        for command in commands {
-            let key = ServiceKey(command.service, TextKey(command.key))
-            if !entry.changed.contains(key) { entry.changed.append(key) }
-        }
+    @inline(__always)  // A call would copy the state.
+    private func noteChange(by command: ServiceMessage, _ entry: inout Applied) {
+        let key = ServiceKey(command.service, TextKey(command.key))
+        if !entry.changed.contains(key) { entry.changed.append(key) }
     }
 
     /// Hands out the answers that came for commands which have waited.

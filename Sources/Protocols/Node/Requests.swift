@@ -125,7 +125,6 @@ struct Requests: Equatable, Sendable {
     mutating func add(_ command: PendingCommand) -> UInt64 {
         lastNumber += 1
         commands[lastNumber] = command
-        proposals.add(lastNumber)
         bytes += command.operation.weight
         if let ticket = command.numbering?.ticket {
             // Asked again, perhaps through another connection: the newest gets the answer.
@@ -136,6 +135,9 @@ struct Requests: Equatable, Sendable {
         }
         return lastNumber
     }
+
+    /// The command could not be proposed, and is as soon as can be.
+    mutating func postpone(_ number: UInt64) { proposals.add(number) }
 
     mutating func add(_ read: PendingRead) -> UInt64 {
         lastNumber += 1

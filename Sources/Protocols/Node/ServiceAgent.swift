@@ -25,12 +25,13 @@ protocol ServiceAgent: Equatable, Sendable {
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool
-    /// The facts of a request that only this agent understands; nil for all others.
-    func facts(of request: ClientRequest, _ node: NodeCore) -> RequestFacts?
+    /// The facts of a request that only this agent understands; nil for all others. Like `refusal`, it
+    /// only reads the node, which without `inout` would be copied.
+    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts?
     /// Why a valid request is refused now.
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: inout NodeCore
     ) -> RequestError?
     /// Answers a request from what the agent knows, although the node refuses it; false if it cannot.
     mutating func answersRefused(
@@ -108,10 +109,10 @@ extension ServiceAgent {
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool { false }
-    func facts(of request: ClientRequest, _ node: NodeCore) -> RequestFacts? { nil }
+    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? { nil }
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        _ node: NodeCore
+        _ node: inout NodeCore
     ) -> RequestError? { nil }
     func answersRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,

@@ -126,6 +126,20 @@ public enum ServerMessage: Writable {
     }
 }
 
+extension ServerMessage {
+    /// About how many bytes the message takes on the wire.
+    public var estimatedSize: Int {
+        switch self {
+        case .chat(.newMessage(_, let message)): 160 + message.content.utf8.count
+        case .chat(.roomsList(let rooms)), .chat(.globalRoomsList(let rooms, _)):
+            60 + rooms.count * 160
+        case .chat(.joined(let reply)): 200 + reply.members.count * 12
+        case .answered(let answer): 80 + answer.body.count
+        default: 140
+        }
+    }
+}
+
 /// Why a request failed, in terms a client can act on.
 public enum RequestError: UInt8, Error, CaseIterable, WireCase {
     /// A field is missing or out of bounds, or a name has characters that none may have.

@@ -57,14 +57,14 @@ struct Memory: Checker {
         // Other clusters may have as many open calls as clients have requests.
         let askers = node.pointee.configuration.federation.peers.isEmpty ? 1 : 2
         try compare(
-            id, "pending requests", node.pointee.pendingCount,
+            id, "pending requests", node.look { $0.pendingCount },
             limit: askers * limits.pendingRequests + Memory.ownRequests)
         try compare(
-            id, "pending bytes", node.pointee.pendingBytes,
+            id, "pending bytes", node.look { $0.pendingBytes },
             limit: limits.pendingBytes + Memory.entryBytes)
         // Requests that were under way when the limit was reached may have to wait, too.
         try compare(
-            id, "bytes that wait", node.pointee.waitingBytes,
+            id, "bytes that wait", node.look { $0.waitingBytes },
             limit: 2 * limits.pendingBytes + Memory.entryBytes)
         try lookAtState(id, node)
     }

@@ -62,6 +62,15 @@ struct NodeInPlace: Replica {
     func entry(at index: LogIndex) -> Entry? { place.pointee.raft.log.entry(at: index) }
 }
 
+extension UnsafePointer<Node> {
+    /// Reads a computed property of the node. Through `pointee`, each would first copy the whole node, since the
+    /// compiler cannot know that nothing changes it meanwhile. `body` must not change it.
+    @inline(never)
+    func look<Answer>(_ body: (inout Node) -> Answer) -> Answer {
+        body(&UnsafeMutablePointer(mutating: self).pointee)
+    }
+}
+
 /// One value for each data directory, in an array: first the original directories of all nodes,
 /// then their second ones.
 struct PerNode<Value: Sendable>: Sendable {

@@ -21,7 +21,7 @@ struct Unready: Checker {
         case .tick, .request: break
         default: return
         }
-        guard let why = node.pointee.notReady, why.lasts else {
+        guard let why = node.look({ $0.notReady }), why.lasts else {
             since[id] = nil
             return
         }
@@ -30,11 +30,11 @@ struct Unready: Checker {
             since[id] = reading
             return
         }
-        guard reading - first > Unready.patience, node.pointee.servedCount > 0 else { return }
+        guard reading - first > Unready.patience, node.look({ $0.servedCount }) > 0 else { return }
         throw Violation(
             Unready.name,
             "\(id) cannot serve since \((reading - first).milliseconds) ms (\(why)), and "
-                + "\(node.pointee.servedCount) requests of clients wait there")
+                + "\(node.look { $0.servedCount }) requests of clients wait there")
     }
 
     /// A node crashed.

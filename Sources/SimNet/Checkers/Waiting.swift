@@ -28,10 +28,10 @@ struct Waiting: QuestionChecker {
         steps += 1
         guard steps % Self.every == 0 else { return }
         moment += 1
-        if let work = node.pointee.vainWork {
+        if let work = node.look({ $0.vainWork }) {
             throw Violation(Self.name, "\(id) keeps \(work) for a client that is gone")
         }
-        for waiter in node.pointee.state.waiting {
+        for waiter in node.look({ $0.state.waiting }) {
             switch waiter.service {
             case Locks.number: try look(atLock: waiter.key, waiter.ticket, id, node)
             case Queues.number: try look(atQueue: waiter.key, id, node)

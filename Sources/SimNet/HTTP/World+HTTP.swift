@@ -178,19 +178,16 @@ extension World {
         let client = Int(connection.slot)
         guard hosts[host].status == .up else { return }
         switch effect {
-        case .connected: step(host, .connected(connection))
-        case .access(let access): tell(host, .access(connection, access, lasts: false))
-        case .ask(let request):
-            tell(host, .request(connection, request))
-            intrude(request, of: client, host)
+        case .connected: post(.toNode(.connected(connection)), host)
+        case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
+        case .ask(let request): post(.toNode(.request(connection, request)), host)
         case .piece(let bytes):
-            tell(
-                host,
-                .request(connection, .images(.piece(bytes, hash: ImageFiles.hash(of: bytes)))))
+            let piece = ImageRequest.piece(bytes, hash: ImageFiles.hash(of: bytes))
+            post(.toNode(.request(connection, .images(piece))), host)
         // One upload in four with a checksum has the wrong one.
         case .verify:
             stepHTTP(connection, host, .verified(!clientLinks[client].prng.chance(1, in: 4)))
-        case .disconnected: tell(host, .disconnected(connection))
+        case .disconnected: post(.toNode(.disconnected(connection)), host)
         case .edge(.write(let bytes)): sendHTTP(bytes, connection, host)
         case .edge(.disconnect), .edge(.endOutput), .cut:
             guard clientLinks[client].epoch == connection.generation else { return }
@@ -199,7 +196,8 @@ extension World {
                 epoch: connection.generation)
         // Its bytes may have been on their way for long.
         case .edge(.refused(.requestTimeout)): break
-        case .backlog, .edge: fail("codec", "a well-behaved client is answered with \(effect)")
+        case .backlog, .inquire, .edge:
+            fail("codec", "a well-behaved client is answered with \(effect)")
         }
     }
 

@@ -78,7 +78,7 @@ struct Standings: QuestionChecker {
         let voters = node.pointee.raft.quorum.voters
         try Self.require(
             voters == members.sorted(), "\(id) counts with \(voters), and \(members) are members")
-        let (others, learners) = (node.pointee.raft.others, node.pointee.learners)
+        let (others, learners) = (node.pointee.raft.others, node.pointee.state.learners.map(\.id))
         try Self.require(
             others == (members + learners).filter { $0 != id }.sorted(),
             "\(id) has the log for \(others), and \(members) are members, \(learners) learn")

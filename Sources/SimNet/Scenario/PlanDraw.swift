@@ -167,7 +167,7 @@ extension Options {
         case .messageLost, .messageDuplicated, .messageReordered, .messageLate, .slowReader,
             .clientGarbage, .messageForged,
             .restart, .writeLost, .writeTorn, .writeReordered, .directoryLost, .recoveryRefused,
-            .clockDrift, .segmented, .messageEchoed:
+            .clockDrift, .segmented, .messageEchoed, .lateBatch:
             preconditionFailure("\(fault) does not strike by itself")
         }
     }

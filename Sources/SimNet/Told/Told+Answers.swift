@@ -285,7 +285,7 @@ extension Told {
         case (.roomLimit, _), (.roomFull, _): return false
         case (.overloaded, .service):
             // Entries of the same step may have made room.
-            return node.pointee.pendingCount * 2 + 8 >= limits.pendingRequests
+            return node.look { $0.pendingCount } * 2 + 8 >= limits.pendingRequests
                 || node.pointee.pendingBytes * 2 + 4_096 >= limits.pendingBytes
                 || node.pointee.waitingBytes * 2 + 4_096 >= limits.pendingBytes
         case (.invalidRequest, .service(let message, _)): return message.service == Members.number

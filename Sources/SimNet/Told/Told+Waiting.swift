@@ -46,7 +46,7 @@ extension Told {
                 || askers.contains { $0.session == asker.session && $0.sequence == asker.sequence }
         }
         var (isVain, held) = (false, 0)
-        for (name, count) in node.pointee.holdings {
+        for (name, count) in node.look({ $0.holdings }) {
             switch "\(name)" {
             case "requests": held += count
             case "requests that wait":

@@ -7,6 +7,10 @@ import Glibc
 struct FastText {
     private let text: UnsafeRawBufferPointer
 
+    /// Where a key stood in the last message, by its length: the next one mostly has the same layout. A load has one
+    /// thread.
+    nonisolated(unsafe) private static var places = [Int](repeating: 0, count: 32)
+
     init(_ text: UnsafeRawBufferPointer) { self.text = text }
 
     /// The identity that a load gives to each of its messages, at the start of the content.
@@ -94,8 +98,14 @@ struct FastText {
 
     /// Where the value of a key begins.
     private func value(of key: StaticString, fromEnd: Bool = true) -> Int? {
-        guard var position = find(key, in: 0..<text.count, fromEnd: fromEnd) else { return nil }
-        position += key.utf8CodeUnitCount
+        let length = key.utf8CodeUnitCount
+        var position = Self.places[length]
+        if position + length > text.count || find(key, in: position..<position + length) == nil {
+            guard let found = find(key, in: 0..<text.count, fromEnd: fromEnd) else { return nil }
+            position = found
+            Self.places[length] = found
+        }
+        position += length
         while position < text.count, text[position] == 0x3A || text[position] == 0x20 {
             position += 1
         }
@@ -105,14 +115,13 @@ struct FastText {
     private func hex(_ start: Int, _ digits: Int) -> UInt64? {
         guard start + digits <= text.count else { return nil }
         var value: UInt64 = 0
+        var faults: UInt8 = 0
         for position in start..<start + digits {
+            // Without branches: whether a digit or a letter comes next cannot be guessed.
             let byte = text[position]
-            switch byte {
-            case 48...57: value = value << 4 | UInt64(byte - 48)
-            case 97...102: value = value << 4 | UInt64(byte - 87)
-            default: return nil
-            }
+            faults |= (byte &- 48 < 10 ? 0 : 1) & (byte &- 97 < 6 ? 0 : 1)
+            value = value << 4 | UInt64(byte & 15 &+ 9 &* (byte >> 6))
         }
-        return value
+        return faults == 0 ? value : nil
     }
 }

@@ -18,6 +18,8 @@ class LoadMember: WebSocketClientHandler {
     private var nextURL: Int
     private var failures = 0
     private let retry: Timer
+    /// The last read, and the time for all of its messages.
+    private var heard: (at: Instant, now: Int64) = (.zero, 0)
 
     init(_ load: ChatLoad, number: Int, name: String, url: Int) {
         self.load = load
@@ -78,16 +80,17 @@ class LoadMember: WebSocketClientHandler {
     }
 
     func webSocket(_ client: WebSocketClient, received message: [UInt8]) {
-        let now = monotonicNanoseconds()
-        let isCommon = message.withUnsafeBytes { bytes -> Bool in
-            let text = FastText(bytes)
-            guard text.isType("\"new_message\"") || text.isType("\"message_sent\"") else {
-                return false
-            }
-            take(text, now)
-            return true
+        if !message.withUnsafeBytes({ webSocket(client, takesInPlace: $0) }) { takeOther(message) }
+    }
+
+    func webSocket(_ client: WebSocketClient, takesInPlace bytes: UnsafeRawBufferPointer) -> Bool {
+        let text = FastText(bytes)
+        guard text.isType("\"new_message\"") || text.isType("\"message_sent\"") else {
+            return false
         }
-        if !isCommon { takeOther(message) }
+        if heard.at != client.lastHeard { heard = (client.lastHeard, monotonicNanoseconds()) }
+        take(text, heard.now)
+        return true
     }
 
     private func takeOther(_ text: [UInt8]) {
@@ -163,6 +166,7 @@ final class LoadSender: LoadMember {
     private var window: [Outstanding] = []
     private var base: UInt64 = 0
     private(set) var outstanding = 0
+    private lazy var filling = (0..<load.options.size).map { 97 + UInt8($0 % 26) }
 
     override var since: UInt64? { load.ledgers[roomIndex].lastAcknowledged }
 
@@ -181,9 +185,7 @@ final class LoadSender: LoadMember {
         var content: [UInt8] = []
         content.reserveCapacity(load.options.size)
         FastText.Stamp(sender: UInt64(number), counter: counter, time: time).append(to: &content)
-        while content.count < load.options.size {
-            content.append(97 + UInt8(content.count % 26))
-        }
+        content += filling.dropFirst(content.count)
         var id = Array("\(name)-".utf8)
         FastText.append(counter, digits: 10, to: &id)
         client?.send(

@@ -20,6 +20,8 @@ private struct TestCodec: ConversationCodec {
         switch request.target {
         case "/health": (.answer(HTTPResponse(.ok)), .other)
         case "/backup": (.backUp, .other)
+        case "/status": (.inquire(.copy(asked(value))), .other)
+        case "/whole": (.inquire(.backup), .other)
         case "/value": (.ask(asked(value)), .other)
         case "/lock": (.ask(asked(lock)), .other)
         case "/image" where request.method == .patch:
@@ -98,6 +100,23 @@ struct ConversationTests {
             driver.ask("GET /value") == [.connected, .ask(.service(value, request: nil))])
         #expect(driver.step(answer(value)) == [written(200, "page")])
         #expect(driver.ask("GET /value") == [.ask(.service(value, request: nil))])
+    }
+
+    @Test("what only the node knows is answered when it has said it, and the next request waits")
+    func inquiry() {
+        var driver = Driver()
+        #expect(driver.ask("GET /status") == [.inquire(.copy(asked(value)), by: nil)])
+        #expect(driver.ask("GET /health") == [])
+        #expect(
+            driver.step(.decided(.answer(HTTPResponse(.accepted)))) == [written(202), written(200)])
+    }
+
+    @Test("a backup is not begun for a client that the node has sent away meanwhile")
+    func inquiryAndClose() {
+        var driver = Driver()
+        #expect(driver.ask("GET /whole") == [.inquire(.backup, by: nil)])
+        #expect(driver.step(.close(.serviceRestart)) == [.cut])
+        #expect(driver.step(.decided(.backUp)) == [])
     }
 
     @Test("requests that come together are answered one after the other")
@@ -219,7 +238,8 @@ struct ConversationTests {
         #expect(
             driver.step(.verified(false))
                 == [
-                    .ask(.images(.discard)), .edge(.write(refusal.encoded(keepsAlive: true))),
+                    .ask(.images(.discard)), .edge(.write(refusal.encoded(keepsAlive: false))),
+                    .disconnected, .edge(.disconnect),
                 ])
     }
 

@@ -197,6 +197,10 @@ struct GuardedNodeTests {
             request: nil)
         #expect(node.error(revoke, with: token(write: ["lock*:"])) == .forbidden)
         #expect(node.ask(revoke, with: operatorAccess).contains(.close(other, .noAccess)))
+        // A driver may have accepted the token before it heard of that.
+        let late = ConnectionID(slot: 3, generation: 1)
+        _ = node.step(.connected(late))
+        #expect(node.step(.access(late, ann, lasts: true)) == [.close(late, .noAccess)])
         #expect(node.error(lock("a"), with: ann) == .unauthenticated)
         #expect(node.error(lock("a"), with: token("ben", write: ["*"])) == nil)
     }

@@ -132,6 +132,11 @@ public enum LockEdge: ServiceEdge {
 
     // MARK: Answers
 
+    /// The state of a lock comes with an index.
+    public static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage? {
+        .locks(.state, answer.key)
+    }
+
     /// Says what became of a lock.
     public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
     {
@@ -170,7 +175,7 @@ public enum LockEdge: ServiceEdge {
             return .json {
                 $0.field("lock_name", name)
                 $0.fields(of: view)
-                $0.field("index", context.index())
+                $0.field("index", context.index)
             }
         case .list(let locks, let next)?: return list(locks, next, leader)
         case nil: return HTTPProblem(.outcomeUnknown).response

@@ -209,8 +209,7 @@ public enum QueueEdge: ServiceEdge {
     public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
     {
         let name = answer.key
-        let live = context.live()
-        let home = NodeID.home(of: name, among: live)?.description
+        let home = NodeID.home(of: name, among: context.live)?.description
         func done(_ status: String, _ more: (inout JSONWriter) -> Void = { _ in }) -> HTTPResponse {
             .json {
                 $0.field("status", status)
@@ -258,7 +257,7 @@ public enum QueueEdge: ServiceEdge {
                 $0.field("queues", objects: queues) {
                     $0.field("queue", $1.name)
                     $0.fields(of: $1.view)
-                    $0.field("node", NodeID.home(of: $1.name, among: live)?.description)
+                    $0.field("node", NodeID.home(of: $1.name, among: context.live)?.description)
                 }
                 $0.field("next", next)
             }
@@ -318,7 +317,7 @@ extension JSONWriter {
 
 /// A queue's name in a token. Encoding the token for a path does not change it: `a:b` is `a~3Ab`.
 private func tokenPart(_ queue: String) -> String {
-    pathSegment(queue).replacing("~", with: "%7E").replacing("%", with: "~")
+    escaped(queue, by: "~")
 }
 
 private func queue(ofTokenPart part: Substring) -> String? {
@@ -326,13 +325,20 @@ private func queue(ofTokenPart part: Substring) -> String? {
 }
 
 /// The text as one segment of a path, percent-encoded.
-public func pathSegment(_ text: String) -> String {
-    let plain = Set("-._~".utf8)
-    return text.utf8.map { byte in
+public func pathSegment(_ text: String) -> String { escaped(text, by: "%") }
+
+/// The text with `mark` and two digits in place of `mark` itself and of each byte that a URL reserves (RFC 3986, 2.3).
+private func escaped(_ text: String, by mark: Unicode.Scalar) -> String {
+    func isPlain(_ byte: UInt8) -> Bool {
         switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A: String(UnicodeScalar(byte))
-        case _ where plain.contains(byte): String(UnicodeScalar(byte))
-        default: "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: byte != mark.value
+        default: false
         }
+    }
+    guard !text.utf8.allSatisfy(isPlain) else { return text }
+    return text.utf8.map { byte in
+        isPlain(byte)
+            ? String(UnicodeScalar(byte))
+            : "\(mark)" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
     }.joined()
 }

@@ -1,0 +1,61 @@
+import EdgeCodecs
+import Protocols
+
+/// Whose token counts at this node. What it allows is the matter of `Node`.
+extension ClientLoop {
+    /// What a token allows that came over this connection; nil if the node wants none.
+    func access(by token: HTTPToken?, from id: ConnectionID) throws(HTTPProblem) -> Access? {
+        guard settings.access != .open else { return nil }
+        do throws(HTTPProblem) {
+            guard let token else {
+                throw .unauthenticated("Send a token: Authorization: Bearer TOKEN.")
+            }
+            let access = try access(by: token.text)
+            // A minute more, since clocks differ.
+            guard
+                !token.isInAddress
+                    || access.expires.milliseconds - loop.wallTime.milliseconds <= 3_660_000
+            else {
+                throw .unauthenticated(
+                    "A token in an address must expire within an hour, for addresses end up in logs."
+                )
+            }
+            return access
+        } catch {
+            if settings.access == .watch {
+                // Requests without a token are logged with what they ask for.
+                if token != nil {
+                    onNode {
+                        $0.noteRefusal(
+                            by: nil, from: $0.clients.address(of: id), needs: error.detail,
+                            isRefused: false)
+                    }
+                }
+                return nil
+            }
+            counters.withLock { $0.unauthenticated += 1 }
+            throw error
+        }
+    }
+
+    /// What the text of a token allows.
+    func access(by token: String) throws(HTTPProblem) -> Access {
+        let access: Access
+        do throws(TokenError) {
+            access = try keys.access(in: token, at: loop.wallTime)
+        } catch {
+            throw .unauthenticated("\(error)")
+        }
+        guard !view.revocations.has(access) else {
+            throw .unauthenticated("The tokens of \(access.caller) were revoked.")
+        }
+        return access
+    }
+}
+
+extension HTTPProblem {
+    /// The problem of a request without a valid token.
+    static func unauthenticated(_ detail: String) -> HTTPProblem {
+        HTTPProblem(HTTPStatus(401), "\(RequestError.unauthenticated.code)", detail)
+    }
+}

@@ -1,0 +1,169 @@
+import EdgeCodecs
+import Glibc
+import Protocols
+
+/// The node's end of all loops that serve its clients. Used on the node's thread only.
+///
+/// A new connection goes to the loop that has the fewest. Its id names the loop: `slot` modulo the number of loops.
+final class ClientLoops {
+    private final class Link {
+        let clients: ClientLoop
+        let mailbox: Mailbox
+        var thread: pthread_t?
+        /// The address of each connection, for the log.
+        var addresses = SlotMap<String>()
+        var written = Letters<ClientLetter>()
+        /// The bytes that the loop had not taken when the node last looked.
+        var waiting = 0
+        var received = Letters<NodeLetter>()
+
+        init(_ clients: ClientLoop, _ mailbox: Mailbox) {
+            self.clients = clients
+            self.mailbox = mailbox
+        }
+
+        func write(_ letter: consuming ClientLetter, bytes: Int = 0) {
+            written.append(letter)
+            written.bytes += bytes
+        }
+
+        func post() { waiting = mailbox.post(&written) }
+    }
+
+    private let loop: Loop
+    private var links: [Link] = []
+    private var view = ClusterView()
+    /// The receivers of the last delivery, and those of them on each loop: a room's messages have the same.
+    private var lastReceivers: (all: [ConnectionID], byLoop: [[ConnectionID]]) = ([], [])
+
+    /// If so many bytes wait for a loop, the receivers of further messages are too slow.
+    private static let mostWaiting = 64 << 20
+
+    /// Makes the loops and starts their threads. A single one shares the node's.
+    init(loop: Loop, log: Log, settings: NodeSettings) {
+        self.loop = loop
+        let budgets = ClientBudgets()
+        for number in 1...settings.threads {
+            let own = settings.threads == 1 ? loop : Loop()
+            let mailbox = Mailbox(node: loop, clients: own)
+            let clients = ClientLoop(
+                loop: own, log: log, settings: settings, budgets: budgets, mailbox: mailbox)
+            let link = Link(clients, mailbox)
+            if own !== loop { link.thread = startThread("clients-\(number)", own.run) }
+            links.append(link)
+        }
+    }
+
+    /// How many connections are open.
+    var count: Int { links.reduce(0) { $0 + $1.addresses.count } }
+
+    /// What the loops have counted.
+    var counters: [Counters] { links.map { $0.clients.counters.withLock { $0 } } }
+
+    // MARK: Connections
+
+    /// Hands a new connection to a loop.
+    func accept(_ stream: Stream, at port: ClientPort, _ certificate: TLSContext?) {
+        let address = stream.peerAddress ?? "unknown"
+        guard let socket = stream.release(),
+            let number = links.indices.min(by: {
+                links[$0].addresses.count < links[$1].addresses.count
+            })
+        else { return }
+        let place = links[number].addresses.insert(address)
+        let id = ConnectionID(
+            slot: place.slot * UInt32(links.count) + UInt32(number), generation: place.generation)
+        onLoop(of: id) { $0.accept(socket, as: id, at: port, certificate) }
+    }
+
+    /// Where a client has connected from.
+    func address(of id: ConnectionID) -> String {
+        link(of: id).addresses[place(of: id)] ?? "unknown"
+    }
+
+    private func link(of id: ConnectionID) -> Link { links[Int(id.slot) % links.count] }
+
+    private func place(of id: ConnectionID) -> ConnectionID {
+        ConnectionID(slot: id.slot / UInt32(links.count), generation: id.generation)
+    }
+
+    // MARK: To the loops
+
+    /// Does something on the thread of a connection, after all that was said to it.
+    func onLoop(of id: ConnectionID, _ work: @escaping (ClientLoop) -> Void) {
+        link(of: id).write(.run(work))
+    }
+
+    func reply(_ id: ConnectionID, _ message: ServerMessage, _ facts: AnswerFacts) {
+        link(of: id).write(.reply(id, message, facts), bytes: message.estimatedSize)
+    }
+
+    /// Sends a message to many clients. Returns those whose loop is too far behind to take it.
+    func deliver(_ message: ServerMessage, to receivers: [ConnectionID]) -> [ConnectionID] {
+        if receivers != lastReceivers.all {
+            let byLoop = links.indices.map { number in
+                receivers.filter { Int($0.slot) % links.count == number }
+            }
+            lastReceivers = (receivers, byLoop)
+        }
+        var slow: [ConnectionID] = []
+        for (link, receivers) in zip(links, lastReceivers.byLoop) where !receivers.isEmpty {
+            link.write(.deliver(receivers, message), bytes: message.estimatedSize)
+            if link.waiting > Self.mostWaiting { slow += receivers }
+        }
+        return slow
+    }
+
+    /// Tells all loops how the cluster stands, if that has changed.
+    func show(_ view: ClusterView) {
+        guard view != self.view else { return }
+        self.view = view
+        for link in links { link.write(.run { $0.view = view }) }
+    }
+
+    // MARK: The exchange
+
+    /// Hands the node what the loops have written, and them what it has.
+    func exchange(with node: LiveNode) {
+        for link in links {
+            if link.waiting >= Mailbox.capacity { link.post() }
+            guard link.waiting < Mailbox.capacity else { continue }
+            // What was left last time comes first, so that the loop cannot write more and more.
+            read(link, node)
+            guard link.received.isEmpty else { continue }
+            link.mailbox.collect(into: &link.received)
+            read(link, node)
+        }
+        for link in links { link.post() }
+    }
+
+    /// Stops while the answers pile up. The loop wakes the node when it has taken them.
+    private func read(_ link: Link, _ node: LiveNode) {
+        guard !link.received.isEmpty else { return }
+        node.stepWallClock()
+        while true {
+            if link.written.bytes >= Mailbox.capacity { link.post() }
+            guard link.waiting < Mailbox.capacity, let letter = link.received.next() else { return }
+            switch consume letter {
+            case .event(let event): node.step(event)
+            case .gone(let id): link.addresses.remove(place(of: id))
+            case .run(let work): work(node)
+            }
+        }
+    }
+
+    /// Ends the threads and closes their connections.
+    func stop() {
+        for link in links {
+            guard let thread = link.thread else { continue }
+            link.write(.run { $0.loop.stop() })
+            link.post()
+            link.mailbox.close()
+            pthread_join(thread, nil)
+            loop.retireWaker()
+            link.clients.loop.retireWaker()
+            link.clients.loop.shutDown()
+            link.thread = nil
+        }
+    }
+}
