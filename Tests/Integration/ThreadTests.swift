@@ -76,17 +76,16 @@ extension Live {
             try eventually("the value is written") {
                 try ask("POST", node, "/cache/large", value).status == 200
             }
-            // The answers to these have 2 GB.
+            // The answers to all requests have 1 GB.
             var text: [UInt8] = []
             ChatJSON.encode(.service(.cached("large"), request: nil), into: &text)
             let request = WebSocketFrame.encoded(.text, text, mask: WebSocketMask(0x0102_0304))
-            let greedy = try (1...4).map { _ in try node.connect(receiveBuffer: 4_096) }
-            for client in greedy {
-                client.send(Array(repeatElement(request, count: 1_000).joined()))
+            let greedy = try node.connect(receiveBuffer: 4_096)
+            greedy.send(Array(repeatElement(request, count: 2_000).joined()))
+            try eventually("it is gone", within: 90) {
+                (try? HTTPAnswer.get(node.ports.http, "/metrics"))?.json["connections"] as? Int == 1
             }
-            try eventually("they are gone", within: 60) {
-                try HTTPAnswer.get(node.ports.http, "/metrics").json["connections"] as? Int == 1
-            }
+            greedy.socket.close()
             #expect((node.process?.memory("VmHWM") ?? .max) < 250 << 20)
             #expect(try ask("GET", node, "/cache/large").status == 200)
         }

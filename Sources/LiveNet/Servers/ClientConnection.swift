@@ -102,8 +102,8 @@ final class ClientConnection: Caller, StreamHandler {
 
     /// Takes the node's answer to a request over HTTP; a chat client gets it as a message.
     override func take(answer: ServerMessage, _ facts: AnswerFacts) {
-        // The node may have answered before it heard that the client has gone.
-        guard isConnected else { return }
+        // The node goes on answering until it hears that the client has gone.
+        guard isConnected, !stream.isClosed else { return }
         guard !conversation.standing.isOpen else { return send(answer) }
         guard !isBackingUp else { return fetchBackup(for: answer) }
         self.facts = facts
@@ -239,7 +239,7 @@ final class ClientConnection: Caller, StreamHandler {
 
     /// Sends messages, if the client has an open WebSocket.
     override func send(_ messages: inout OutgoingText, from first: Int = 0) {
-        guard conversation.standing.isOpen else { return }
+        guard conversation.standing.isOpen, !stream.isClosed else { return }
         let codec = conversation.standing.allowsCompression ? server.loop.deflate : nil
         stream.write(messages.frames(from: first, codec))
         // The node hears at the end of the turn what its client has not read: that may be too late.

@@ -9,6 +9,8 @@ extension NodeSettings {
         threads =
             try source.number("THREADS", of: "threads", in: 1...64)
             ?? Self.threads(cores: usableCores())
+        // Every event applies so much while the node catches up, and a request to /health takes about ten events.
+        limits.applyBatch = 96
         limits.imageQuota = UInt64(
             try source.size("IMAGE_QUOTA", from: 1, "a size, as 500M or 50G") ?? 0)
         limits.inactivityTimeout =
