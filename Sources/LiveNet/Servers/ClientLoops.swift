@@ -15,6 +15,8 @@ final class ClientLoops {
         var written = Letters<ClientLetter>()
         /// The bytes that the loop had not taken when the node last looked.
         var waiting = 0
+        /// The bytes of answers for each client since the mailbox is full.
+        var piled: [ConnectionID: Int] = [:]
         var received = Letters<NodeLetter>()
 
         init(_ clients: ClientLoop, _ mailbox: Mailbox) {
@@ -27,7 +29,11 @@ final class ClientLoops {
             written.bytes += bytes
         }
 
-        func post() { waiting = mailbox.post(&written) }
+        func post() {
+            let new = written.bytes
+            waiting = mailbox.post(&written)
+            if waiting <= new, !piled.isEmpty { piled = [:] }
+        }
     }
 
     private let loop: Loop
@@ -94,8 +100,15 @@ final class ClientLoops {
         link(of: id).write(.run(work))
     }
 
-    func reply(_ id: ConnectionID, _ message: ServerMessage, _ facts: AnswerFacts) {
-        link(of: id).write(.reply(id, message, facts), bytes: message.estimatedSize)
+    /// Answers one client. Returns false if it has asked for far more than its loop can take: requests that the node
+    /// has read earlier are answered even while the mailbox is full.
+    func reply(_ id: ConnectionID, _ message: ServerMessage, _ facts: AnswerFacts) -> Bool {
+        let link = link(of: id)
+        let bytes = message.estimatedSize
+        link.write(.reply(id, message, facts), bytes: bytes)
+        guard link.waiting >= Mailbox.capacity else { return true }
+        link.piled[id, default: 0] += bytes
+        return link.piled[id, default: 0] <= Self.mostWaiting
     }
 
     /// Sends a message to many clients. Returns those whose loop is too far behind to take it.

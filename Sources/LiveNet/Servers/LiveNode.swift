@@ -322,9 +322,7 @@ public final class LiveNode: PeerLinkOwner {
         case .reply(let id, let message): reply(id, message)
         case .deliver(let receivers, let message):
             counters.deliveries += UInt64(receivers.count)
-            for id in clients.deliver(message, to: receivers) {
-                step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
-            }
+            clients.deliver(message, to: receivers).forEach(dropSlow)
         case .close(let id, let reason): clients.onLoop(of: id) { $0[id]?.close(reason) }
         case .call(let id, let cluster, let call, let context):
             federation.call(id, cluster, call, context)
@@ -341,9 +339,14 @@ public final class LiveNode: PeerLinkOwner {
         if case .answered(let answer) = message, let query = answer.indexedQuery {
             facts.index = look { $0.state.fingerprint(of: query) }
         }
-        clients.reply(id, message, facts)
+        guard clients.reply(id, message, facts) else { return dropSlow(id) }
         // The next batch of history waits until the loop has said how much of this one the client took.
         if message.isHistory, caused.last != .backlog(id, bytes: 1) { step(.backlog(id, bytes: 1)) }
+    }
+
+    /// Has the node end a connection for which too much waits.
+    private func dropSlow(_ id: ConnectionID) {
+        step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
     }
 
     /// Reads computed properties of the node. Without `inout`, each would first copy the node, which takes
