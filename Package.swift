@@ -59,8 +59,8 @@ let package = Package(
         .target(
             name: "CNcurses", path: "Sources/LiveNet/CNcurses",
             linkerSettings: [.linkedLibrary("ncursesw"), .linkedLibrary("tinfo")]),
-        // The page that a browser gets from a node.
-        .target(name: "CPage", path: "Sources/LiveNet/CPage", exclude: ["page.html"]),
+        // The console and the JavaScript library, which browsers get from a node.
+        .target(name: "CPage", path: "Sources/LiveNet/CPage"),
         .target(
             name: "LiveNet", dependencies: ["Protocols", "EdgeCodecs", "CUV", "CRedis", "CPage"],
             path: "Sources/LiveNet",

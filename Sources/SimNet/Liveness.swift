@@ -183,7 +183,7 @@ extension World {
         else { return false }
         let since =
             switch clients[client] {
-            case .service(let user): user.since
+            case .service(let user): user.neededVersion
             case .images: Images.since
             case .chat: UInt32(0)
             }

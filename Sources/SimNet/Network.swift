@@ -150,7 +150,7 @@ struct Network: Sendable {
         let number = path(from, to)
         if paths[number].isCut { return .lost }
         let bits = prng.next()
-        var arrival = now + base + Int64((bits >> 48) &* spread >> 16)
+        var arrival = now + base + Int64(((bits >> 48) &* spread) >> 16)
         var again: Int64?
         var overtakes = false
         if !paths[number].isQuiet {

@@ -3,9 +3,12 @@
 // #embed came with C23; the compiler has it for every C.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-static const unsigned char page[] = {
-#embed "page.html"
+#define BEGIN(path) {path, (const unsigned char[]){
+#define END , 0}},
+
+static const browser_file files[] = {
+#include "files.h"
 };
 
-const unsigned char *node_page(void) { return page; }
-size_t node_page_size(void) { return sizeof page; }
+size_t browser_file_count(void) { return sizeof files / sizeof *files; }
+browser_file browser_file_at(size_t place) { return files[place]; }

@@ -6,6 +6,8 @@ public protocol HTTPHost {
     var reader: JSONReader { get }
     /// True if clients need tokens.
     var wantsTokens: Bool { get }
+    /// The web pages that may use the node.
+    var pages: WelcomePages { get }
     /// What the token allowed that came in this field just before on the same connection; nil if it was another.
     func access(knownBy field: String) -> Access?
     /// What a token allows; nil if the node wants none. Throws the reason why the token does not count, or that there
@@ -20,12 +22,22 @@ public protocol HTTPHost {
 /// Finds out what HTTP requests ask for, and refuses what no client may ask. All of that is decided here, before anything
 /// is done. Only what a token allows is mostly decided by the node's machine, which knows the names of rooms.
 public enum HTTPEntrance {
+    /// The header fields of all answers about a subject.
+    public static func fields(about subject: HTTPSubject) -> HTTPFields {
+        subject == .page ? WelcomePages.fields : ImageEdge.fields
+    }
+
     /// What a request asks for, and what its token allows. If the port `takesCalls`, requests by POST are calls of
     /// XML-RPC, and others only read.
     public static func errand(
         of request: HTTPRequest, takesCalls: Bool = false, at host: any HTTPHost
     ) -> (HTTPErrand, HTTPSubject, Access?) {
-        let subject = takesCalls ? HTTPSubject.other : ImageEdge.subject(of: request)
+        var subject = takesCalls ? HTTPSubject.other : ImageEdge.subject(of: request)
+        if !takesCalls, subject == .other, let origin = request.fields["origin"],
+            host.pages.contains(origin, asking: request.host)
+        {
+            subject = .page
+        }
         if let problem = request.codingProblem { return (.answer(problem), subject, nil) }
         do throws(HTTPProblem) {
             guard host.wantsTokens else {
@@ -60,6 +72,11 @@ public enum HTTPEntrance {
         of request: HTTPRequest, _ takesCalls: Bool, _ subject: HTTPSubject, _ host: any HTTPHost
     ) throws(HTTPProblem) -> HTTPErrand {
         if !takesCalls, let errand = try HTTPErrand.ofImage(request) { return errand }
+        if subject == .page, request.method == .options,
+            let preflight = WelcomePages.answer(toPreflight: request)
+        {
+            return .answer(preflight)
+        }
         let isForeign = request.isFromForeignPage && subject == .other
         if isForeign, ![.get, .head, .options].contains(request.method) { throw foreignPage }
         if takesCalls, ![.get, .head].contains(request.method) { return try calls(request, host) }
@@ -115,7 +132,8 @@ public enum HTTPEntrance {
 
     private static let foreignPage = HTTPProblem(
         HTTPStatus(403), "Forbidden",
-        "A page of another site asked for this; only programs and the node's own page may.")
+        "A page of another site asked for this. Open nodes serve programs, and pages on their own hosts."
+    )
 
     private static func isForOperators(_ method: HTTPMethod, _ first: String?) -> Bool {
         first == "backup" || method != .get && ["members", "cluster", "access"].contains(first)

@@ -3,6 +3,8 @@ import Protocols
 /// One thing that a client can ask for over HTTP: where, how, and what it means. Requests are answered
 /// by these, and `/openapi.yaml` describes them. It is a class because each request looks at several.
 public final class HTTPRoute: Sendable {
+    /// The name under which client libraries know it, such as `lock.renew`.
+    public let id: String
     /// The method.
     public let method: HTTPMethod
     /// The path; `{name}` stands for any segment, and is what of the service is meant.
@@ -33,12 +35,13 @@ public final class HTTPRoute: Sendable {
 
     /// Makes a route.
     public init(
-        _ method: HTTPMethod, _ path: String, _ summary: String,
+        _ id: String, _ method: HTTPMethod, _ path: String, _ summary: String,
         _ parameters: KeyValuePairs<String, String> = [:],
         fields: KeyValuePairs<String, String> = [:], body: HTTPBody = .none,
         answers: [HTTPAnswerForm] = [HTTPAnswerForm(200, "done")],
         request: @escaping @Sendable (RouteRequest) throws(HTTPProblem) -> ServiceMessage
     ) {
+        self.id = id
         self.method = method
         self.path = path
         self.summary = summary

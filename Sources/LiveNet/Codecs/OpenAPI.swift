@@ -4,6 +4,7 @@ import Protocols
 public enum OpenAPI {
     /// One operation of the API.
     public struct Call: Sendable {
+        let id: String
         let method: HTTPMethod
         let path: String
         let summary: String
@@ -11,14 +12,19 @@ public enum OpenAPI {
         let fields: KeyValuePairs<String, String>
         let body: HTTPBody
         let answers: [HTTPAnswerForm]
+        /// True for a service's query, which a node may answer from its own copy.
+        private(set) var isQuestion = false
+        /// True for a service's command, which the cluster can remember by a key.
+        private(set) var takesKey = false
 
         /// Describes an operation that does not belong to a service.
         public init(
-            _ method: HTTPMethod, _ path: String, _ summary: String,
+            _ id: String, _ method: HTTPMethod, _ path: String, _ summary: String,
             _ parameters: KeyValuePairs<String, String> = [:],
             fields: KeyValuePairs<String, String> = [:], body: HTTPBody = .none,
             answers: [HTTPAnswerForm] = [HTTPAnswerForm(200, "done")]
         ) {
+            self.id = id
             self.method = method
             self.path = path
             self.summary = summary
@@ -30,14 +36,11 @@ public enum OpenAPI {
 
         init(_ route: HTTPRoute) {
             self.init(
-                route.method, route.path, route.summary, route.parameters, fields: route.fields,
+                route.id, route.method, route.path, route.summary, route.parameters,
+                fields: route.fields,
                 body: route.body, answers: route.answers)
-        }
-
-        /// True for a service's query, which a node may answer from its own copy.
-        var isQuestion: Bool {
-            method == .get && path.contains("{") && path != "/queue/{name}"
-                && !path.hasPrefix("/images")
+            isQuestion = method == .get && id != "queue.take"
+            takesKey = [.post, .put, .delete].contains(method) && id != "image.begin"
         }
     }
 
@@ -64,6 +67,7 @@ public enum OpenAPI {
 
     private static func operation(_ call: Call) -> String {
         var text = "    \(call.method.name.lowercased()):\n"
+        text += "      operationId: \(call.id)\n"
         text += "      summary: \(quoted(call.summary))\n"
         switch call.body {
         case .none, .unread: break
@@ -103,7 +107,7 @@ public enum OpenAPI {
                 ("consistency", "query", "stale: this node's copy will do, Age says how old"))
         }
         parameters += call.fields.map { ($0.key, "header", $0.value) }
-        if [.post, .put, .delete].contains(call.method), call.path != "/images" {
+        if call.takesKey {
             parameters.append(
                 ("Idempotency-Key", "header", "any text: a repetition is not done again"))
         }

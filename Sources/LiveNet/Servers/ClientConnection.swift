@@ -362,7 +362,7 @@ extension ClientConnection: ConversationCodec {
     func date(in interval: Interval) -> String {
         interval == .zero ? server.date(at: now) : ImageEdge.date(in: interval)
     }
-    func fields(about subject: HTTPSubject) -> HTTPFields { ImageEdge.fields }
+    func fields(about subject: HTTPSubject) -> HTTPFields { HTTPEntrance.fields(about: subject) }
     var backup: Backup { fetched[0] }
     var hasLeader: Bool { server.view.leader != nil }
     var mayListRooms: Bool {
@@ -372,6 +372,7 @@ extension ClientConnection: ConversationCodec {
 
 extension ClientConnection: HTTPHost {
     var reader: JSONReader { server.reader }
+    var pages: WelcomePages { server.settings.pages }
     func access(knownBy field: String) -> Access? {
         guard let known, known.field == field, !known.access.isOver(at: server.loop.wallTime) else {
             return nil

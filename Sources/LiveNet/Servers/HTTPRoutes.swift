@@ -1,4 +1,3 @@
-import CPage
 import EdgeCodecs
 import Protocols
 
@@ -6,7 +5,7 @@ import Protocols
 extension LiveNode {
     /// The methods that a path about the node itself takes.
     static func methods(at path: [String]) -> [HTTPMethod] {
-        routes.filter { $0.path == path }.map(\.method)
+        routes.filter { $0.leads(to: path) }.map(\.method)
     }
 
     /// Says what becomes of a request that only the node can answer.
@@ -19,7 +18,9 @@ extension LiveNode {
             }
             return .answer(answerFromCopy(request))
         case .status(let request, let path):
-            let found = Self.routes.first { $0.path == path && $0.method.answers(request.method) }
+            let found = Self.routes.first {
+                $0.leads(to: path) && $0.method.answers(request.method)
+            }
             guard let route = found else { preconditionFailure("no route for \(path)") }
             if !request.isForEverybody,
                 let problem = refusal(of: need(of: route), by: access, from: address)
@@ -43,41 +44,59 @@ extension LiveNode {
     }
 
     private struct Route {
+        let id: String
         let path: [String]
         var method = HTTPMethod.get
         let summary: String
         var answers = [HTTPAnswerForm(200, "done")]
         let answer: (LiveNode) -> (HTTPRequest) -> HTTPResponse
+
+        func leads(to other: [String]) -> Bool {
+            path.last == "{file}" ? BrowserFile.at(other) != nil : path == other
+        }
     }
 
     nonisolated(unsafe) private static let routes: [Route] = [
-        Route(path: [], summary: "A greeting", answer: LiveNode.greeting),
-        Route(path: ["health"], summary: "Whether the node is alive", answer: LiveNode.health),
-        Route(path: ["ready"], summary: "Whether the node serves", answer: LiveNode.ready),
-        Route(path: ["cluster"], summary: "The node's part in it", answer: LiveNode.cluster),
         Route(
-            path: ["cluster", "create"], method: .post,
+            id: "node.greeting", path: [], summary: "A greeting; for browsers, the console",
+            answer: LiveNode.greeting),
+        Route(
+            id: "node.health", path: ["health"], summary: "Whether the node is alive",
+            answer: LiveNode.health),
+        Route(
+            id: "node.ready", path: ["ready"], summary: "Whether the node serves",
+            answer: LiveNode.ready),
+        Route(
+            id: "cluster.get", path: ["cluster"], summary: "The node's part in it",
+            answer: LiveNode.cluster),
+        Route(
+            id: "cluster.create", path: ["cluster", "create"], method: .post,
             summary: "Begin a new cluster with this node alone",
             answers: [HTTPAnswerForm(200, "done"), HTTPAnswerForm(409, "there is a cluster")],
             answer: LiveNode.create),
         Route(
-            path: ["cluster", "transfer"], method: .post,
+            id: "cluster.transfer", path: ["cluster", "transfer"], method: .post,
             summary: "For older scripts: POST /members/{node}/lead does this at any node",
             answers: [
                 HTTPAnswerForm(202, "another member will lead"),
                 HTTPAnswerForm(409, "this node does not lead"),
             ], answer: LiveNode.transfer),
-        Route(path: ["metrics"], summary: "Figures", answer: LiveNode.metrics),
+        Route(id: "node.metrics", path: ["metrics"], summary: "Figures", answer: LiveNode.metrics),
         Route(
-            path: ["openapi.yaml"], summary: "This description",
+            id: "node.openapi", path: ["openapi.yaml"], summary: "This description",
             answers: [HTTPAnswerForm(200, "it", type: "application/yaml")],
             answer: LiveNode.description),
+        Route(
+            id: "node.file", path: ["clients", "{file}"],
+            summary:
+                "A file of the console or of the JavaScript library, such as javascript/index.js",
+            answers: [HTTPAnswerForm(200, "it", type: "text/javascript")], answer: LiveNode.file),
     ]
 
     /// Routes that `Conversation` answers, because their bytes are sent or received in parts.
     private static let transfers = [
         OpenAPI.Call(
-            .get, "/images/{id}", "The bytes of an image",
+            "image.get", .get, "/images/{id}", "The bytes of an image",
             fields: ["Range": "only these bytes", "If-None-Match": "the ETag that is known"],
             answers: [
                 HTTPAnswerForm(200, "all", fields: ["ETag"], type: "application/octet-stream"),
@@ -89,7 +108,7 @@ extension LiveNode {
                 HTTPAnswerForm(416, "the image has no such bytes", type: nil),
             ]),
         OpenAPI.Call(
-            .patch, "/images/{id}", "The next bytes of an upload",
+            "image.append", .patch, "/images/{id}", "The next bytes of an upload",
             fields: [
                 "Upload-Offset": "where they belong",
                 "Upload-Checksum": "sha256 and the checksum in Base64",
@@ -103,7 +122,7 @@ extension LiveNode {
                 HTTPAnswerForm(460, "the checksum is another one; nothing is kept"),
             ]),
         OpenAPI.Call(
-            .get, "/backup", "The state, for parley restore",
+            "node.backup", .get, "/backup", "The state, for parley restore",
             answers: [HTTPAnswerForm(200, "all of it", type: "application/octet-stream")]),
     ]
 
@@ -115,7 +134,7 @@ extension LiveNode {
                     and: Self.transfers
                         + Self.routes.map {
                             OpenAPI.Call(
-                                $0.method, "/" + $0.path.joined(separator: "/"), $0.summary,
+                                $0.id, $0.method, "/" + $0.path.joined(separator: "/"), $0.summary,
                                 answers: $0.answers)
                         }
                 ).utf8))
@@ -139,16 +158,18 @@ extension LiveNode {
         return response
     }
 
-    /// Returns a page to browsers, and a few facts in JSON to other clients.
+    private func file(_ request: HTTPRequest) -> HTTPResponse {
+        let path = (try? HTTPTarget(request.target))?.segments ?? []
+        return BrowserFile.at(path) ?? problem(.notFound, "No such file", "There is no such file.")
+    }
+
+    /// Returns the console to browsers, and a few facts in JSON to other clients.
     private func greeting(_ request: HTTPRequest) -> HTTPResponse {
-        if request.fields["accept"]?.contains("text/html") == true {
-            let page = UnsafeBufferPointer(start: node_page(), count: node_page_size())
-            return HTTPResponse(
-                .ok,
-                fields: [
-                    "Content-Type": "text/html; charset=utf-8", "Vary": "Accept",
-                    "Cache-Control": "no-cache",
-                ], body: Array(page))
+        if request.fields["accept"]?.contains("text/html") == true,
+            var console = BrowserFile.at(["clients", "console", "index.html"])
+        {
+            console.fields.append("Vary", "Accept")
+            return console
         }
         return .json { writer in
             writer.field("message", "Hello from Node \(settings.node)")
@@ -244,6 +265,7 @@ extension LiveNode {
                 writer.field("coordinator", "\(coordinator.node)")
             }
             writer.field("members", strings: node.members.map(\.description))
+            writer.field("urls", strings: settings.publicURLs)
             writer.field("learners", strings: node.learners.map(\.description))
             // Leave out nodes that are no longer connected, such as a node that was started once without its disk.
             let here = node.newcomers.filter(node.connectedMembers.contains)

@@ -68,6 +68,9 @@ extension LiveNode {
             Figure(
                 "cache_misses_total", counters[.readAsked],
                 "Reads for which the leader had to be asked."),
+            Figure(
+                "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
+                "The dead letters of all queues."),
             Figure("memory_bytes", Self.residentBytes, "Memory of the process."),
         ] + redisFigures + olderFigures
     }
@@ -166,6 +169,10 @@ extension LiveNode {
         begin("service_bytes", "gauge", "An estimate of each service's part of the state.")
         for service in node.state.services.sizes {
             text += "parley_service_bytes{service=\"\(service.name)\"} \(service.bytes)\n"
+        }
+        let now = loop.now
+        text += QueueMetrics.text { first in
+            look { $0.answer(.queues(.list, first), at: now) }?.answer(of: Queues.self)
         }
         for (name, histogram, help) in histograms {
             begin(name, "histogram", help)

@@ -3,6 +3,12 @@ import Protocols
 
 /// The settings that say who may use a node.
 extension NodeSettings {
+    /// Where browsers reach the nodes. The ports of the members' links speak HTTP, too.
+    var publicURLs: [String] { namedURLs.isEmpty ? members.map { "\($0.endpoint)" } : namedURLs }
+
+    /// The web pages that may use the node.
+    var pages: WelcomePages { access == .closed ? .all : .on(hosts: publicURLs) }
+
     mutating func readAccess(_ source: SettingSource) throws(SettingError) {
         access =
             try source.value("ACCESS", "open, watch or closed") { text in
@@ -23,6 +29,15 @@ extension NodeSettings {
             } catch {
                 throw SettingError("ACCESS_ISSUERS", path, "\(error)")
             }
+        }
+        for url in PeerList.items(source["PUBLIC_URLS"] ?? "") {
+            let parts = url.split(separator: "/")
+            let hasScheme = ["http:", "https:"].contains(parts.first?.lowercased())
+            guard parts.count == (hasScheme ? 2 : 1), !url.contains("@") else {
+                throw SettingError(
+                    "PUBLIC_URLS", url, "expected an address such as https://host:8000")
+            }
+            namedURLs.append(parts.joined(separator: "//"))
         }
         guard access == .open || keySource == .cluster else {
             throw SettingError(

@@ -40,6 +40,8 @@ public struct NodeSettings: Sendable {
     public var access = AccessMode.open
     /// The public keys of identity providers whose tokens count, by their `iss`.
     public var issuers: [String: IssuerKey] = [:]
+    /// `PUBLIC_URLS`; empty if it is not set.
+    var namedURLs: [String] = []
     /// The files of the certificate for clients that use TLS, and of its key.
     public var certificate: (certificate: String, key: String)?
     /// Times of consensus.

@@ -49,6 +49,9 @@ extension Setting {
         .init(
             "access_issuers", "https://id.example.org=/etc/parley/id.pem,...",
             "identity providers whose tokens count, with their public keys"),
+        .init(
+            "public_urls", "http://host:port,...",
+            "where browsers reach the nodes, for the console (the addresses in PEERS)"),
         .init("websocket_host", "address", "where the WebSocket edge listens (0.0.0.0)"),
         .init("websocket_port", "port", "chat clients (8080)"),
         .init(

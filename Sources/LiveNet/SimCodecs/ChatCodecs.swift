@@ -84,6 +84,7 @@ private struct SimulatedHost: HTTPHost {
 
     // The simulated node judges the rights of its clients itself.
     let wantsTokens = false
+    let pages = WelcomePages.on(hosts: [])
     func access(knownBy field: String) -> Access? { nil }
     func access(by token: HTTPToken?) -> Access? { nil }
     func methods(at path: [String]) -> [HTTPMethod] { [] }

@@ -42,7 +42,7 @@ public struct Cache: TableService {
     public static func isDone(_ answer: CacheAnswer) -> Bool {
         switch answer {
         case .written, .removed: true
-        case .value, .absent, .changed, .current: false
+        case .value, .absent, .changed, .current, .list: false
         }
     }
 
@@ -81,14 +81,26 @@ public struct Cache: TableService {
         }
     }
 
-    /// There is no list of values.
-    public static func isList(_ query: CacheQuery) -> Bool { false }
+    /// The most keys in a list.
+    private static let listLimit = 100
 
-    /// Reads a value.
+    /// True for lists.
+    public static func isList(_ query: CacheQuery) -> Bool { query == .list }
+
+    /// Reads a value, or lists the keys from this one on.
     public func answer(_ query: CacheQuery, of key: String, at time: ClusterTime) -> CacheAnswer {
         switch query {
-        case .value: self[key].map { .value($0) } ?? .absent
-        case .invalidation: .current
+        case .value: return self[key].map { .value($0) } ?? .absent
+        case .invalidation: return .current
+        case .list:
+            var keys: [CachedKey] = []
+            for (key, value) in table.values.elements(from: TextKey(key)) {
+                guard keys.count < Cache.listLimit else {
+                    return .list(keys, next: key.text, at: time)
+                }
+                keys.append(CachedKey(key.text, value))
+            }
+            return .list(keys, next: nil, at: time)
         }
     }
 }

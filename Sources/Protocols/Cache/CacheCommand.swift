@@ -35,13 +35,15 @@ public enum CacheCommand: Wire {
     }
 }
 
-/// A query about one value of the cache.
+/// A query about the cache.
 public enum CacheQuery: UInt8, WireCase {
     /// The value of a key.
     case value = 0
     /// For clients of older systems, which invalidate copies. Always answers `current`,
     /// since no node has a stale value.
     case invalidation = 1
+    /// The keys in order, from this key on.
+    case list = 2
 }
 
 /// The result of a command or a query.
@@ -58,6 +60,8 @@ public enum CacheAnswer: Wire {
     case changed(version: UInt64)
     /// No node has an older value than this one.
     case current
+    /// Keys in order, as they were at a time. `next` is the first that did not fit.
+    case list([CachedKey], next: String?, at: ClusterTime)
 
     /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
@@ -68,6 +72,7 @@ public enum CacheAnswer: Wire {
         case .removed(let version): writer.write(kind: 3, version)
         case .changed(let version): writer.write(kind: 4, version)
         case .current: writer.write(byte: 5)
+        case .list(let keys, let next, let time): writer.write(kind: 6, keys, next, time)
         }
     }
 
@@ -80,6 +85,7 @@ public enum CacheAnswer: Wire {
         case 3: self = .removed(version: try reader.read())
         case 4: self = .changed(version: try reader.read())
         case 5: self = .current
+        case 6: self = .list(try reader.read(), next: try reader.read(), at: try reader.read())
         default: throw .malformed
         }
     }
@@ -114,6 +120,39 @@ public struct CachedValue: EndingValue {
         version = try reader.read()
         end = try reader.read()
         bytes = try reader.read()
+    }
+}
+
+/// A value in a list, without its content.
+public struct CachedKey: Wire {
+    /// The key.
+    public var key: String
+    /// The version of the value.
+    public var version: UInt64
+    /// The length of the value.
+    public var byteCount: Int
+    /// When the value expires; nil if it does not.
+    public var end: ClusterTime?
+
+    /// Describes the value of a key.
+    public init(_ key: String, _ value: CachedValue) {
+        self.key = key
+        version = value.version
+        byteCount = value.bytes.count
+        end = value.end
+    }
+
+    /// Writes all fields.
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: key, version, byteCount, end)
+    }
+
+    /// Reads a key.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        key = try reader.read()
+        version = try reader.read()
+        byteCount = try reader.read()
+        end = try reader.read()
     }
 }
 

@@ -38,6 +38,8 @@ public enum HTTPSubject: UInt8, Equatable, Sendable {
     case images
     /// The same, and a tus client that asks how far its upload is must not take a failure for the upload's end.
     case upload
+    /// The web page that asks may read them.
+    case page
 }
 
 /// What a client asks of a service over HTTP, and what its answer depends on.

@@ -45,6 +45,7 @@ extension RequestFacts {
         for message in messages {
             let traits = Services.traits(of: message)
             patience = max(patience, traits.patience)
+            since = max(since, traits.since)
             if traits.isList { isList = true }
             if traits.gives { gifts.append(message) }
             // Under a client's own number a command waits on when the client has gone.

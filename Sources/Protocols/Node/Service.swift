@@ -132,6 +132,8 @@ public struct CommandTraits: Equatable, Sendable {
     public var adds = true
     /// How long it may have to wait for its answer.
     public var patience = Interval.zero
+    /// The first cluster version that knows it, if it is younger than its service.
+    public var since: UInt32 = 1
     /// It is about all that the service has.
     var isList = false
 }

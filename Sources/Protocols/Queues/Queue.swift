@@ -50,6 +50,8 @@ struct Queue: Equatable, Sendable {
     /// True if a message can be received.
     var hasReady: Bool { !ready.isEmpty }
 
+    var deadCount: Int { dead.count }
+
     /// When the next delay, delivery, wait or key ends.
     var nextEnd: ClusterTime? { ends.first?.key.time }
 
@@ -109,6 +111,10 @@ struct Queue: Equatable, Sendable {
             for (number, consumer) in consumers { rest.add(consumer, number) }
             self = rest
             return .done(.purged(count))
+        case .purgeDead:
+            let numbers = dead.prefix(Queues.stepLimit).map(\.key)
+            for number in numbers { remove(number) }
+            return .done(.purged(numbers.count))
         }
     }
 

@@ -14,6 +14,8 @@ public enum QueueCommand: Wire {
     case revive
     /// Removes all messages.
     case purge
+    /// Removes up to 1,000 dead letters.
+    case purgeDead
 
     /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
@@ -25,6 +27,7 @@ public enum QueueCommand: Wire {
         case .extend(let receipt, let time): writer.write(kind: 4, receipt, time)
         case .revive: writer.write(byte: 5)
         case .purge: writer.write(byte: 6)
+        case .purgeDead: writer.write(byte: 7)
         }
     }
 
@@ -38,6 +41,7 @@ public enum QueueCommand: Wire {
         case 4: self = .extend(try reader.read(), try reader.read())
         case 5: self = .revive
         case 6: self = .purge
+        case 7: self = .purgeDead
         default: throw .malformed
         }
     }

@@ -19,6 +19,8 @@ public struct Queues: Service {
     private(set) var lastNumber: UInt64 = 0
     /// An estimate of the memory in use.
     public private(set) var byteCount = 0
+    /// The dead letters of all queues.
+    public private(set) var deadCount = 0
 
     /// How many queues are not empty.
     public var count: Int { table.count }
@@ -29,6 +31,8 @@ public struct Queues: Service {
     public static let name = "queue"
     /// Queues came with cluster version 3.
     public static let since: UInt32 = 3
+    /// The first cluster version that knows `purgeDead`.
+    public static let purgeDeadSince: UInt32 = 10
     /// The most messages in a queue.
     public static let longestQueue = 1_000_000
     /// The longest delay of a message, and the longest time to acknowledge it.
@@ -40,7 +44,7 @@ public struct Queues: Service {
     /// How long a key is remembered, to recognise duplicates.
     static let keyLife = Interval.seconds(300)
     /// The most delays, deliveries, waits and keys that one entry ends, and the most dead
-    /// letters that it revives.
+    /// letters that it revives or removes.
     static let stepLimit = 1_000
     /// An answer is full when its messages have this many bytes. The last one may exceed it.
     static let answerBytes = 1 << 20
@@ -67,7 +71,7 @@ public struct Queues: Service {
                     && Set(receipts).count == receipts.count
         case .giveBack(_, let delay): isTime(delay, longestDelay)
         case .extend(_, let time): time > .zero && isTime(time, longestDelay)
-        case .revive, .purge: true
+        case .revive, .purge, .purgeDead: true
         }
     }
 
@@ -89,7 +93,7 @@ public struct Queues: Service {
         case .giveBack(let receipt, _), .extend(let receipt, _):
             isFirst && table.read(TextKey(name)) { $0.holds(receipt) } == true
         case .receive: isFirst && table.read(TextKey(name)) { $0.hasReady } == true
-        case .revive, .purge: true
+        case .revive, .purge, .purgeDead: true
         }
     }
 
@@ -100,6 +104,7 @@ public struct Queues: Service {
         case .send: CommandTraits()
         case .receive(let wish): CommandTraits(gives: true, adds: false, patience: wish.wait)
         case .acknowledge, .giveBack, .extend, .revive, .purge: CommandTraits(adds: false)
+        case .purgeDead: CommandTraits(adds: false, since: purgeDeadSince)
         }
     }
 
@@ -134,10 +139,13 @@ public struct Queues: Service {
     ) -> Result {
         var numbers = lastNumber
         let before = table.read(name) { Queues.weight($0) } ?? 0
-        let (result, end, after) = table.update(name, default: Queue()) { queue in
+        let (result, end, after, died) = table.update(name, default: Queue()) { queue in
+            let dead = queue.deadCount
             let result = change(&queue, &entry, &numbers)
-            return (result, queue.nextEnd, queue.isEmpty ? 0 : Queues.weight(queue))
+            let weight = queue.isEmpty ? 0 : Queues.weight(queue)
+            return (result, queue.nextEnd, weight, queue.deadCount - dead)
         }
+        deadCount += died
         lastNumber = numbers
         byteCount += after - before
         if after == 0 { table.removeValue(forKey: name) }
@@ -255,7 +263,9 @@ public struct Queues: Service {
             guard queue.messages.last?.key ?? 0 < number, number <= lastNumber else {
                 throw .malformed
             }
-            queue.add(try reader.stream.read() as QueuedMessage, number)
+            let message: QueuedMessage = try reader.stream.read()
+            if message.place == .dead { deadCount += 1 }
+            queue.add(message, number)
         case 3:
             let number: UInt64 = try reader.stream.read()
             guard queue.consumers.last?.key ?? 0 < number, number <= lastNumber else {

@@ -30,6 +30,8 @@ struct CacheUse: ServiceUse {
         }
         let expected = prng.chance(1, in: 2) ? versions[place] : nil
         switch isLast ? 0 : prng.int(in: 0..<10) {
+        case 5 where operation % 4 == 0:
+            return ServiceMessage(Cache.self, place == 0 ? "" : keys[place], query: CacheQuery.list)
         case 0..<6: return .cached(keys[place])
         case 6: return .cache(keys[place], .remove(ifVersion: expected))
         default:
@@ -48,6 +50,7 @@ struct CacheUse: ServiceUse {
         case (.value(let value)?, nil):
             version = value.version
             if isLast { hasRead = true }
+        case (.list?, nil): return true
         case (.absent?, nil):
             version = 0
             if isLast { hasRead = true }

@@ -92,7 +92,7 @@ struct Freshness: QuestionChecker {
             try check(version > question.known, "removed as version \(version)")
             row.ended = max(row.ended, version)
             row.known = max(row.known, version)
-        case .current: break
+        case .current, .list: break
         }
         rows[question.key] = row
     }

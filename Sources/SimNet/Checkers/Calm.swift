@@ -100,9 +100,10 @@ struct Calm: Checker {
                 guard let error = message.failure, error.isTransient, error != .majorityAtRisk,
                     !bounds.excused.contains(error)
                 else { continue }
-                // During an update, new services wait for the last member.
+                // During an update, new services and commands wait for the last member.
                 if case .serviceFailed(let service, _, .unavailable) = message,
-                    Services.since(service) > node.place.pointee.state.clusterVersion
+                    (service == Queues.number ? Queues.purgeDeadSince : Services.since(service))
+                        > node.place.pointee.state.clusterVersion
                 {
                     continue
                 }

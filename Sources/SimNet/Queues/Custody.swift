@@ -70,10 +70,11 @@ struct Custody: QuestionChecker {
         case .extend(let receipt, let time):
             // The time may also end earlier than before.
             limit(receipt) { min($0, Self.end(of: time, from: now)) }
-        case .purge:
+        // Clients cannot know which messages are dead letters: `told` compares that.
+        case .purge, .purgeDead:
             for (number, message) in messages where message.queue == queue {
                 messages[number]?.mayBeGone = true
-                messages[number]?.holds = []
+                if command == .purge { messages[number]?.holds = [] }
             }
             purging[queue, default: 0] += 1
             purged[queue] = .distantFuture
@@ -102,7 +103,7 @@ struct Custody: QuestionChecker {
         switch question.command {
         case .receive(let wish) where wish.isFinal:
             taken[question.queue, default: 0] -= wish.count
-        case .purge: purgeEnded(question.queue, now)
+        case .purge, .purgeDead: purgeEnded(question.queue, now)
         default: break
         }
         switch (question.command, answer?.answer(of: Queues.self)) {

@@ -33,7 +33,8 @@ struct QueueUse: ServiceUse {
         switch prng.int(in: 0..<100) {
         case 0..<45: return send(to: queue, operation, &prng)
         case 45: return .queue(queue, .purge)
-        case 45..<50: return .queue(queue, .revive)
+        case 46: return .queue(queue, .purgeDead)
+        case 47..<50: return .queue(queue, .revive)
         case 50..<54: return .queues(.state, queue)
         case 54: return .queues(.list, prng.chance(1, in: 2) ? "" : queue)
         case 55, 56: return .queues(.dead(from: prng.chance(1, in: 2) ? 0 : prng.below(400)), queue)
@@ -90,7 +91,7 @@ struct QueueUse: ServiceUse {
         let answer = answer.answer(of: Queues.self)
         switch (request.command(to: Queues.self), answer) {
         case (nil, .state?), (nil, .dead?), (nil, .list?), (.purge?, .purged?),
-            (.revive?, .revived?),
+            (.purgeDead?, .purged?), (.revive?, .revived?),
             (.extend?, .extended?):
             return true
         case (.receive?, .empty?):

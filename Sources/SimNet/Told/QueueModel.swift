@@ -140,6 +140,10 @@ struct QueueModel: Sendable {
             queue.messages = []
             queue.keys = []
             return .done(.purged(count))
+        case .purgeDead:
+            let count = queue.messages.count { $0.place == .dead }
+            queue.messages.removeAll { $0.place == .dead }
+            return .done(.purged(count))
         }
     }
 

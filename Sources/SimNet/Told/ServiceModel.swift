@@ -243,6 +243,7 @@ struct ServiceModel: Sendable {
 
     /// The cluster time at which a query was answered, if the answer shows it. It was sent after `stamp`.
     func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
+        if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
         switch answer.answer(of: Locks.self) {
         case .state(let view)?:
             return locks.time(of: [NamedLock(name: answer.key, view: view)], since: stamp)
@@ -283,6 +284,11 @@ struct ServiceModel: Sendable {
         case Queues.number:
             guard let query = try? QueueQuery(decoding: question.body) else { return nil }
             return question.answer(queues.answer(query, of: question.key, at: now).encoded())
+        case Cache.number where question.isAboutAll:
+            // No run has more keys than fit one answer.
+            let keys = cache.filter { $0.key >= TextKey(question.key) }
+                .map { CachedKey($0.key.text, $0.value) }
+            return question.answer(CacheAnswer.list(keys, next: nil, at: now).encoded())
         case Cache.number:
             guard case .value? = try? CacheQuery(decoding: question.body) else { return nil }
             let value = cache[TextKey(question.key)].map { CacheAnswer.value($0) }
@@ -320,6 +326,7 @@ extension ServiceMessage {
         switch service {
         case Locks.number: (try? LockQuery(decoding: body)) == .list
         case Queues.number: (try? QueueQuery(decoding: body)) == .list
+        case Cache.number: (try? CacheQuery(decoding: body)) == .list
         default: false
         }
     }

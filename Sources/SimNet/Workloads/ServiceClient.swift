@@ -84,6 +84,11 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             && a.prng == b.prng && isEqual(a.use)
     }
 
+    /// The cluster version without which the client cannot go on.
+    var neededVersion: UInt32 {
+        max(since, pending.map { Services.traits(of: $0.request).since } ?? 0)
+    }
+
     /// True when all goals after `quiesce` are reached.
     var isSatisfied: Bool { isClosing && use.isSatisfied }
 

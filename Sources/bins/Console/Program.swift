@@ -50,7 +50,7 @@ public struct Program: Sendable {
         }
         var rest = Arguments(words.dropFirst())
         if first == "--version" {
-            Output.line("\(name), commit \(builtFrom)")
+            Output.line("\(name) \(String(cString: build_version())), commit \(builtFrom)")
             return 0
         }
         if ["help", "--help", "-h"].contains(first) {

@@ -19,7 +19,7 @@ let parley = Program(
       restore      begin a new cluster from such a file
       completion   what a shell needs to complete these commands
 
-    parley COMMAND --help says more; parley --version names the commit it was built from.
+    parley COMMAND --help says more; parley --version names the version and the commit.
     """,
     [
         .init("chat", ChatOptions.usage, run: chat),

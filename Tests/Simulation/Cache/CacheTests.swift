@@ -33,6 +33,23 @@ struct CacheTests {
         #expect(cache.answer(.value, of: "b", at: .zero) == .absent)
     }
 
+    @Test("keys are listed in order, 100 at a time, without their values")
+    func list() throws {
+        var cache = Cache()
+        for number in 100...200 {
+            var entry = applied(UInt64(number))
+            _ = try cache.apply(put("xy"), to: "k\(number)", &entry)
+        }
+        let keys = (100...200).map {
+            CachedKey("k\($0)", CachedValue([0, 0], version: UInt64($0)))
+        }
+        #expect(
+            cache.answer(.list, of: "", at: .zero)
+                == .list(keys.dropLast(), next: "k200", at: .zero))
+        #expect(
+            cache.answer(.list, of: "k2", at: .zero) == .list([keys[100]], next: nil, at: .zero))
+    }
+
     @Test("a value ends when its time is over, unless it was written again")
     func lives() throws {
         var cache = Cache()

@@ -173,6 +173,34 @@ struct QueuesTests {
         #expect(table.texts(again) == ["x"])
     }
 
+    @Test("dead letters are counted, and removed 1,000 at a time without the other messages")
+    func deadPurged() throws {
+        var table = Table()
+        for _ in 0..<1_001 {
+            _ = table.send("dies") { $0.attempts = 1 }
+            _ = table.take()
+        }
+        table.expire(at: 40)
+        table.expire(at: 40)
+        _ = table.send("lives")
+        #expect(table.service.deadCount == 1_001)
+        #expect(try table.service.restored().deadCount == 1_001)
+        #expect(table.apply(.purgeDead) == .purged(1_000))
+        #expect(table.apply(.purgeDead) == .purged(1))
+        #expect(table.apply(.purgeDead) == .purged(0))
+        #expect(table.service.deadCount == 0)
+        let rest = table.take()
+        #expect(table.texts(rest) == ["lives"])
+    }
+
+    @Test("dead letters are purged only when all members know how, also in a batch")
+    func deadPurgedSince() {
+        let purge = ServiceMessage.queue("a", .purgeDead)
+        #expect(RequestFacts(purge).since == 10)
+        #expect(RequestFacts(ServiceMessage(Batch([.queue("a", .revive), purge]))).since == 10)
+        #expect(RequestFacts(.queue("a", .purge)).since == 3)
+    }
+
     @Test("a key is taken once in five minutes, a full queue refuses, and purging leaves who waits")
     func bounds() {
         var table = Table()

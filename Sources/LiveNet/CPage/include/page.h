@@ -1,5 +1,11 @@
+#pragma once
 #include <stddef.h>
 
-// The page that a browser gets from a node.
-const unsigned char *node_page(void);
-size_t node_page_size(void);
+/// A file that a node serves to browsers.
+typedef struct {
+    const char *path;
+    const unsigned char *text;
+} browser_file;
+
+size_t browser_file_count(void);
+browser_file browser_file_at(size_t place);

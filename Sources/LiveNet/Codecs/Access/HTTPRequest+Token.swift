@@ -62,12 +62,13 @@ extension HTTPRequest {
         fields = own
     }
 
-    /// True for what a node tells everybody: whether it serves, what can be asked, and its page.
+    /// True for what a node tells everybody: whether it serves, what can be asked, and its console.
     public var isForEverybody: Bool {
         if method == .options { return true }
         guard method == .get || method == .head else { return false }
         let path = target.prefix { $0 != "?" }
         let name = path.count > 1 && path.last == "/" ? path.dropLast() : path
         return ["/", "/health", "/ready", "/openapi.yaml"].contains(String(name))
+            || path.hasPrefix("/clients/")
     }
 }

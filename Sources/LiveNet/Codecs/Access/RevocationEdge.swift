@@ -16,15 +16,15 @@ public enum RevocationEdge: ServiceEdge {
     /// Operators list, make and take back revocations.
     public static let routes = [
         HTTPRoute(
-            .get, "/access/revoked", "The callers whose tokens do not count",
+            "access.list", .get, "/access/revoked", "The callers whose tokens do not count",
             answers: [HTTPAnswerForm(200, "all of them", #"{"revoked": [{"name": "web/ann"}]}"#)]
         ) { _ in ServiceMessage(Revocations.self, "", query: Nothing()) },
         HTTPRoute(
-            .post, "/access/revoked/{name}",
+            "access.revoke", .post, "/access/revoked/{name}",
             "Revoke the tokens of a user, as web/ann, or of a whole issuer, as web", body: .unread
         ) { ServiceMessage(Revocations.self, $0.key, command: RevocationCommand.revoke) },
         HTTPRoute(
-            .delete, "/access/revoked/{name}", "Let them count again",
+            "access.allow", .delete, "/access/revoked/{name}", "Let them count again",
             answers: [
                 HTTPAnswerForm(200, "done"), HTTPAnswerForm(404, "they were not revoked"),
             ]

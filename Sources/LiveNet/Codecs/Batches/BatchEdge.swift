@@ -21,7 +21,7 @@ public enum BatchEdge: ServiceEdge {
     /// There is one route.
     public static let routes = [
         HTTPRoute(
-            .post, "/batch",
+            "batch", .post, "/batch",
             "Do several operations or none",
             body: .object(
                 #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),

@@ -15,7 +15,7 @@ public enum CacheEdge: ServiceEdge {
     /// Values are read, written and removed.
     public static let routes = [
         HTTPRoute(
-            .get, "/cache/{key}", "Read a value", fields: HTTPRoute.known,
+            "cache.get", .get, "/cache/{key}", "Read a value", fields: HTTPRoute.known,
             answers: [
                 HTTPAnswerForm(
                     200, "the value",
@@ -26,7 +26,7 @@ public enum CacheEdge: ServiceEdge {
             ]
         ) { .cached($0.key) },
         HTTPRoute(
-            .post, "/cache/{key}", "Write a value",
+            "cache.set", .post, "/cache/{key}", "Write a value",
             ["ttl": "the value ends after so many seconds; never if missing"],
             fields: HTTPRoute.conditions, body: .object(#"{"data": "any JSON value"}"#),
             answers: [
@@ -37,7 +37,7 @@ public enum CacheEdge: ServiceEdge {
                 HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
             ], request: write),
         HTTPRoute(
-            .delete, "/cache/{key}", "Remove a value", fields: HTTPRoute.conditions,
+            "cache.delete", .delete, "/cache/{key}", "Remove a value", fields: HTTPRoute.conditions,
             answers: [
                 HTTPAnswerForm(
                     200, "there is no value now", #"{"status": "data deleted", "key": "page"}"#),
@@ -49,10 +49,16 @@ public enum CacheEdge: ServiceEdge {
             return .cache(asked.key, .remove(ifVersion: try asked.expectedVersion()))
         },
         HTTPRoute(
-            .post, "/cache/invalidate/{key}",
+            "cache.invalidate", .post, "/cache/invalidate/{key}",
             "For clients of older systems: no copy is ever out of date here, so nothing is dropped",
             body: .unread
         ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
+        HTTPRoute(
+            "cache.list", .get, "/cache", "All keys, without their values",
+            ["after": "begin with this key"]
+        ) {
+            ServiceMessage(Cache.self, $0["after"] ?? "", query: CacheQuery.list)
+        },
     ]
 
     /// The HTTP request for a message.
@@ -64,6 +70,8 @@ public enum CacheEdge: ServiceEdge {
                 body: Array("{\"data\":".utf8) + value + Array("}".utf8)
             ).ifVersion(version)
         case .remove(let version)?: HTTPRequest(.delete, "cache", message.key).ifVersion(version)
+        case nil where message.body == CacheQuery.list.encoded():
+            HTTPRequest(.get, "cache", query: ["after": message.key.unlessEmpty])
         case nil: HTTPRequest(.get, "cache", message.key)
         }
     }
@@ -126,6 +134,16 @@ public enum CacheEdge: ServiceEdge {
             return .json {
                 $0.field("status", "cache invalidated")
                 $0.field("key", key)
+            }
+        case .list(let keys, let next, let time)?:
+            return .json {
+                $0.field("values", objects: keys) {
+                    $0.field("key", $1.key)
+                    $0.field("version", $1.version)
+                    $0.field("bytes", $1.byteCount)
+                    $0.field("expires_in", seconds: $1.end.map { max(.zero, $0 - time) })
+                }
+                $0.field("next", next)
             }
         case nil: return HTTPProblem(.outcomeUnknown).response
         }

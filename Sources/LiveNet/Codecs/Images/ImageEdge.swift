@@ -23,7 +23,7 @@ public enum ImageEdge: ServiceEdge {
     /// Clients begin, inspect and end uploads.
     public static let routes = [
         HTTPRoute(
-            .post, "/images",
+            "image.begin", .post, "/images",
             "Begin an upload, as tus 1.0 has it; the first bytes may come with it",
             fields: [
                 "Upload-Length": "how many bytes the image has",
@@ -38,7 +38,7 @@ public enum ImageEdge: ServiceEdge {
                 HTTPAnswerForm(415, "the body has another type"),
             ], request: make),
         HTTPRoute(
-            .head, "/images/{id}", "How far an upload has come",
+            "image.progress", .head, "/images/{id}", "How far an upload has come",
             answers: [
                 HTTPAnswerForm(
                     200, "so far",
@@ -51,13 +51,13 @@ public enum ImageEdge: ServiceEdge {
             ]
         ) { .images(.state, $0.key) },
         HTTPRoute(
-            .delete, "/images/{id}", "Remove an image, or end its upload",
+            "image.delete", .delete, "/images/{id}", "Remove an image, or end its upload",
             answers: [
                 HTTPAnswerForm(204, "it is gone", type: nil), HTTPAnswerForm(404, "there is none"),
             ]
         ) { .image($0.key, .remove) },
         HTTPRoute(
-            .get, "/images", "All images that are whole, or all unfinished uploads",
+            "image.list", .get, "/images", "All images that are whole, or all unfinished uploads",
             ["after": "begin with this id", "unfinished": "true for unfinished uploads"]
         ) {
             .images($0["unfinished"] == "true" ? .uploads : .list, $0["after"] ?? "")
@@ -239,7 +239,7 @@ public enum ImageEdge: ServiceEdge {
         "Tus-Resumable": version, "Tus-Version": version, "Access-Control-Allow-Origin": "*",
         "Access-Control-Expose-Headers": "Location, ETag, Upload-Offset, Upload-Length, "
             + "Upload-Metadata, Upload-Expires, Tus-Resumable, Tus-Version, Tus-Extension, "
-            + "Tus-Max-Size, Tus-Checksum-Algorithm",
+            + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After",
     ]
 
     /// What the server can do, for OPTIONS.
@@ -249,7 +249,7 @@ public enum ImageEdge: ServiceEdge {
             "Access-Control-Allow-Headers":
                 "Authorization, Content-Type, Range, Tus-Resumable, Upload-Length, "
                 + "Upload-Offset, Upload-Metadata, Upload-Checksum, X-HTTP-Method-Override, "
-                + "X-Requested-With, X-Request-ID, If-None-Match",
+                + "X-Requested-With, X-Request-ID, If-None-Match, Idempotency-Key",
             "Access-Control-Max-Age": "86400",
             "Tus-Extension": "creation,creation-with-upload,termination,expiration,checksum",
             "Tus-Checksum-Algorithm": Checksum.names.joined(separator: ","),

@@ -16,7 +16,7 @@ public enum LockEdge: ServiceEdge {
     /// A lock is taken, renewed, given back and looked at.
     public static let routes = [
         HTTPRoute(
-            .post, "/lock/{name}", "Take a lock",
+            "lock.acquire", .post, "/lock/{name}", "Take a lock",
             [
                 "lock_type": "exclusive or shared; exclusive if missing",
                 "ttl": "the lock ends after so many seconds; 60 if missing",
@@ -30,7 +30,7 @@ public enum LockEdge: ServiceEdge {
             ]
         ) { asked throws(HTTPProblem) in .lock(asked.key, .acquire(try wish(asked))) },
         HTTPRoute(
-            .put, "/lock/{name}", "Renew a lock",
+            "lock.renew", .put, "/lock/{name}", "Renew a lock",
             ["token": "came when it was taken", "ttl": "seconds from now on; 60 if missing"],
             fields: tokenField,
             answers: [HTTPAnswerForm(200, "you have it for longer", grantExample)] + noLongerHeld
@@ -43,7 +43,8 @@ public enum LockEdge: ServiceEdge {
             return .lock(asked.key, .renew(fence: fence, lease: try lease(asked)))
         },
         HTTPRoute(
-            .delete, "/lock/{name}", "Give a lock back", ["token": "came when it was taken"],
+            "lock.release", .delete, "/lock/{name}", "Give a lock back",
+            ["token": "came when it was taken"],
             fields: tokenField,
             answers: [
                 HTTPAnswerForm(
@@ -53,14 +54,15 @@ public enum LockEdge: ServiceEdge {
             ] + noLongerHeld
         ) { asked throws(HTTPProblem) in .lock(asked.key, .release(fence: try token(asked))) },
         HTTPRoute(
-            .get, "/lock/{name}", "Who holds a lock",
+            "lock.get", .get, "/lock/{name}", "Who holds a lock",
             [
                 "index": "answer when the index is another one",
                 "wait": "or after so many seconds; 60 if missing",
             ]
         ) { .locks(.state, $0.key) },
         HTTPRoute(
-            .get, "/locks", "All locks that are held", ["after": "begin with this name"]
+            "lock.list", .get, "/locks", "All locks that are held",
+            ["after": "begin with this name"]
         ) { .locks(.list, $0["after"] ?? "") },
     ]
 

@@ -17,19 +17,26 @@ public enum MemberEdge: ServiceEdge {
 
     /// Operators list, add and remove members, and choose a leader.
     public static let routes = [
-        HTTPRoute(.get, "/members", "All nodes that were heard of, and what is wanted of them") {
+        HTTPRoute(
+            "member.list", .get, "/members",
+            "All nodes that were heard of, and what is wanted of them"
+        ) {
             _ in
             ServiceMessage(Members.self, "", query: Nothing())
         },
         HTTPRoute(
-            .put, "/members/{node}",
+            "member.add", .put, "/members/{node}",
             "Add a node that asks to join, perhaps in the place of another",
             body: .object(#"{"replaces": "node3"}"#), answers: accepted, request: add),
-        HTTPRoute(.delete, "/members/{node}", "Remove a member for good", answers: accepted) {
+        HTTPRoute(
+            "member.remove", .delete, "/members/{node}", "Remove a member for good",
+            answers: accepted
+        ) {
             asked throws(HTTPProblem) in .member(try node(asked.key), .remove)
         },
         HTTPRoute(
-            .post, "/members/{node}/lead", "Have a member lead", body: .unread, answers: accepted
+            "member.lead", .post, "/members/{node}/lead", "Have a member lead", body: .unread,
+            answers: accepted
         ) { asked throws(HTTPProblem) in .member(try node(asked.key), .lead) },
     ]
     private static let accepted = [

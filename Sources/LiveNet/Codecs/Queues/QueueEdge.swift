@@ -16,7 +16,7 @@ public enum QueueEdge: ServiceEdge {
     /// Messages are sent, taken, and acknowledged.
     public static let routes = [
         HTTPRoute(
-            .post, "/queue/{name}", "Send a message, any JSON object",
+            "queue.send", .post, "/queue/{name}", "Send a message, any JSON object",
             [
                 "delay": "nobody can take it for so many seconds; 0 if missing",
                 "priority": "0 to 9; the highest are taken first; 0 if missing",
@@ -31,26 +31,30 @@ public enum QueueEdge: ServiceEdge {
                 HTTPAnswerForm(429, "the queue is full"),
             ], request: send),
         HTTPRoute(
-            .get, "/queue/{name}", "Take a message", takeParameters, answers: takeAnswers,
+            "queue.take", .get, "/queue/{name}", "Take a message", takeParameters,
+            answers: takeAnswers,
             request: take),
         HTTPRoute(
-            .head, "/queue/{name}", "See that the queue can be asked; takes nothing",
+            "queue.probe", .head, "/queue/{name}", "See that the queue can be asked; takes nothing",
             answers: [HTTPAnswerForm(200, "it can", type: nil)]
         ) { .queues(.state, $0.key) },
-        HTTPRoute(.delete, "/queue/{name}", "Remove all messages") { asked throws(HTTPProblem) in
+        HTTPRoute("queue.purge", .delete, "/queue/{name}", "Remove all messages") {
+            asked throws(HTTPProblem) in
             // A client that names one message must not lose all.
             try asked.expectNoBody()
             return .queue(asked.key, .purge)
         },
         HTTPRoute(
-            .post, "/queue/{name}/receive", "Take a message", takeParameters, answers: takeAnswers,
+            "queue.receive", .post, "/queue/{name}/receive", "Take a message", takeParameters,
+            answers: takeAnswers,
             request: take),
         HTTPRoute(
-            .post, "/queue/{name}/ack", "The work on a message is done", body: receiptExample,
+            "queue.ack", .post, "/queue/{name}/ack", "The work on a message is done",
+            body: receiptExample,
             answers: receiptAnswers
         ) { asked throws(HTTPProblem) in .queue(asked.key, .acknowledge([try receipt(asked)])) },
         HTTPRoute(
-            .post, "/queue/{name}/nack", "Give a message back",
+            "queue.nack", .post, "/queue/{name}/nack", "Give a message back",
             ["delay": "nobody can take it for so many seconds; 0 if missing"],
             body: receiptExample, answers: receiptAnswers
         ) { asked throws(HTTPProblem) in
@@ -58,29 +62,38 @@ public enum QueueEdge: ServiceEdge {
             return .queue(asked.key, .giveBack(try receipt(asked), delay: delay))
         },
         HTTPRoute(
-            .post, "/queue/{name}/extend", "Keep a message for longer",
+            "queue.extend", .post, "/queue/{name}/extend", "Keep a message for longer",
             ["visibility": "seconds from now on; 30 if missing"], body: receiptExample,
             answers: receiptAnswers
         ) { asked throws(HTTPProblem) in
             .queue(asked.key, .extend(try receipt(asked), try visibility(asked)))
         },
-        HTTPRoute(.get, "/queue/{name}/stats", "How much is in a queue") {
+        HTTPRoute("queue.stats", .get, "/queue/{name}/stats", "How much is in a queue") {
             .queues(.state, $0.key)
         },
         HTTPRoute(
-            .get, "/queue/{name}/dead", "Messages that were delivered too often",
+            "queue.dead", .get, "/queue/{name}/dead", "Messages that were delivered too often",
             ["after": "begin with this message"]
         ) { asked throws(HTTPProblem) in
             .queues(.dead(from: UInt64(try asked.number("after", 0, 0...Int.max))), asked.key)
         },
         HTTPRoute(
-            .post, "/queue/{name}/dead/requeue", "Send dead letters again, 1000 at a time"
+            "queue.purgeDead", .delete, "/queue/{name}/dead", "Remove dead letters, 1000 at a time"
+        ) {
+            asked throws(HTTPProblem) in
+            try asked.expectNoBody()
+            return .queue(asked.key, .purgeDead)
+        },
+        HTTPRoute(
+            "queue.requeue", .post, "/queue/{name}/dead/requeue",
+            "Send dead letters again, 1000 at a time"
         ) { asked throws(HTTPProblem) in
             try asked.expectNoBody()
             return .queue(asked.key, .revive)
         },
         HTTPRoute(
-            .post, "/queue/ack/{ack_token}", "The work on a message is done", body: .unread,
+            "queue.ackToken", .post, "/queue/ack/{ack_token}", "The work on a message is done",
+            body: .unread,
             answers: receiptAnswers
         ) { asked throws(HTTPProblem) in
             let parts = asked.key.split(separator: "-", maxSplits: 2)
@@ -91,7 +104,7 @@ public enum QueueEdge: ServiceEdge {
             }
             return .queue(queue, .acknowledge([receipt]))
         },
-        HTTPRoute(.get, "/queues", "All queues", ["after": "begin with this name"]) {
+        HTTPRoute("queue.list", .get, "/queues", "All queues", ["after": "begin with this name"]) {
             .queues(.list, $0["after"] ?? "")
         },
     ]
@@ -191,6 +204,7 @@ public enum QueueEdge: ServiceEdge {
         case .giveBack(let receipt, let delay)?: return about([receipt], "nack", "delay", delay)
         case .extend(let receipt, let time)?: return about([receipt], "extend", "visibility", time)
         case .purge?: return HTTPRequest(.delete, "queue", name)
+        case .purgeDead?: return HTTPRequest(.delete, "queue", name, "dead")
         case .revive?: return HTTPRequest(.post, "queue", name, "dead", "requeue")
         case nil: break
         }
@@ -245,7 +259,9 @@ public enum QueueEdge: ServiceEdge {
                 "The message is not yours any more: its time was over, or it was acknowledged."
             ).response
         case .revived(let count)?: return done("messages sent again") { $0.field("count", count) }
-        case .purged(let count)?: return done("queue purged") { $0.field("count", count) }
+        case .purged(let count)?:
+            let isAll = context.request.command(to: Queues.self) == .purge
+            return done(isAll ? "queue purged" : "dead letters purged") { $0.field("count", count) }
         case .state(let view)?:
             return .json {
                 $0.field("queue", name)

@@ -14,7 +14,7 @@ public enum RegisterEdge: ServiceEdge {
     /// A register is read or replaced, never removed.
     public static let routes = [
         HTTPRoute(
-            .get, "/registers/{key}", "Read a register", fields: HTTPRoute.known,
+            "register.get", .get, "/registers/{key}", "Read a register", fields: HTTPRoute.known,
             answers: [
                 HTTPAnswerForm(
                     200, "its value", #"{"key": "color", "value": "red", "version": 1}"#,
@@ -24,7 +24,8 @@ public enum RegisterEdge: ServiceEdge {
             ]
         ) { ServiceMessage(Registers.self, $0.key, query: Nothing()) },
         HTTPRoute(
-            .put, "/registers/{key}", "Replace a register", fields: HTTPRoute.conditions,
+            "register.set", .put, "/registers/{key}", "Replace a register",
+            fields: HTTPRoute.conditions,
             body: .object(#"{"value": "a text"}"#),
             answers: [
                 HTTPAnswerForm(

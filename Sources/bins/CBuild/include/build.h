@@ -6,3 +6,6 @@
 /// The commit that the program was built from, such as "66bd8ec3a1b2"; " with changes" follows if the
 /// sources differed from it. "unknown" if the sources were not under git.
 const char *build_commit(void);
+
+/// The version that the programs and the client libraries share, from the file VERSION.
+const char *build_version(void);

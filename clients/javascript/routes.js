@@ -1,0 +1,260 @@
+// Written by scripts/clients.py from clients/openapi.yaml. Do not edit.
+
+export const version = "1.0.0";
+
+/**
+ * @typedef {{method: string, path: string, query: string[], headers: string[], takesKey: boolean}} Route
+ * @type {Record<string, Route>}
+ */
+export const routes = {
+  "register.get": {
+    method: "GET", path: "/registers/{key}",
+    query: ["consistency"],
+    headers: ["If-None-Match"], takesKey: false,
+  },
+  "register.set": {
+    method: "PUT", path: "/registers/{key}",
+    query: [],
+    headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true,
+  },
+  "lock.acquire": {
+    method: "POST", path: "/lock/{name}",
+    query: ["lock_type", "ttl", "wait", "timeout", "owner"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "lock.renew": {
+    method: "PUT", path: "/lock/{name}",
+    query: ["token", "ttl"],
+    headers: ["Lock-Token", "Idempotency-Key"], takesKey: true,
+  },
+  "lock.release": {
+    method: "DELETE", path: "/lock/{name}",
+    query: ["token"],
+    headers: ["Lock-Token", "Idempotency-Key"], takesKey: true,
+  },
+  "lock.get": {
+    method: "GET", path: "/lock/{name}",
+    query: ["index", "wait", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "lock.list": {
+    method: "GET", path: "/locks",
+    query: ["after", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.send": {
+    method: "POST", path: "/queue/{name}",
+    query: ["delay", "priority", "dedup", "attempts", "limit"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.take": {
+    method: "GET", path: "/queue/{name}",
+    query: ["wait", "visibility", "max", "ack"],
+    headers: [], takesKey: false,
+  },
+  "queue.probe": {
+    method: "HEAD", path: "/queue/{name}",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "queue.purge": {
+    method: "DELETE", path: "/queue/{name}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.receive": {
+    method: "POST", path: "/queue/{name}/receive",
+    query: ["wait", "visibility", "max", "ack"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.ack": {
+    method: "POST", path: "/queue/{name}/ack",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.nack": {
+    method: "POST", path: "/queue/{name}/nack",
+    query: ["delay"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.extend": {
+    method: "POST", path: "/queue/{name}/extend",
+    query: ["visibility"],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.stats": {
+    method: "GET", path: "/queue/{name}/stats",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.dead": {
+    method: "GET", path: "/queue/{name}/dead",
+    query: ["after", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "queue.purgeDead": {
+    method: "DELETE", path: "/queue/{name}/dead",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.requeue": {
+    method: "POST", path: "/queue/{name}/dead/requeue",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.ackToken": {
+    method: "POST", path: "/queue/ack/{ack_token}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "queue.list": {
+    method: "GET", path: "/queues",
+    query: ["after", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "cache.get": {
+    method: "GET", path: "/cache/{key}",
+    query: ["consistency"],
+    headers: ["If-None-Match"], takesKey: false,
+  },
+  "cache.set": {
+    method: "POST", path: "/cache/{key}",
+    query: ["ttl"],
+    headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true,
+  },
+  "cache.delete": {
+    method: "DELETE", path: "/cache/{key}",
+    query: [],
+    headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true,
+  },
+  "cache.invalidate": {
+    method: "POST", path: "/cache/invalidate/{key}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "cache.list": {
+    method: "GET", path: "/cache",
+    query: ["after", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "batch": {
+    method: "POST", path: "/batch",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "image.begin": {
+    method: "POST", path: "/images",
+    query: [],
+    headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false,
+  },
+  "image.list": {
+    method: "GET", path: "/images",
+    query: ["after", "unfinished", "consistency"],
+    headers: [], takesKey: false,
+  },
+  "image.progress": {
+    method: "HEAD", path: "/images/{id}",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "image.delete": {
+    method: "DELETE", path: "/images/{id}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "image.get": {
+    method: "GET", path: "/images/{id}",
+    query: [],
+    headers: ["Range", "If-None-Match"], takesKey: false,
+  },
+  "image.append": {
+    method: "PATCH", path: "/images/{id}",
+    query: [],
+    headers: ["Upload-Offset", "Upload-Checksum"], takesKey: false,
+  },
+  "member.list": {
+    method: "GET", path: "/members",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "member.add": {
+    method: "PUT", path: "/members/{node}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "member.remove": {
+    method: "DELETE", path: "/members/{node}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "member.lead": {
+    method: "POST", path: "/members/{node}/lead",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "access.list": {
+    method: "GET", path: "/access/revoked",
+    query: ["consistency"],
+    headers: [], takesKey: false,
+  },
+  "access.revoke": {
+    method: "POST", path: "/access/revoked/{name}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "access.allow": {
+    method: "DELETE", path: "/access/revoked/{name}",
+    query: [],
+    headers: ["Idempotency-Key"], takesKey: true,
+  },
+  "node.backup": {
+    method: "GET", path: "/backup",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "node.greeting": {
+    method: "GET", path: "/",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "node.health": {
+    method: "GET", path: "/health",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "node.ready": {
+    method: "GET", path: "/ready",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "cluster.get": {
+    method: "GET", path: "/cluster",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "cluster.create": {
+    method: "POST", path: "/cluster/create",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "cluster.transfer": {
+    method: "POST", path: "/cluster/transfer",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "node.metrics": {
+    method: "GET", path: "/metrics",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "node.openapi": {
+    method: "GET", path: "/openapi.yaml",
+    query: [],
+    headers: [], takesKey: false,
+  },
+  "node.file": {
+    method: "GET", path: "/clients/{file}",
+    query: [],
+    headers: [], takesKey: false,
+  },
+};

@@ -1,0 +1,1242 @@
+openapi: 3.1.0
+info:
+  title: Parley
+  version: "1"
+  description: Locks, queues, cache, registers and images. Any node answers any request.
+paths:
+  /registers/{key}:
+    get:
+      operationId: register.get
+      summary: "Read a register"
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "the ETag that is known: 304 if it still is"
+          schema: {type: string}
+      responses:
+        "200": {description: "its value", headers: {ETag: {schema: {type: string}}, Age: {schema: {type: string}}}, content: {application/json: {schema: {type: object, properties: {key: {type: string}, value: {type: string}, version: {type: number}}}, example: {"key": "color", "value": "red", "version": 1}}}}
+        "304": {description: "it is still the one of If-None-Match"}
+        "404": {description: "it was never written", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    put:
+      operationId: register.set
+      summary: "Replace a register"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {value: {type: string}}}, example: {"value": "a text"}}}}
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: If-Match
+          in: header
+          required: false
+          description: "only if the value has this version, in quotes"
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "*: only if there is no value"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is written", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {type: object, properties: {key: {type: string}, version: {type: number}}}, example: {"key": "color", "version": 2}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {schema: {type: string}}}, content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /lock/{name}:
+    post:
+      operationId: lock.acquire
+      summary: "Take a lock"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: lock_type
+          in: query
+          required: false
+          description: "exclusive or shared; exclusive if missing"
+          schema: {type: string}
+        - name: ttl
+          in: query
+          required: false
+          description: "the lock ends after so many seconds; 60 if missing"
+          schema: {type: string}
+        - name: wait
+          in: query
+          required: false
+          description: "how many seconds to wait for it; 0 if missing"
+          schema: {type: string}
+        - name: timeout
+          in: query
+          required: false
+          description: "the same as wait"
+          schema: {type: string}
+        - name: owner
+          in: query
+          required: false
+          description: "who takes it"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "you have the lock", content: {application/json: {schema: {type: object, properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: string}, token: {type: string}, fence: {type: number}, expires_in: {type: number}, leader: {type: string}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
+        "409": {description: "the wait would never end: a deadlock", content: {application/problem+json: {schema: {type: object}}}}
+        "423": {description: "others have it", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    put:
+      operationId: lock.renew
+      summary: "Renew a lock"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: token
+          in: query
+          required: false
+          description: "came when it was taken"
+          schema: {type: string}
+        - name: ttl
+          in: query
+          required: false
+          description: "seconds from now on; 60 if missing"
+          schema: {type: string}
+        - name: Lock-Token
+          in: header
+          required: false
+          description: "the same as token"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "you have it for longer", content: {application/json: {schema: {type: object, properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: string}, token: {type: string}, fence: {type: number}, expires_in: {type: number}, leader: {type: string}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
+        "404": {description: "nobody has the lock", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "it is not held with this token any more", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: lock.release
+      summary: "Give a lock back"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: token
+          in: query
+          required: false
+          description: "came when it was taken"
+          schema: {type: string}
+        - name: Lock-Token
+          in: header
+          required: false
+          description: "the same as token"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is given back", content: {application/json: {schema: {type: object, properties: {status: {type: string}, lock_name: {type: string}, released_by: {type: string}, granted_to: {type: array, items: {}}}}, example: {"status": "lock released", "lock_name": "report", "released_by": "ann", "granted_to": []}}}}
+        "404": {description: "nobody has the lock", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "it is not held with this token any more", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: lock.get
+      summary: "Who holds a lock"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: index
+          in: query
+          required: false
+          description: "answer when the index is another one"
+          schema: {type: string}
+        - name: wait
+          in: query
+          required: false
+          description: "or after so many seconds; 60 if missing"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /locks:
+    get:
+      operationId: lock.list
+      summary: "All locks that are held"
+      parameters:
+        - name: after
+          in: query
+          required: false
+          description: "begin with this name"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}:
+    post:
+      operationId: queue.send
+      summary: "Send a message, any JSON object"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {data: {type: string}}}, example: {"data": "hello"}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: delay
+          in: query
+          required: false
+          description: "nobody can take it for so many seconds; 0 if missing"
+          schema: {type: string}
+        - name: priority
+          in: query
+          required: false
+          description: "0 to 9; the highest are taken first; 0 if missing"
+          schema: {type: string}
+        - name: dedup
+          in: query
+          required: false
+          description: "a second message with the same text here is not put in for 5 minutes"
+          schema: {type: string}
+        - name: attempts
+          in: query
+          required: false
+          description: "after so many deliveries it is a dead letter; 5 if missing"
+          schema: {type: string}
+        - name: limit
+          in: query
+          required: false
+          description: "refuse it if the queue has so many messages; 1000000 if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the message is in the queue", content: {application/json: {schema: {type: object, properties: {status: {type: string}, id: {type: string}, queue: {type: string}, node: {type: string}}}, example: {"status": "message produced", "id": "8", "queue": "jobs", "node": "node2"}}}}
+        "429": {description: "the queue is full", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: queue.take
+      summary: "Take a message"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: wait
+          in: query
+          required: false
+          description: "how many seconds to wait for a message; 0 if missing"
+          schema: {type: string}
+        - name: visibility
+          in: query
+          required: false
+          description: "nobody else gets it for so many seconds; 30 if missing"
+          schema: {type: string}
+        - name: max
+          in: query
+          required: false
+          description: "take up to so many at once, 1 to 100"
+          schema: {type: string}
+        - name: ack
+          in: query
+          required: false
+          description: "auto: the message is gone at once, also if the answer gets lost"
+          schema: {type: string}
+      responses:
+        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, properties: {status: {type: string}, message: {type: object}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: number}, queue: {type: string}, node: {type: string}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
+        "404": {description: "the queue is empty", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    head:
+      operationId: queue.probe
+      summary: "See that the queue can be asked; takes nothing"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+      responses:
+        "200": {description: "it can"}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: queue.purge
+      summary: "Remove all messages"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/receive:
+    post:
+      operationId: queue.receive
+      summary: "Take a message"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: wait
+          in: query
+          required: false
+          description: "how many seconds to wait for a message; 0 if missing"
+          schema: {type: string}
+        - name: visibility
+          in: query
+          required: false
+          description: "nobody else gets it for so many seconds; 30 if missing"
+          schema: {type: string}
+        - name: max
+          in: query
+          required: false
+          description: "take up to so many at once, 1 to 100"
+          schema: {type: string}
+        - name: ack
+          in: query
+          required: false
+          description: "auto: the message is gone at once, also if the answer gets lost"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "the message, or several", content: {application/json: {schema: {type: object, properties: {status: {type: string}, message: {type: object}, id: {type: string}, receipt: {type: string}, ack_token: {type: string}, deliveries: {type: number}, queue: {type: string}, node: {type: string}}}, example: {"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}}}}
+        "404": {description: "the queue is empty", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/ack:
+    post:
+      operationId: queue.ack
+      summary: "The work on a message is done"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {receipt: {type: string}}}, example: {"receipt": "8-9"}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object, properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
+        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/nack:
+    post:
+      operationId: queue.nack
+      summary: "Give a message back"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {receipt: {type: string}}}, example: {"receipt": "8-9"}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: delay
+          in: query
+          required: false
+          description: "nobody can take it for so many seconds; 0 if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object, properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
+        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/extend:
+    post:
+      operationId: queue.extend
+      summary: "Keep a message for longer"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {receipt: {type: string}}}, example: {"receipt": "8-9"}}}}
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: visibility
+          in: query
+          required: false
+          description: "seconds from now on; 30 if missing"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object, properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
+        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/stats:
+    get:
+      operationId: queue.stats
+      summary: "How much is in a queue"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/dead:
+    get:
+      operationId: queue.dead
+      summary: "Messages that were delivered too often"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: after
+          in: query
+          required: false
+          description: "begin with this message"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: queue.purgeDead
+      summary: "Remove dead letters, 1000 at a time"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/{name}/dead/requeue:
+    post:
+      operationId: queue.requeue
+      summary: "Send dead letters again, 1000 at a time"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queue/ack/{ack_token}:
+    post:
+      operationId: queue.ackToken
+      summary: "The work on a message is done"
+      parameters:
+        - name: ack_token
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object, properties: {status: {type: string}, queue: {type: string}}}, example: {"status": "message acknowledged", "queue": "jobs"}}}}
+        "409": {description: "the message is not yours any more", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /queues:
+    get:
+      operationId: queue.list
+      summary: "All queues"
+      parameters:
+        - name: after
+          in: query
+          required: false
+          description: "begin with this name"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cache/{key}:
+    get:
+      operationId: cache.get
+      summary: "Read a value"
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "the ETag that is known: 304 if it still is"
+          schema: {type: string}
+      responses:
+        "200": {description: "the value", headers: {ETag: {schema: {type: string}}, Age: {schema: {type: string}}}, content: {application/json: {schema: {type: object, properties: {key: {type: string}, data: {}, source: {type: string}, version: {type: number}}}, example: {"key": "page", "data": null, "source": "cache (LRU)", "version": 17}}}}
+        "304": {description: "it is still the one of If-None-Match"}
+        "404": {description: "there is no value", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    post:
+      operationId: cache.set
+      summary: "Write a value"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {data: {type: string}}}, example: {"data": "any JSON value"}}}}
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: ttl
+          in: query
+          required: false
+          description: "the value ends after so many seconds; never if missing"
+          schema: {type: string}
+        - name: If-Match
+          in: header
+          required: false
+          description: "only if the value has this version, in quotes"
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "*: only if there is no value"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "it is written", headers: {ETag: {schema: {type: string}}}, content: {application/json: {schema: {type: object, properties: {status: {type: string}, key: {type: string}, new_data: {}, version: {type: number}}}, example: {"status": "data updated", "key": "page", "new_data": null, "version": 17}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {schema: {type: string}}}, content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: cache.delete
+      summary: "Remove a value"
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: If-Match
+          in: header
+          required: false
+          description: "only if the value has this version, in quotes"
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "*: only if there is no value"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "there is no value now", content: {application/json: {schema: {type: object, properties: {status: {type: string}, key: {type: string}}}, example: {"status": "data deleted", "key": "page"}}}}
+        "404": {description: "there was none", content: {application/problem+json: {schema: {type: object}}}}
+        "412": {description: "the condition is not met", headers: {ETag: {schema: {type: string}}}, content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cache/invalidate/{key}:
+    post:
+      operationId: cache.invalidate
+      summary: "For clients of older systems: no copy is ever out of date here, so nothing is dropped"
+      parameters:
+        - name: key
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cache:
+    get:
+      operationId: cache.list
+      summary: "All keys, without their values"
+      parameters:
+        - name: after
+          in: query
+          required: false
+          description: "begin with this key"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /batch:
+    post:
+      operationId: batch
+      summary: "Do several operations or none"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {operations: {type: array, items: {}}}}, example: {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}}}}
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "all is done", content: {application/json: {schema: {type: object, properties: {status: {type: string}, answers: {type: array, items: {}}}}, example: {"status": "all done", "answers": [{}]}}}}
+        "409": {description: "nothing is done: an operation could not be", content: {application/problem+json: {schema: {type: object}}}}
+        "422": {description: "the Idempotency-Key came with another request", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /images:
+    post:
+      operationId: image.begin
+      summary: "Begin an upload, as tus 1.0 has it; the first bytes may come with it"
+      requestBody: {content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
+      parameters:
+        - name: Upload-Length
+          in: header
+          required: false
+          description: "how many bytes the image has"
+          schema: {type: string}
+        - name: Upload-Metadata
+          in: header
+          required: false
+          description: "filename and its value in Base64"
+          schema: {type: string}
+        - name: Upload-Checksum
+          in: header
+          required: false
+          description: "of the bytes in the body: sha256 and the checksum in Base64"
+          schema: {type: string}
+      responses:
+        "201": {description: "the upload is begun", headers: {Location: {schema: {type: string}}, Upload-Offset: {schema: {type: string}}, Upload-Expires: {schema: {type: string}}}}
+        "413": {description: "the image is too large", content: {application/problem+json: {schema: {type: object}}}}
+        "415": {description: "the body has another type", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: image.list
+      summary: "All images that are whole, or all unfinished uploads"
+      parameters:
+        - name: after
+          in: query
+          required: false
+          description: "begin with this id"
+          schema: {type: string}
+        - name: unfinished
+          in: query
+          required: false
+          description: "true for unfinished uploads"
+          schema: {type: string}
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /images/{id}:
+    head:
+      operationId: image.progress
+      summary: "How far an upload has come"
+      parameters:
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+      responses:
+        "200": {description: "so far", headers: {Upload-Offset: {schema: {type: string}}, Upload-Length: {schema: {type: string}}, Upload-Metadata: {schema: {type: string}}, Upload-Expires: {schema: {type: string}}}}
+        "404": {description: "there is no such upload or image"}
+        "423": {description: "nobody can tell now; ask again"}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: image.delete
+      summary: "Remove an image, or end its upload"
+      parameters:
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "204": {description: "it is gone"}
+        "404": {description: "there is none", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    get:
+      operationId: image.get
+      summary: "The bytes of an image"
+      parameters:
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Range
+          in: header
+          required: false
+          description: "only these bytes"
+          schema: {type: string}
+        - name: If-None-Match
+          in: header
+          required: false
+          description: "the ETag that is known"
+          schema: {type: string}
+      responses:
+        "200": {description: "all", headers: {ETag: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        "206": {description: "a part", headers: {ETag: {schema: {type: string}}, Content-Range: {schema: {type: string}}}, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        "304": {description: "it is still the one of If-None-Match"}
+        "404": {description: "there is no whole image", content: {application/problem+json: {schema: {type: object}}}}
+        "416": {description: "the image has no such bytes"}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    patch:
+      operationId: image.append
+      summary: "The next bytes of an upload"
+      requestBody: {content: {application/offset+octet-stream: {schema: {type: string, format: binary}}}}
+      parameters:
+        - name: id
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Upload-Offset
+          in: header
+          required: false
+          description: "where they belong"
+          schema: {type: string}
+        - name: Upload-Checksum
+          in: header
+          required: false
+          description: "sha256 and the checksum in Base64"
+          schema: {type: string}
+      responses:
+        "204": {description: "they are kept", headers: {Upload-Offset: {schema: {type: string}}, Upload-Expires: {schema: {type: string}}}}
+        "404": {description: "there is no such upload", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "the upload is elsewhere", headers: {Upload-Offset: {schema: {type: string}}}, content: {application/problem+json: {schema: {type: object}}}}
+        "415": {description: "the body has another type, or is compressed", content: {application/problem+json: {schema: {type: object}}}}
+        "460": {description: "the checksum is another one; nothing is kept", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /members:
+    get:
+      operationId: member.list
+      summary: "All nodes that were heard of, and what is wanted of them"
+      parameters:
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /members/{node}:
+    put:
+      operationId: member.add
+      summary: "Add a node that asks to join, perhaps in the place of another"
+      requestBody: {content: {application/json: {schema: {type: object, properties: {replaces: {type: string}}}, example: {"replaces": "node3"}}}}
+      parameters:
+        - name: node
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
+        "404": {description: "no such node was ever heard of", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: member.remove
+      summary: "Remove a member for good"
+      parameters:
+        - name: node
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
+        "404": {description: "no such node was ever heard of", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /members/{node}/lead:
+    post:
+      operationId: member.lead
+      summary: "Have a member lead"
+      parameters:
+        - name: node
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "202": {description: "it will be done; GET /cluster shows how far it is", content: {application/json: {schema: {type: object, properties: {status: {type: string}}}, example: {"status": "accepted"}}}}
+        "404": {description: "no such node was ever heard of", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "it cannot be done now", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /access/revoked:
+    get:
+      operationId: access.list
+      summary: "The callers whose tokens do not count"
+      parameters:
+        - name: consistency
+          in: query
+          required: false
+          description: "stale: this node's copy will do, Age says how old"
+          schema: {type: string}
+      responses:
+        "200": {description: "all of them", content: {application/json: {schema: {type: object, properties: {revoked: {type: array, items: {}}}}, example: {"revoked": [{"name": "web/ann"}]}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /access/revoked/{name}:
+    post:
+      operationId: access.revoke
+      summary: "Revoke the tokens of a user, as web/ann, or of a whole issuer, as web"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+    delete:
+      operationId: access.allow
+      summary: "Let them count again"
+      parameters:
+        - name: name
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+        - name: Idempotency-Key
+          in: header
+          required: false
+          description: "any text: a repetition is not done again"
+          schema: {type: string}
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "404": {description: "they were not revoked", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /backup:
+    get:
+      operationId: node.backup
+      summary: "The state, for parley restore"
+      responses:
+        "200": {description: "all of it", content: {application/octet-stream: {schema: {type: string, format: binary}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /:
+    get:
+      operationId: node.greeting
+      summary: "A greeting; for browsers, the console"
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /health:
+    get:
+      operationId: node.health
+      summary: "Whether the node is alive"
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /ready:
+    get:
+      operationId: node.ready
+      summary: "Whether the node serves"
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cluster:
+    get:
+      operationId: cluster.get
+      summary: "The node's part in it"
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cluster/create:
+    post:
+      operationId: cluster.create
+      summary: "Begin a new cluster with this node alone"
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "409": {description: "there is a cluster", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /cluster/transfer:
+    post:
+      operationId: cluster.transfer
+      summary: "For older scripts: POST /members/{node}/lead does this at any node"
+      responses:
+        "202": {description: "another member will lead", content: {application/json: {schema: {type: object}}}}
+        "409": {description: "this node does not lead", content: {application/problem+json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /metrics:
+    get:
+      operationId: node.metrics
+      summary: "Figures"
+      responses:
+        "200": {description: "done", content: {application/json: {schema: {type: object}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /openapi.yaml:
+    get:
+      operationId: node.openapi
+      summary: "This description"
+      responses:
+        "200": {description: "it", content: {application/yaml: {schema: {type: string}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+  /clients/{file}:
+    get:
+      operationId: node.file
+      summary: "A file of the console or of the JavaScript library, such as javascript/index.js"
+      parameters:
+        - name: file
+          in: path
+          required: true
+          description: "1 to 255 bytes; a slash is written %2F"
+          schema: {type: string}
+      responses:
+        "200": {description: "it", content: {text/javascript: {schema: {type: string}}}}
+        "400": {$ref: "#/components/responses/Invalid"}
+        "503": {$ref: "#/components/responses/Unavailable"}
+        "504": {$ref: "#/components/responses/Unknown"}
+        "507": {$ref: "#/components/responses/Full"}
+        default: {$ref: "#/components/responses/Refused"}
+components:
+  responses:
+    Invalid:
+      description: "the request makes no sense: detail says why"
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    Unavailable:
+      description: "nothing was done; ask again, here or at another node"
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    Unknown:
+      description: "it may or may not have been done"
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    Full:
+      description: "STATE_LIMIT is reached; nothing was done"
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    Refused:
+      description: "why it was not done"
+      content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  schemas:
+    Problem:
+      type: object
+      description: RFC 9457; there may be more that helps
+      properties:
+        type: {type: string}
+        title: {type: string}
+        status: {type: integer}
+        detail: {type: string}

@@ -1,0 +1,218 @@
+"""Written by scripts/clients.py from clients/openapi.yaml. Do not edit."""
+
+from typing import NamedTuple
+
+VERSION = "1.0.0"
+
+
+class Route(NamedTuple):
+    method: str
+    path: str
+    query: list[str]
+    headers: list[str]
+    takes_key: bool
+
+
+# fmt: off
+ROUTES: dict[str, Route] = {
+    "register.get": Route(
+        "GET", "/registers/{key}",
+        ["consistency"],
+        ["If-None-Match"], False),
+    "register.set": Route(
+        "PUT", "/registers/{key}",
+        [],
+        ["If-Match", "If-None-Match", "Idempotency-Key"], True),
+    "lock.acquire": Route(
+        "POST", "/lock/{name}",
+        ["lock_type", "ttl", "wait", "timeout", "owner"],
+        ["Idempotency-Key"], True),
+    "lock.renew": Route(
+        "PUT", "/lock/{name}",
+        ["token", "ttl"],
+        ["Lock-Token", "Idempotency-Key"], True),
+    "lock.release": Route(
+        "DELETE", "/lock/{name}",
+        ["token"],
+        ["Lock-Token", "Idempotency-Key"], True),
+    "lock.get": Route(
+        "GET", "/lock/{name}",
+        ["index", "wait", "consistency"],
+        [], False),
+    "lock.list": Route(
+        "GET", "/locks",
+        ["after", "consistency"],
+        [], False),
+    "queue.send": Route(
+        "POST", "/queue/{name}",
+        ["delay", "priority", "dedup", "attempts", "limit"],
+        ["Idempotency-Key"], True),
+    "queue.take": Route(
+        "GET", "/queue/{name}",
+        ["wait", "visibility", "max", "ack"],
+        [], False),
+    "queue.probe": Route(
+        "HEAD", "/queue/{name}",
+        [],
+        [], False),
+    "queue.purge": Route(
+        "DELETE", "/queue/{name}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.receive": Route(
+        "POST", "/queue/{name}/receive",
+        ["wait", "visibility", "max", "ack"],
+        ["Idempotency-Key"], True),
+    "queue.ack": Route(
+        "POST", "/queue/{name}/ack",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.nack": Route(
+        "POST", "/queue/{name}/nack",
+        ["delay"],
+        ["Idempotency-Key"], True),
+    "queue.extend": Route(
+        "POST", "/queue/{name}/extend",
+        ["visibility"],
+        ["Idempotency-Key"], True),
+    "queue.stats": Route(
+        "GET", "/queue/{name}/stats",
+        ["consistency"],
+        [], False),
+    "queue.dead": Route(
+        "GET", "/queue/{name}/dead",
+        ["after", "consistency"],
+        [], False),
+    "queue.purgeDead": Route(
+        "DELETE", "/queue/{name}/dead",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.requeue": Route(
+        "POST", "/queue/{name}/dead/requeue",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.ackToken": Route(
+        "POST", "/queue/ack/{ack_token}",
+        [],
+        ["Idempotency-Key"], True),
+    "queue.list": Route(
+        "GET", "/queues",
+        ["after", "consistency"],
+        [], False),
+    "cache.get": Route(
+        "GET", "/cache/{key}",
+        ["consistency"],
+        ["If-None-Match"], False),
+    "cache.set": Route(
+        "POST", "/cache/{key}",
+        ["ttl"],
+        ["If-Match", "If-None-Match", "Idempotency-Key"], True),
+    "cache.delete": Route(
+        "DELETE", "/cache/{key}",
+        [],
+        ["If-Match", "If-None-Match", "Idempotency-Key"], True),
+    "cache.invalidate": Route(
+        "POST", "/cache/invalidate/{key}",
+        [],
+        ["Idempotency-Key"], True),
+    "cache.list": Route(
+        "GET", "/cache",
+        ["after", "consistency"],
+        [], False),
+    "batch": Route(
+        "POST", "/batch",
+        [],
+        ["Idempotency-Key"], True),
+    "image.begin": Route(
+        "POST", "/images",
+        [],
+        ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], False),
+    "image.list": Route(
+        "GET", "/images",
+        ["after", "unfinished", "consistency"],
+        [], False),
+    "image.progress": Route(
+        "HEAD", "/images/{id}",
+        [],
+        [], False),
+    "image.delete": Route(
+        "DELETE", "/images/{id}",
+        [],
+        ["Idempotency-Key"], True),
+    "image.get": Route(
+        "GET", "/images/{id}",
+        [],
+        ["Range", "If-None-Match"], False),
+    "image.append": Route(
+        "PATCH", "/images/{id}",
+        [],
+        ["Upload-Offset", "Upload-Checksum"], False),
+    "member.list": Route(
+        "GET", "/members",
+        ["consistency"],
+        [], False),
+    "member.add": Route(
+        "PUT", "/members/{node}",
+        [],
+        ["Idempotency-Key"], True),
+    "member.remove": Route(
+        "DELETE", "/members/{node}",
+        [],
+        ["Idempotency-Key"], True),
+    "member.lead": Route(
+        "POST", "/members/{node}/lead",
+        [],
+        ["Idempotency-Key"], True),
+    "access.list": Route(
+        "GET", "/access/revoked",
+        ["consistency"],
+        [], False),
+    "access.revoke": Route(
+        "POST", "/access/revoked/{name}",
+        [],
+        ["Idempotency-Key"], True),
+    "access.allow": Route(
+        "DELETE", "/access/revoked/{name}",
+        [],
+        ["Idempotency-Key"], True),
+    "node.backup": Route(
+        "GET", "/backup",
+        [],
+        [], False),
+    "node.greeting": Route(
+        "GET", "/",
+        [],
+        [], False),
+    "node.health": Route(
+        "GET", "/health",
+        [],
+        [], False),
+    "node.ready": Route(
+        "GET", "/ready",
+        [],
+        [], False),
+    "cluster.get": Route(
+        "GET", "/cluster",
+        [],
+        [], False),
+    "cluster.create": Route(
+        "POST", "/cluster/create",
+        [],
+        [], False),
+    "cluster.transfer": Route(
+        "POST", "/cluster/transfer",
+        [],
+        [], False),
+    "node.metrics": Route(
+        "GET", "/metrics",
+        [],
+        [], False),
+    "node.openapi": Route(
+        "GET", "/openapi.yaml",
+        [],
+        [], False),
+    "node.file": Route(
+        "GET", "/clients/{file}",
+        [],
+        [], False),
+}

@@ -1,0 +1,215 @@
+// swift-format-ignore-file
+// Written by scripts/clients.py from clients/openapi.yaml. Do not edit.
+
+struct Route: Sendable {
+    let method: String
+    let path: String
+    let query: [String]
+    let headers: [String]
+    let takesKey: Bool
+
+    static let version = "1.0.0"
+
+    static let all: [String: Route] = [
+        "register.get": Route(
+            method: "GET", path: "/registers/{key}",
+            query: ["consistency"],
+            headers: ["If-None-Match"], takesKey: false),
+        "register.set": Route(
+            method: "PUT", path: "/registers/{key}",
+            query: [],
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true),
+        "lock.acquire": Route(
+            method: "POST", path: "/lock/{name}",
+            query: ["lock_type", "ttl", "wait", "timeout", "owner"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "lock.renew": Route(
+            method: "PUT", path: "/lock/{name}",
+            query: ["token", "ttl"],
+            headers: ["Lock-Token", "Idempotency-Key"], takesKey: true),
+        "lock.release": Route(
+            method: "DELETE", path: "/lock/{name}",
+            query: ["token"],
+            headers: ["Lock-Token", "Idempotency-Key"], takesKey: true),
+        "lock.get": Route(
+            method: "GET", path: "/lock/{name}",
+            query: ["index", "wait", "consistency"],
+            headers: [], takesKey: false),
+        "lock.list": Route(
+            method: "GET", path: "/locks",
+            query: ["after", "consistency"],
+            headers: [], takesKey: false),
+        "queue.send": Route(
+            method: "POST", path: "/queue/{name}",
+            query: ["delay", "priority", "dedup", "attempts", "limit"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.take": Route(
+            method: "GET", path: "/queue/{name}",
+            query: ["wait", "visibility", "max", "ack"],
+            headers: [], takesKey: false),
+        "queue.probe": Route(
+            method: "HEAD", path: "/queue/{name}",
+            query: [],
+            headers: [], takesKey: false),
+        "queue.purge": Route(
+            method: "DELETE", path: "/queue/{name}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.receive": Route(
+            method: "POST", path: "/queue/{name}/receive",
+            query: ["wait", "visibility", "max", "ack"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.ack": Route(
+            method: "POST", path: "/queue/{name}/ack",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.nack": Route(
+            method: "POST", path: "/queue/{name}/nack",
+            query: ["delay"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.extend": Route(
+            method: "POST", path: "/queue/{name}/extend",
+            query: ["visibility"],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.stats": Route(
+            method: "GET", path: "/queue/{name}/stats",
+            query: ["consistency"],
+            headers: [], takesKey: false),
+        "queue.dead": Route(
+            method: "GET", path: "/queue/{name}/dead",
+            query: ["after", "consistency"],
+            headers: [], takesKey: false),
+        "queue.purgeDead": Route(
+            method: "DELETE", path: "/queue/{name}/dead",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.requeue": Route(
+            method: "POST", path: "/queue/{name}/dead/requeue",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.ackToken": Route(
+            method: "POST", path: "/queue/ack/{ack_token}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "queue.list": Route(
+            method: "GET", path: "/queues",
+            query: ["after", "consistency"],
+            headers: [], takesKey: false),
+        "cache.get": Route(
+            method: "GET", path: "/cache/{key}",
+            query: ["consistency"],
+            headers: ["If-None-Match"], takesKey: false),
+        "cache.set": Route(
+            method: "POST", path: "/cache/{key}",
+            query: ["ttl"],
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true),
+        "cache.delete": Route(
+            method: "DELETE", path: "/cache/{key}",
+            query: [],
+            headers: ["If-Match", "If-None-Match", "Idempotency-Key"], takesKey: true),
+        "cache.invalidate": Route(
+            method: "POST", path: "/cache/invalidate/{key}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "cache.list": Route(
+            method: "GET", path: "/cache",
+            query: ["after", "consistency"],
+            headers: [], takesKey: false),
+        "batch": Route(
+            method: "POST", path: "/batch",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "image.begin": Route(
+            method: "POST", path: "/images",
+            query: [],
+            headers: ["Upload-Length", "Upload-Metadata", "Upload-Checksum"], takesKey: false),
+        "image.list": Route(
+            method: "GET", path: "/images",
+            query: ["after", "unfinished", "consistency"],
+            headers: [], takesKey: false),
+        "image.progress": Route(
+            method: "HEAD", path: "/images/{id}",
+            query: [],
+            headers: [], takesKey: false),
+        "image.delete": Route(
+            method: "DELETE", path: "/images/{id}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "image.get": Route(
+            method: "GET", path: "/images/{id}",
+            query: [],
+            headers: ["Range", "If-None-Match"], takesKey: false),
+        "image.append": Route(
+            method: "PATCH", path: "/images/{id}",
+            query: [],
+            headers: ["Upload-Offset", "Upload-Checksum"], takesKey: false),
+        "member.list": Route(
+            method: "GET", path: "/members",
+            query: ["consistency"],
+            headers: [], takesKey: false),
+        "member.add": Route(
+            method: "PUT", path: "/members/{node}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "member.remove": Route(
+            method: "DELETE", path: "/members/{node}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "member.lead": Route(
+            method: "POST", path: "/members/{node}/lead",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "access.list": Route(
+            method: "GET", path: "/access/revoked",
+            query: ["consistency"],
+            headers: [], takesKey: false),
+        "access.revoke": Route(
+            method: "POST", path: "/access/revoked/{name}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "access.allow": Route(
+            method: "DELETE", path: "/access/revoked/{name}",
+            query: [],
+            headers: ["Idempotency-Key"], takesKey: true),
+        "node.backup": Route(
+            method: "GET", path: "/backup",
+            query: [],
+            headers: [], takesKey: false),
+        "node.greeting": Route(
+            method: "GET", path: "/",
+            query: [],
+            headers: [], takesKey: false),
+        "node.health": Route(
+            method: "GET", path: "/health",
+            query: [],
+            headers: [], takesKey: false),
+        "node.ready": Route(
+            method: "GET", path: "/ready",
+            query: [],
+            headers: [], takesKey: false),
+        "cluster.get": Route(
+            method: "GET", path: "/cluster",
+            query: [],
+            headers: [], takesKey: false),
+        "cluster.create": Route(
+            method: "POST", path: "/cluster/create",
+            query: [],
+            headers: [], takesKey: false),
+        "cluster.transfer": Route(
+            method: "POST", path: "/cluster/transfer",
+            query: [],
+            headers: [], takesKey: false),
+        "node.metrics": Route(
+            method: "GET", path: "/metrics",
+            query: [],
+            headers: [], takesKey: false),
+        "node.openapi": Route(
+            method: "GET", path: "/openapi.yaml",
+            query: [],
+            headers: [], takesKey: false),
+        "node.file": Route(
+            method: "GET", path: "/clients/{file}",
+            query: [],
+            headers: [], takesKey: false),
+    ]
+}

@@ -1,0 +1,228 @@
+"""Real nodes on the loopback interface, and the ways in which they fail."""
+
+import contextlib
+import json
+import os
+import random
+import secrets
+import signal
+import socket
+import subprocess
+import threading
+import time
+import urllib.error
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, Self, TypeVar
+
+ROOT = Path(__file__).resolve().parents[2]
+PROGRAMS = Path(os.environ.get("PROGRAMS") or ROOT / ".build/debug").resolve()
+NODES = (1, 2, 3)
+T = TypeVar("T")
+
+_direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def until(condition: Callable[[], T | None], what: str, seconds: float = 60) -> T:
+    """Waits for a true result of `condition`, and returns it."""
+    end = time.monotonic() + seconds
+    while not (result := condition()):
+        if time.monotonic() > end:
+            raise TimeoutError(f"waited {seconds} s in vain for {what}")
+        time.sleep(0.05)
+    return result
+
+
+def free_ports(count: int) -> list[int]:
+    """Ports below those that the system gives to clients, so a killed node gets its own back."""
+    while True:
+        first = random.randrange(12_000, 32_000)
+        with contextlib.suppress(OSError):
+            for port in range(first, first + count):
+                socket.create_server(("127.0.0.1", port)).close()
+            return list(range(first, first + count))
+
+
+class Cluster:
+    """Three nodes, numbered from 1. `settings` are their variables, such as ACCESS="closed"."""
+
+    def __init__(self, directory: Path, **settings: str) -> None:
+        self.directory = directory
+        self.settings = {"CLUSTER_KEY": secrets.token_hex(32), "RATE_LIMIT": "0", **settings}
+        ports = free_ports(12)
+        self._ports = {node: ports[4 * node - 4 : 4 * node] for node in NODES}
+        self._processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.urls = [self.url(node) for node in NODES]
+        self.nodes = ",".join(self.urls)
+        #: A token that allows everything; empty if the nodes are open.
+        self.access = self.token("--write", "*") if settings.get("ACCESS") == "closed" else ""
+
+    def __enter__(self) -> Self:
+        try:
+            self.start(*NODES)
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        for node in list(self._processes):
+            self.kill(node)
+
+    def url(self, node: int) -> str:
+        return f"http://127.0.0.1:{self._ports[node][0]}"
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """The variables of a program that uses this cluster."""
+        return {**os.environ, "PARLEY_HTTP_NODES": self.nodes, "PARLEY_ACCESS": self.access}
+
+    def start(self, *nodes: int, wait: bool = True) -> None:
+        peers = ",".join(f"{node}=127.0.0.1:{self._ports[node][1]}" for node in NODES)
+        self.directory.mkdir(parents=True, exist_ok=True)
+        for node in nodes:
+            http, _, chat, calls = map(str, self._ports[node])
+            variables = {
+                "NODE_ID": str(node),
+                "PEERS": peers,
+                "DATA_DIR": str(self.directory / f"node{node}"),
+                "PORT": http,
+                "WEBSOCKET_PORT": chat,
+                "XMLRPC_PORT": calls,
+                **dict.fromkeys(["BIND", "WEBSOCKET_HOST", "XMLRPC_HOST"], "127.0.0.1"),
+                **self.settings,
+            }
+            with (self.directory / f"node{node}.log").open("ab") as log:
+                self._processes[node] = subprocess.Popen(
+                    [PROGRAMS / "parley-node"], env=variables, stdout=log, stderr=log
+                )
+        if wait:
+            what = f"nodes {nodes} to serve; their logs are in {self.directory}"
+            until(lambda: all(self.is_ready(node) for node in nodes), what)
+
+    def kill(self, node: int) -> None:
+        process = self._processes.pop(node)
+        process.kill()
+        process.wait()
+
+    def pause(self, node: int) -> None:
+        self._processes[node].send_signal(signal.SIGSTOP)
+
+    def resume(self, node: int) -> None:
+        self._processes[node].send_signal(signal.SIGCONT)
+
+    def is_ready(self, node: int) -> bool:
+        try:
+            return self.ask("GET", "/ready", node=node, timeout=1)[0] == 200
+        except OSError:
+            return False
+
+    def leader(self) -> int:
+        def find() -> int | None:
+            for node in self._processes:
+                with contextlib.suppress(OSError):
+                    if self.ask("GET", "/cluster", node=node, timeout=1)[1].get("role") == "leader":
+                        return node
+            return None
+
+        return until(find, "a leader")
+
+    def token(self, *options: str) -> str:
+        """The result of `parley access token` with these options."""
+        command = [str(PROGRAMS / "parley"), "access", "token", *options]
+        command += [] if "--user" in options else ["--user", "test"]
+        command += [] if "--for" in options else ["--for", "12h"]
+        key = {"CLUSTER_KEY": self.settings["CLUSTER_KEY"]}
+        return subprocess.check_output(command, env=key, text=True).strip()
+
+    def ask(
+        self, method: str, path: str, body: object = None, node: int = 0, timeout: float = 30
+    ) -> tuple[int, Any]:
+        """One request without a library: the status, and the answer's JSON or bytes."""
+        request = urllib.request.Request(
+            self.url(node or min(self._processes)) + path,
+            None if body is None else json.dumps(body).encode(),
+            {"Authorization": f"Bearer {self.access}"} if self.access else {},
+            method=method,
+        )
+        try:
+            answer = _direct.open(request, timeout=timeout)
+        except urllib.error.HTTPError as error:
+            answer = error
+        with answer:
+            content = answer.read()
+            is_json = content and "json" in answer.headers.get("Content-Type", "")
+            return answer.status, json.loads(content) if is_json else content
+
+
+class Proxy:
+    """Stands in front of one node, at `url`, and loses answers when it is told to."""
+
+    def __init__(self, node_url: str) -> None:
+        self._node = ("127.0.0.1", int(node_url.rpartition(":")[2]))
+        self._listener = socket.create_server(("127.0.0.1", 0))
+        self._clients: set[socket.socket] = set()
+        self._losses: list[tuple[bytes, bool]] = []
+        self.url = f"http://127.0.0.1:{self._listener.getsockname()[1]}"
+        #: How many answers were lost.
+        self.lost = 0
+        threading.Thread(target=self._accept, daemon=True).start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        _end(self._listener, *self._clients)
+        self._listener.close()
+
+    def lose(self, mark: bytes, hang: bool = False) -> None:
+        """The next bytes from the node that contain `mark` do not arrive.
+
+        The connection ends, or with `hang` stays open and silent.
+        """
+        self._losses.append((mark, hang))
+
+    def cut(self) -> None:
+        """Ends all connections."""
+        _end(*self._clients)
+
+    @property
+    def connections(self) -> int:
+        """How many connections clients have open."""
+        return len(self._clients)
+
+    def _accept(self) -> None:
+        with contextlib.suppress(OSError):
+            while True:
+                client, _ = self._listener.accept()
+                self._clients.add(client)
+                threading.Thread(target=self._ask, args=[client], daemon=True).start()
+
+    def _ask(self, client: socket.socket) -> None:
+        with client, socket.socket() as node:
+            with contextlib.suppress(OSError):
+                node.connect(self._node)
+                threading.Thread(target=self._answer, args=[node, client], daemon=True).start()
+                while data := client.recv(65_536):
+                    node.sendall(data)
+            _end(client, node)
+        self._clients.discard(client)
+
+    def _answer(self, node: socket.socket, client: socket.socket) -> None:
+        with contextlib.suppress(OSError):
+            while data := node.recv(65_536):
+                if self._losses and self._losses[0][0] in data:
+                    _, hang = self._losses.pop(0)
+                    self.lost += 1
+                    if hang:
+                        return
+                    break
+                client.sendall(data)
+        _end(client)
+
+
+def _end(*sockets: socket.socket) -> None:
+    for each in sockets:
+        with contextlib.suppress(OSError):
+            each.shutdown(socket.SHUT_RDWR)

@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""Writes the files that follow from clients/openapi.yaml and VERSION. With `check`, only compares.
+
+After a change of routes: curl localhost:8001/openapi.yaml >clients/openapi.yaml; make format
+"""
+
+import json
+import re
+import sys
+from pathlib import Path
+from typing import NamedTuple
+
+import yaml
+
+ROOT = Path(__file__).resolve().parents[1]
+VERSION = (ROOT / "VERSION").read_text().strip()
+NOTE = "Written by scripts/clients.py from clients/openapi.yaml. Do not edit."
+
+
+class Route(NamedTuple):
+    """The fields as literals that all three languages read, but for `takes_key`."""
+
+    id: str
+    method: str
+    path: str
+    query: str
+    headers: str
+    takes_key: bool
+
+
+def routes() -> list[Route]:
+    found = []
+    for path, methods in yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())[
+        "paths"
+    ].items():
+        for method, call in methods.items():
+            names = [(each["in"], each["name"]) for each in call.get("parameters", [])]
+            query = [name for place, name in names if place == "query"]
+            headers = [name for place, name in names if place == "header"]
+            texts = (call["operationId"], method.upper(), path, query, headers)
+            name, verb, place, in_query, in_headers = map(json.dumps, texts)
+            takes_key = "Idempotency-Key" in headers
+            found.append(Route(name, verb, place, in_query, in_headers, takes_key))
+    return found
+
+
+def python(table: list[Route]) -> str:
+    rows = "".join(
+        f"    {r.id}: Route(\n        {r.method}, {r.path},\n        {r.query},\n"
+        f"        {r.headers}, {r.takes_key}),\n"
+        for r in table
+    )
+    return f'''"""{NOTE}"""
+
+from typing import NamedTuple
+
+VERSION = "{VERSION}"
+
+
+class Route(NamedTuple):
+    method: str
+    path: str
+    query: list[str]
+    headers: list[str]
+    takes_key: bool
+
+
+# fmt: off
+ROUTES: dict[str, Route] = {{
+{rows}}}
+'''
+
+
+def javascript(table: list[Route]) -> str:
+    rows = "".join(
+        f"  {r.id}: {{\n    method: {r.method}, path: {r.path},\n    query: {r.query},\n"
+        f"    headers: {r.headers}, takesKey: {json.dumps(r.takes_key)},\n  }},\n"
+        for r in table
+    )
+    return f"""// {NOTE}
+
+export const version = "{VERSION}";
+
+/**
+ * @typedef {{{{method: string, path: string, query: string[], headers: string[], takesKey: boolean}}}} Route
+ * @type {{Record<string, Route>}}
+ */
+export const routes = {{
+{rows}}};
+"""
+
+
+def swift(table: list[Route]) -> str:
+    rows = "".join(
+        f"        {r.id}: Route(\n            method: {r.method}, path: {r.path},\n"
+        f"            query: {r.query},\n"
+        f"            headers: {r.headers}, takesKey: {json.dumps(r.takes_key)}),\n"
+        for r in table
+    )
+    return f"""// swift-format-ignore-file
+// {NOTE}
+
+struct Route: Sendable {{
+    let method: String
+    let path: String
+    let query: [String]
+    let headers: [String]
+    let takesKey: Bool
+
+    static let version = "{VERSION}"
+
+    static let all: [String: Route] = [
+{rows}    ]
+}}
+"""
+
+
+def embedded() -> str:
+    """The files that a node serves to browsers. #embed takes no pattern."""
+    paths = sorted(
+        path.relative_to(ROOT).as_posix()
+        for folder in ("console", "javascript")
+        for path in (ROOT / "clients" / folder).iterdir()
+        if path.suffix in (".html", ".css", ".js", ".svg")
+    )
+    files = "".join(f'BEGIN("/{path}")\n#embed "../../../{path}"\nEND\n' for path in paths)
+    return f"// Written by scripts/clients.py from the files in clients/. Do not edit.\n{files}"
+
+
+def main() -> int:
+    table = routes()
+    package = (ROOT / "package.json").read_text() if (ROOT / "package.json").exists() else None
+    files = {
+        "clients/python/parley/_routes.py": python(table),
+        "clients/javascript/routes.js": javascript(table),
+        "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
+        "Sources/LiveNet/CPage/files.h": embedded(),
+    }
+    if package: files["package.json"] = re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1)
+    code = 0
+    for name, text in files.items():
+        path = ROOT / name
+        if path.exists() and path.read_text() == text:
+            continue
+        if sys.argv[1:] == ["check"]:
+            print(f"{name} is out of date: make format", file=sys.stderr)
+            code = 1
+        else:
+            path.write_text(text)
+    return code
+
+
+if __name__ == "__main__":
+    sys.exit(main())
