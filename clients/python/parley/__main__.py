@@ -1,0 +1,10 @@
+"""`python -m parley --version` says which version is installed."""
+
+import argparse
+
+from ._routes import VERSION
+
+parser = argparse.ArgumentParser("python -m parley", description="The Python client of Parley.")
+parser.add_argument("--version", action="version", version=f"parley-client {VERSION}")
+parser.parse_args()
+parser.print_help()

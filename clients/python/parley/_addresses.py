@@ -1,0 +1,48 @@
+"""Addresses of nodes, as people type them."""
+
+import os
+import re
+from collections.abc import Iterable
+from typing import NamedTuple
+from urllib.parse import urlsplit
+
+_LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003"
+_IS_ENCRYPTED = {"http": False, "ws": False, "https": True, "wss": True}
+
+
+class Address(NamedTuple):
+    host: str
+    port: int
+    is_encrypted: bool
+
+    @property
+    def authority(self) -> str:
+        return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+    def __str__(self) -> str:
+        return f"{'https' if self.is_encrypted else 'http'}://{self.authority}"
+
+
+def parse_addresses(nodes: str | Iterable[str] | None) -> list[Address]:
+    """Reads addresses with commas, semicolons or white space between them."""
+    if nodes is None:
+        nodes = os.environ.get("PARLEY_HTTP_NODES", "").strip() or _LOCAL_NODES
+    words = re.findall(r"[^\s,;]+", nodes if isinstance(nodes, str) else ",".join(nodes))
+    if not words:
+        raise ValueError("Name at least one node, such as 127.0.0.1:8001.")
+    return list(dict.fromkeys(map(_parse, words)))
+
+
+def _parse(word: str) -> Address:
+    wrong = ValueError(f"{word!r} is not an address such as host:8000 or https://[::1]:8000.")
+    try:
+        url = urlsplit(word if "://" in word else f"http://{word}")
+        host, port = (url.hostname or "").encode("idna").decode(), url.port
+    except ValueError:
+        raise wrong from None
+    has_more = url.path.strip("/") or url.query or url.fragment or "@" in url.netloc
+    if url.scheme not in _IS_ENCRYPTED or not host or port == 0 or has_more:
+        raise wrong
+    is_encrypted = _IS_ENCRYPTED[url.scheme]
+    usual_port = 8000 if "://" not in word else 443 if is_encrypted else 80
+    return Address(host, port or usual_port, is_encrypted)

@@ -1,0 +1,366 @@
+"""The client for asyncio. It has the methods of the blocking client."""
+
+import asyncio
+import contextlib
+import inspect
+from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable, Mapping
+from typing import Any, ParamSpec, Self, TypeVar, cast
+
+from . import _calls, _images, _queues, _rooms, _values
+from ._client import Authority, BaseClient, BaseJob, BaseLock, BaseRoom, Nodes, Progress
+from ._cluster import Cluster
+from ._errors import ParleyError
+from ._guard import Guard
+from ._locks import Hold
+from ._queues import Delivery, Worker
+from ._requests import Operation, Parameter
+from ._rooms import Membership, Message, RoomInfo
+from ._signals import on_sigterm
+from ._values import Entry, Register
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+async def _run(
+    cluster: Cluster, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+) -> T:
+    return await asyncio.wrap_future(cluster.start(function, *args, **kwargs))
+
+
+async def _resolved(result: object) -> Any:
+    return await result if inspect.isawaitable(result) else result
+
+
+class AsyncLock(BaseLock):
+    """A lock that you hold."""
+
+    def __init__(self, hold: Hold, guard: Guard) -> None:
+        super().__init__(hold)
+        self._guard = guard
+
+    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
+        """A batch that is done only while you hold the lock; otherwise raises `LeaseLost`."""
+        with self._guard.postponed():
+            return await _run(self._hold.cluster, self._hold.commit, list(operations))
+
+
+class AsyncJob(BaseJob):
+    """A message that a handler works on."""
+
+    def __init__(self, delivery: Delivery, guard: Guard) -> None:
+        super().__init__(delivery)
+        self._guard = guard
+
+    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
+        """Does the operations and acknowledges the job in one batch, or raises `LeaseLost`."""
+        with self._guard.postponed():
+            answers = await _run(self._delivery.cluster, self._delivery.commit, list(operations))
+            self._guard.dismiss()
+            return answers
+
+
+class AsyncRoom(BaseRoom):
+    """A chat room. It is joined by `await`, by `async with`, or when it is first used."""
+
+    async def send(self, text: str) -> int:
+        """Returns the sequence number of the message."""
+        return await _run(self._membership.cluster, self._membership.send, text)
+
+    async def close(self) -> None:
+        """Leaves the room. A loop over its messages ends."""
+        self._membership.leave()
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> Message:
+        membership, cluster = self._membership, self._membership.cluster
+        with cluster.unless_closed():
+            while not (message := membership.pop()):
+                if not await _run(cluster, membership.wait_for_message):
+                    raise StopAsyncIteration
+            return message
+        raise StopAsyncIteration
+
+    def __await__(self) -> Generator[Any, None, Self]:
+        return self.__aenter__().__await__()
+
+    async def __aenter__(self) -> Self:
+        try:
+            await _run(self._membership.cluster, self._membership.join)
+        except BaseException:
+            self._membership.leave()
+            raise
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+class AsyncCache:
+    """JSON values by key."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    async def get(self, key: str) -> Any:
+        """The value, or None if there is none."""
+        entry = await self.entry(key)
+        return entry.data if entry else None
+
+    async def entry(self, key: str) -> Entry | None:
+        """The value with its version."""
+        cluster = self._client._cluster
+        return await _run(cluster, _values.entry, cluster, key)
+
+    async def set(
+        self, key: str, value: object, *, ttl: float | None = None, version: int | None = None
+    ) -> int:
+        """Returns the new version. Raises `Conflict` unless the value has `version` (0: none)."""
+        cluster = self._client._cluster
+        return await _run(cluster, _values.set_value, cluster, key, value, ttl, version)
+
+    async def delete(self, key: str, *, version: int | None = None) -> None:
+        """Removes the value if there is one. Raises `Conflict` unless it has `version`."""
+        cluster = self._client._cluster
+        await _run(cluster, _values.delete_value, cluster, key, version)
+
+    async def load(
+        self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: float | None = None
+    ) -> T:
+        """The value. If there is none, one caller runs `loader` while the others wait."""
+        if entry := await self.entry(key):
+            return cast(T, entry.data)
+        cluster = self._client._cluster
+        async with cluster.loading_lock((asyncio.get_running_loop(), key), asyncio.Lock()):
+            if entry := await self.entry(key):
+                return cast(T, entry.data)
+            value = await _resolved(loader())
+            return cast(T, await _run(cluster, _values.offer, cluster, key, value, ttl))
+
+
+class AsyncRegisters:
+    """Texts by key. A register's version counts its writes."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    async def get(self, key: str) -> Register | None:
+        """The text with its version, or None if it was never written."""
+        cluster = self._client._cluster
+        return await _run(cluster, _values.register, cluster, key)
+
+    async def set(self, key: str, text: str, *, version: int | None = None) -> int:
+        """Returns the new version. Raises `Conflict` unless the text has `version` (0: none)."""
+        cluster = self._client._cluster
+        return await _run(cluster, _values.set_register, cluster, key, text, version)
+
+
+class AsyncParley(BaseClient):
+    """A client of one cluster. It connects when it is first used. All times are seconds.
+
+    `nodes` defaults to PARLEY_HTTP_NODES and `token` to PARLEY_ACCESS. `timeout` covers all
+    tries of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
+    """
+
+    def __init__(
+        self,
+        nodes: Nodes = None,
+        *,
+        token: str | Callable[[], str | Awaitable[str]] | None = None,
+        timeout: float = 30,
+        ca: Authority = None,
+    ) -> None:
+        source = (lambda: self._fetch_token(token)) if callable(token) else token
+        super().__init__(nodes, source, timeout, ca)
+        self.cache = AsyncCache(self)
+        self.registers = AsyncRegisters(self)
+        self._callers_loop: asyncio.AbstractEventLoop | None = None
+
+    @property
+    def _cluster(self) -> Cluster:
+        with contextlib.suppress(RuntimeError):
+            self._callers_loop = asyncio.get_running_loop()
+        return super()._cluster
+
+    def _fetch_token(self, function: Callable[[], str | Awaitable[str]]) -> str:
+        """Runs in a thread. An async function belongs on the caller's loop, with its sockets."""
+        token = function()
+        if isinstance(token, str) or not self._callers_loop:
+            return cast(str, token)
+        future = asyncio.run_coroutine_threadsafe(_resolved(token), self._callers_loop)
+        try:
+            return cast(str, future.result(self._settings.timeout))
+        finally:
+            future.cancel()
+
+    async def call(
+        self,
+        operation_id: str,
+        /,
+        name: str | None = None,
+        body: object = None,
+        **parameters: Parameter,
+    ) -> Any:
+        """Any route of /openapi.yaml. Returns the answer's JSON, or its bytes if it is no JSON."""
+        cluster = self._cluster
+        return await _run(cluster, _calls.call, cluster, operation_id, name, body, parameters)
+
+    async def batch(self, operations: Iterable[Operation]) -> list[Any]:
+        """Does all operations or none, and returns their answers."""
+        return await _run(self._cluster, _calls.batch, self._cluster, list(operations))
+
+    @contextlib.asynccontextmanager
+    async def lock(
+        self,
+        name: str,
+        *,
+        ttl: float = 30,
+        wait: float | None = None,
+        shared: bool = False,
+        keep: float | None = None,
+    ) -> AsyncIterator[AsyncLock]:
+        """Holds a lock during `async with`. If it is lost, the block is cancelled: `LeaseLost`.
+
+        Raises `Locked` after `wait` seconds; None waits for ever. With `keep`, the lock stays
+        held for so long after the block.
+        """
+        cluster = self._cluster
+        hold = Hold(cluster, name, ttl, wait, shared, keep)
+        try:
+            await _run(cluster, hold.acquire)
+        except BaseException as error:
+            if not isinstance(error, Exception):
+                cluster.start(hold.abandon)
+            raise
+        try:
+            with Guard(hold.lease) as guard:
+                yield AsyncLock(hold, guard)
+        except BaseException:
+            with contextlib.suppress(ParleyError):
+                await asyncio.wrap_future(hold.end())
+            raise
+        await asyncio.wrap_future(hold.end())
+
+    async def send(
+        self,
+        queue: str,
+        data: Mapping[str, object],
+        *,
+        delay: float | None = None,
+        priority: int | None = None,
+        dedup: str | None = None,
+        attempts: int | None = None,
+    ) -> str:
+        """Puts a JSON object into a queue, and returns the id of the message."""
+        options = {"delay": delay, "priority": priority, "attempts": attempts}
+        return await _run(self._cluster, _queues.send, self._cluster, queue, data, dedup, options)
+
+    async def work(
+        self,
+        queue: str,
+        handler: Callable[[AsyncJob], Awaitable[object]],
+        *,
+        concurrency: int = 1,
+        lease: float = 30,
+        grace: float = 25,
+        stop: asyncio.Event | None = None,
+    ) -> None:
+        """Runs `handler` for each job, in `concurrency` tasks, until SIGTERM or `stop`.
+
+        Returning acknowledges the job; an exception gives it back. At the end, running handlers
+        have `grace` seconds to finish. Cancelling gives their jobs back at once.
+        """
+        cluster = self._cluster
+        worker = Worker(cluster, queue, concurrency, lease, grace)
+        if stop and stop.is_set():
+            return
+        tasks = [asyncio.create_task(_hand(cluster, worker, handler)) for _ in range(concurrency)]
+        if stop:
+            tasks.append(asyncio.create_task(_stop_on(stop, worker)))
+        with on_sigterm(worker.stop), cluster.unless_closed():
+            try:
+                await _run(cluster, worker.supervise)
+            finally:
+                worker.stop()
+                for task in tasks:
+                    task.cancel()
+                await asyncio.shield(asyncio.wrap_future(cluster.start(worker.give_up)))
+                # Time for the `finally` blocks of handlers; one that hangs must not keep us.
+                await asyncio.wait(tasks, timeout=1)
+
+    def room(
+        self,
+        name: str,
+        user: str,
+        *,
+        since: int | None = None,
+        epoch: int | None = None,
+        history: int | None = None,
+    ) -> AsyncRoom:
+        """A chat room, which is created if there is none.
+
+        Earlier messages come first: all, the last `history`, or those after number `since`.
+        """
+        return AsyncRoom(Membership(self._cluster, name, user, since, epoch, history))
+
+    async def rooms(self) -> list[RoomInfo]:
+        """The chat rooms, also those of other clusters."""
+        return await _run(self._cluster, _rooms.list_rooms, self._cluster)
+
+    async def upload(
+        self,
+        source: _images.Source,
+        name: str | None = None,
+        *,
+        progress: Progress | None = None,
+        piece_size: int = _images.PIECE_SIZE,
+    ) -> str:
+        """Uploads a file or bytes, and returns the id. `progress` gets bytes done and in total."""
+        with _images.open_upload(self._cluster, source, name, piece_size) as upload:
+            while not upload.is_done:
+                await _run(self._cluster, upload.advance)
+                if progress:
+                    await _resolved(progress(upload.done, upload.total))
+            return upload.id
+
+    async def download(self, image_id: str) -> bytes:
+        """The bytes of an image."""
+        return await _run(self._cluster, _images.download, self._cluster, image_id)
+
+    async def delete_image(self, image_id: str) -> None:
+        """Removes the image if it exists."""
+        await _run(self._cluster, _images.delete, self._cluster, image_id)
+
+    async def close(self) -> None:
+        """Ends all calls, workers and rooms. Locks and jobs that are still held count as lost."""
+        await asyncio.wrap_future(self._close())
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+async def _hand(
+    cluster: Cluster, worker: Worker, handler: Callable[[AsyncJob], Awaitable[object]]
+) -> None:
+    with cluster.unless_closed():
+        while delivery := await _run(cluster, worker.take):
+            try:
+                with Guard(delivery.lease) as guard:
+                    await _resolved(handler(AsyncJob(delivery, guard)))
+            except (Exception, asyncio.CancelledError) as error:
+                # A handler may also raise CancelledError because a task of its own was cancelled.
+                if (task := asyncio.current_task()) and task.cancelling():
+                    raise
+                await _run(cluster, worker.finish, delivery, error)
+            else:
+                await _run(cluster, worker.finish, delivery, None)
+
+
+async def _stop_on(event: asyncio.Event, worker: Worker) -> None:
+    await event.wait()
+    worker.stop()

@@ -1,0 +1,313 @@
+"""The client for code that blocks. All of it may be used from any thread."""
+
+import contextlib
+import inspect
+import threading
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from concurrent import futures
+from typing import Any, Self, TypeVar, cast
+
+from . import _calls, _images, _queues, _rooms, _values
+from ._client import Authority, BaseClient, BaseJob, BaseLock, BaseRoom, Nodes, Progress
+from ._cluster import Cluster
+from ._errors import ParleyError
+from ._locks import Hold
+from ._queues import Worker
+from ._requests import Operation, Parameter
+from ._rooms import Membership, Message, RoomInfo
+from ._signals import on_sigterm
+from ._values import Entry, Register
+
+T = TypeVar("T")
+
+
+class Lock(BaseLock):
+    """A lock that you hold."""
+
+    def commit(self, operations: Iterable[Operation]) -> list[Any]:
+        """A batch that is done only while you hold the lock; otherwise raises `LeaseLost`."""
+        return self._hold.cluster.run(self._hold.commit, list(operations))
+
+
+class Job(BaseJob):
+    """A message that a handler works on."""
+
+    def commit(self, operations: Iterable[Operation]) -> list[Any]:
+        """Does the operations and acknowledges the job in one batch, or raises `LeaseLost`."""
+        return self._delivery.cluster.run(self._delivery.commit, list(operations))
+
+
+class Room(BaseRoom):
+    """A chat room that you have joined. Iterate for its messages."""
+
+    def send(self, text: str) -> int:
+        """Returns the sequence number of the message."""
+        return self._membership.cluster.run(self._membership.send, text)
+
+    def close(self) -> None:
+        """Leaves the room. A loop over its messages ends."""
+        self._membership.leave()
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> Message:
+        membership, cluster = self._membership, self._membership.cluster
+        with cluster.unless_closed():
+            while not (message := membership.pop()):
+                if not cluster.run(membership.wait_for_message):
+                    raise StopIteration
+            return message
+        raise StopIteration
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class Cache:
+    """JSON values by key."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    def get(self, key: str) -> Any:
+        """The value, or None if there is none."""
+        entry = self.entry(key)
+        return entry.data if entry else None
+
+    def entry(self, key: str) -> Entry | None:
+        """The value with its version."""
+        cluster = self._client._cluster
+        return cluster.run(_values.entry, cluster, key)
+
+    def set(
+        self, key: str, value: object, *, ttl: float | None = None, version: int | None = None
+    ) -> int:
+        """Returns the new version. Raises `Conflict` unless the value has `version` (0: none)."""
+        cluster = self._client._cluster
+        return cluster.run(_values.set_value, cluster, key, value, ttl, version)
+
+    def delete(self, key: str, *, version: int | None = None) -> None:
+        """Removes the value if there is one. Raises `Conflict` unless it has `version`."""
+        cluster = self._client._cluster
+        cluster.run(_values.delete_value, cluster, key, version)
+
+    def load(self, key: str, loader: Callable[[], T], *, ttl: float | None = None) -> T:
+        """The value. If there is none, one caller runs `loader` while the others wait."""
+        if entry := self.entry(key):
+            return cast(T, entry.data)
+        cluster = self._client._cluster
+        with cluster.loading_lock(key, threading.Lock()):
+            if entry := self.entry(key):
+                return cast(T, entry.data)
+            return cast(T, cluster.run(_values.offer, cluster, key, loader(), ttl))
+
+
+class Registers:
+    """Texts by key. A register's version counts its writes."""
+
+    def __init__(self, client: BaseClient) -> None:
+        self._client = client
+
+    def get(self, key: str) -> Register | None:
+        """The text with its version, or None if it was never written."""
+        cluster = self._client._cluster
+        return cluster.run(_values.register, cluster, key)
+
+    def set(self, key: str, text: str, *, version: int | None = None) -> int:
+        """Returns the new version. Raises `Conflict` unless the text has `version` (0: none)."""
+        cluster = self._client._cluster
+        return cluster.run(_values.set_register, cluster, key, text, version)
+
+
+class Parley(BaseClient):
+    """A client of one cluster. It connects when it is first used. All times are seconds.
+
+    `nodes` defaults to PARLEY_HTTP_NODES and `token` to PARLEY_ACCESS. `timeout` covers all
+    tries of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
+    """
+
+    def __init__(
+        self,
+        nodes: Nodes = None,
+        *,
+        token: str | Callable[[], str] | None = None,
+        timeout: float = 30,
+        ca: Authority = None,
+    ) -> None:
+        super().__init__(nodes, token, timeout, ca)
+        self.cache = Cache(self)
+        self.registers = Registers(self)
+
+    def call(
+        self,
+        operation_id: str,
+        /,
+        name: str | None = None,
+        body: object = None,
+        **parameters: Parameter,
+    ) -> Any:
+        """Any route of /openapi.yaml. Returns the answer's JSON, or its bytes if it is no JSON."""
+        return self._cluster.run(_calls.call, self._cluster, operation_id, name, body, parameters)
+
+    def batch(self, operations: Iterable[Operation]) -> list[Any]:
+        """Does all operations or none, and returns their answers."""
+        return self._cluster.run(_calls.batch, self._cluster, list(operations))
+
+    @contextlib.contextmanager
+    def lock(
+        self,
+        name: str,
+        *,
+        ttl: float = 30,
+        wait: float | None = None,
+        shared: bool = False,
+        keep: float | None = None,
+    ) -> Iterator[Lock]:
+        """Holds a lock during a `with` block, whose end raises `LeaseLost` if the lock was lost.
+
+        Raises `Locked` after `wait` seconds; None waits for ever. With `keep`, the lock stays
+        held for so long after the block.
+        """
+        cluster = self._cluster
+        hold = Hold(cluster, name, ttl, wait, shared, keep)
+        try:
+            cluster.run(hold.acquire)
+        except BaseException as error:
+            if not isinstance(error, Exception):
+                cluster.start(hold.abandon)
+            raise
+        try:
+            yield Lock(hold)
+        except BaseException:
+            with contextlib.suppress(ParleyError):
+                hold.end().result()
+            raise
+        hold.end().result()
+
+    def send(
+        self,
+        queue: str,
+        data: Mapping[str, object],
+        *,
+        delay: float | None = None,
+        priority: int | None = None,
+        dedup: str | None = None,
+        attempts: int | None = None,
+    ) -> str:
+        """Puts a JSON object into a queue, and returns the id of the message."""
+        options = {"delay": delay, "priority": priority, "attempts": attempts}
+        return self._cluster.run(_queues.send, self._cluster, queue, data, dedup, options)
+
+    def work(
+        self,
+        queue: str,
+        handler: Callable[[Job], object],
+        *,
+        concurrency: int = 1,
+        lease: float = 30,
+        grace: float = 25,
+        stop: threading.Event | None = None,
+    ) -> None:
+        """Runs `handler` for each job, in `concurrency` threads, until SIGTERM, Ctrl-C or `stop`.
+
+        Returning acknowledges the job; an exception gives it back. At the end, running handlers
+        have `grace` seconds to finish. A second Ctrl-C gives their jobs back at once.
+        """
+        cluster = self._cluster
+        worker = Worker(cluster, queue, concurrency, lease, grace)
+        if stop is not None and stop.is_set():
+            return
+        with on_sigterm(worker.stop), cluster.unless_closed():
+            supervisor = cluster.start(worker.supervise)
+            try:
+                for _ in range(concurrency):
+                    arguments = (cluster, worker, handler)
+                    threading.Thread(None, _hand, f"parley-{queue}", arguments, daemon=True).start()
+                while stop is not None and not supervisor.done() and not stop.wait(0.1):
+                    pass
+                if stop is None:
+                    futures.wait([supervisor])
+            finally:
+                worker.stop()
+                try:
+                    supervisor.result()
+                finally:
+                    cluster.run(worker.give_up)
+
+    def room(
+        self,
+        name: str,
+        user: str,
+        *,
+        since: int | None = None,
+        epoch: int | None = None,
+        history: int | None = None,
+    ) -> Room:
+        """Joins a chat room, and creates it if there is none.
+
+        Earlier messages come first: all, the last `history`, or those after number `since`.
+        """
+        membership = Membership(self._cluster, name, user, since, epoch, history)
+        room = Room(membership)
+        try:
+            self._cluster.run(membership.join)
+        except BaseException:
+            room.close()
+            raise
+        return room
+
+    def rooms(self) -> list[RoomInfo]:
+        """The chat rooms, also those of other clusters."""
+        return self._cluster.run(_rooms.list_rooms, self._cluster)
+
+    def upload(
+        self,
+        source: _images.Source,
+        name: str | None = None,
+        *,
+        progress: Progress | None = None,
+        piece_size: int = _images.PIECE_SIZE,
+    ) -> str:
+        """Uploads a file or bytes, and returns the id. `progress` gets bytes done and in total."""
+        with _images.open_upload(self._cluster, source, name, piece_size) as upload:
+            while not upload.is_done:
+                self._cluster.run(upload.advance)
+                if progress:
+                    progress(upload.done, upload.total)
+            return upload.id
+
+    def download(self, image_id: str) -> bytes:
+        """The bytes of an image."""
+        return self._cluster.run(_images.download, self._cluster, image_id)
+
+    def delete_image(self, image_id: str) -> None:
+        """Removes the image if it exists."""
+        self._cluster.run(_images.delete, self._cluster, image_id)
+
+    def close(self) -> None:
+        """Ends all calls, workers and rooms. Locks and jobs that are still held count as lost."""
+        self._close().result()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _hand(cluster: Cluster, worker: Worker, handler: Callable[[Job], object]) -> None:
+    with cluster.unless_closed():
+        while delivery := cluster.run(worker.take):
+            try:
+                # Otherwise the job would be acknowledged although nothing has run.
+                if inspect.iscoroutine(result := handler(Job(delivery))):
+                    result.close()
+                    raise TypeError("An async handler needs AsyncParley.")
+            except BaseException as error:
+                cluster.run(worker.finish, delivery, error)
+            else:
+                cluster.run(worker.finish, delivery, None)

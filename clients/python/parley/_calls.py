@@ -1,0 +1,57 @@
+"""Any route by its operation id, and batches."""
+
+import secrets
+import time
+from collections.abc import Iterable
+from typing import Any
+
+from ._cluster import Cluster, Tries
+from ._requests import Answer, Operation, Parameter, Request, request
+from ._routes import ROUTES
+
+
+def new_key() -> str:
+    """A name for one request, by which the cluster recognises a repetition."""
+    return secrets.token_hex(16)
+
+
+async def call(
+    cluster: Cluster,
+    operation_id: str,
+    name: str | None,
+    body: object,
+    parameters: dict[str, Parameter],
+) -> Any:
+    made = request(operation_id, name, body, **parameters)
+    wait = _take_wait(made)
+    if ROUTES[operation_id].takes_key and not wait:
+        made.headers.setdefault("Idempotency-Key", new_key())
+    tries = Tries(cluster)
+    if not made.is_change or "Idempotency-Key" in made.headers:
+        answer: Answer | None = await cluster.ask(made, tries)
+    else:
+        answer = await cluster.ask_once(made, tries)
+    if not answer:
+        raise tries.error()
+    answer.check()
+    return answer.json() if answer.is_json else answer.body
+
+
+def _take_wait(made: Request) -> float:
+    """Turns the parameter `wait` into a time, so that it comes on top of the timeout."""
+    text = made.query.pop("wait", None) or made.query.pop("timeout", None)
+    # With `index` and without `wait`, a node waits for a minute.
+    wait = float(text or (60 if "index" in made.query else 0))
+    if not wait >= 0:
+        raise ValueError(f"wait must be a number of seconds, not {text}.")
+    if wait or "index" in made.query:
+        made.waits_until = time.monotonic() + wait
+    return wait
+
+
+async def batch(cluster: Cluster, operations: Iterable[Operation]) -> list[Any]:
+    steps = [vars(operation) for operation in operations]
+    if not steps:
+        return []
+    made = request("batch", None, {"operations": steps}, idempotency_key=new_key())
+    return list((await cluster.ask(made)).json()["answers"])

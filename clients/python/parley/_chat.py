@@ -1,0 +1,165 @@
+"""One WebSocket to one node: requests, their errors, and the token."""
+
+import asyncio
+import contextlib
+import json
+import time
+from collections.abc import AsyncIterator, Callable
+from typing import Any
+
+from websockets.asyncio.client import ClientConnection, connect
+from websockets.exceptions import WebSocketException
+
+from ._cluster import Cluster, Tries
+from ._errors import Full, Miss, ParleyError
+from ._http import Node, miss_for
+from ._requests import encode
+
+Data = dict[str, Any]
+Listener = Callable[[str, Data], None]
+
+#: The HTTP status that means the same as an error code.
+_STATUSES = {
+    "UNAUTHENTICATED": 401,
+    "UNAUTHORIZED": 403,
+    "ROOM_NOT_FOUND": 404,
+    "INVALID_STATE": 409,
+    "NOT_MEMBER": 409,
+    **dict.fromkeys(["RATE_LIMITED", "ROOM_LIMIT", "ROOM_FULL"], 429),
+    **dict.fromkeys(["UNAVAILABLE", "ADMIN_NODE_UNAVAILABLE", "OVERLOADED"], 503),
+    **dict.fromkeys(["OUTCOME_UNKNOWN", "SESSION_EXPIRED"], 504),
+    "STATE_FULL": 507,
+}
+#: For each type of an answer, the type of its request.
+_REQUESTS = {
+    **dict.fromkeys(["authenticated", "authenticate_error"], "authenticate"),
+    **dict.fromkeys(["join_room_success", "join_room_error"], "join_room"),
+    **dict.fromkeys(["message_sent", "message_error"], "send_message"),
+    "global_rooms_list": "discover_rooms",
+    "room_created": "create_room",
+}
+
+
+class Chat:
+    def __init__(
+        self, cluster: Cluster, node: Node, socket: ClientConnection, listener: Listener
+    ) -> None:
+        self.node = node
+        #: Gets the reason when the connection has ended.
+        self.ended: asyncio.Future[str] = cluster.loop.create_future()
+        self._cluster = cluster
+        self._socket = socket
+        self._listener = listener
+        #: By the type of the request and its `client_message_id`.
+        self._open: dict[tuple[str, str | None], asyncio.Future[Data]] = {}
+
+    def end(self, cause: str) -> None:
+        self._socket.transport.abort()
+        if not self.ended.done():
+            self.ended.set_result(cause)
+
+    async def ask(self, kind: str, data: Data, seconds: float) -> Data:
+        """The answer. Raises `Miss` if another try may help."""
+        if self.ended.done():
+            raise Miss(self.ended.result())
+        key = (kind, data.get("client_message_id"))
+        answer = self._open[key] = self._cluster.loop.create_future()
+        try:
+            async with asyncio.timeout(seconds):
+                await self._socket.send(encode({"type": kind, "data": data}), text=True)
+                await asyncio.wait([answer, self.ended], return_when="FIRST_COMPLETED")
+        except (OSError, WebSocketException) as error:
+            raise miss_for(error, in_doubt=True) from error
+        finally:
+            del self._open[key]
+        if not answer.done():
+            raise Miss(self.ended.result(), in_doubt=True)
+        return self._checked(answer.result())
+
+    def _checked(self, data: Data) -> Data:
+        code = data.get("error_code")
+        # NAME_TAKEN names the room, and that is all that we want from `create_room`.
+        if not code or code == "NAME_TAKEN":
+            return data
+        detail, status = data.get("error") or data.get("message") or code, _STATUSES.get(code, 400)
+        if status in (503, 504) or code in ("RATE_LIMITED", "NOT_MEMBER"):
+            pause = 1 if status == 429 else 0
+            raise Miss(detail, in_doubt=status == 504, status=status, retry_after=pause)
+        raise (Full if status in (429, 507) else ParleyError)(detail, status, str(self.node), data)
+
+    async def read(self) -> None:
+        try:
+            while True:
+                message = json.loads(await self._socket.recv())
+                self.node.heard = time.monotonic()
+                self._hear(message["type"], message["data"])
+        except Exception as error:
+            self.end(f"the connection ended: {error}")
+
+    def _hear(self, kind: str, data: Data) -> None:
+        self._listener(kind, data)
+        key = (_REQUESTS.get(kind), data.get("client_message_id"))
+        for asked, answer in self._open.items():
+            # A plain `error` does not name its request. Messages always get their own type.
+            is_meant = asked == key or (kind == "error" and asked[0] != "send_message")
+            if is_meant and not answer.done():
+                answer.set_result(data)
+
+    async def authenticate(self, seconds: float, stale: str | None = None) -> tuple[str, Any]:
+        """The token that was used, and for how many seconds it is good."""
+        if not (token := await self._cluster.token(stale)):
+            return token, None
+        try:
+            return token, (await self.ask("authenticate", {"token": token}, seconds))["expires_in"]
+        except ParleyError:
+            if stale is not None or not self._cluster.can_refresh_token:
+                raise
+        return await self.authenticate(seconds, token)
+
+    async def stay_authenticated(self, token: str, expires_in: float | None) -> None:
+        while expires_in is not None and self._cluster.can_refresh_token:
+            await asyncio.sleep(max(1.0, 0.8 * expires_in))
+            try:
+                token, expires_in = await self.authenticate(self._cluster.timeout, token)
+            except (Miss, ParleyError):
+                # The old token is still good. When it is not, the node closes the connection.
+                expires_in *= 0.1
+
+    async def watch(self, patience: float) -> None:
+        """A node that is cut off from the others answers pings, but hears no messages."""
+        misses = 0
+        while misses < 2:
+            await asyncio.sleep(patience)
+            is_ready = await self._cluster.is_well(self.node, "/ready", patience)
+            misses = 0 if is_ready else misses + 1
+        self.end("it is not ready")
+
+
+@contextlib.asynccontextmanager
+async def open_chat(
+    cluster: Cluster, node: Node, tries: Tries, listener: Listener = lambda *_: None
+) -> AsyncIterator[Chat]:
+    """An authenticated connection. It ends by itself if the node hangs."""
+    try:
+        socket = await connect(
+            f"{'wss' if node.tls else 'ws'}://{node.address.authority}/",
+            ssl=node.tls,
+            proxy=None,
+            compression=None,
+            max_size=16 << 20,
+            open_timeout=min(tries.left, max(1.0, tries.patience)),
+            ping_interval=tries.patience,
+            ping_timeout=max(1.0, 0.6 * tries.patience),
+            close_timeout=0,
+        )
+    except (OSError, WebSocketException) as error:
+        raise miss_for(error) from error
+    chat = Chat(cluster, node, socket, listener)
+    tasks = [cluster.spawn(chat.read()), cluster.spawn(chat.watch(tries.patience))]
+    try:
+        tasks.append(cluster.spawn(chat.stay_authenticated(*await chat.authenticate(tries.left))))
+        yield chat
+    finally:
+        chat.end("the connection was closed")
+        for task in tasks:
+            task.cancel()

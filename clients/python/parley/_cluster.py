@@ -1,0 +1,328 @@
+"""Gets a request answered by some node: time limits, retries, and the token.
+
+The first group of methods of `Cluster` is for the caller's threads. All else runs on the
+background loop.
+"""
+
+import asyncio
+import contextlib
+import inspect
+import logging
+import os
+import random
+import ssl
+import threading
+import time
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from concurrent.futures import Future
+from dataclasses import dataclass
+from typing import Any, ParamSpec, TypeVar, cast
+from weakref import WeakValueDictionary
+
+from ._addresses import Address
+from ._errors import Miss, OutcomeUnknown, ParleyError, Unavailable
+from ._http import Node
+from ._loop import background_loop
+from ._requests import Answer, Request
+
+P = ParamSpec("P")
+T = TypeVar("T")
+log = logging.getLogger("parley")
+
+#: The cluster recognises a repeated `dedup` for five minutes, and other keys for ten.
+_LONGEST_DOUBT = 240
+
+
+@dataclass(frozen=True)
+class Settings:
+    addresses: list[Address]
+    token: str | Callable[[], str]
+    timeout: float
+    tls: ssl.SSLContext | None
+
+
+class Tries:
+    """The time that is left for one call, and why its tries have failed."""
+
+    def __init__(self, cluster: "Cluster", timeout: float | None = None) -> None:
+        self.timeout = timeout or cluster.timeout
+        self.deadline = time.monotonic() + self.timeout
+        #: After this much silence we ask whether the node is alive. Others must get a turn.
+        self.patience = min(5.0, max(0.25, self.timeout / 4))
+        #: Since when a change may have been done without an answer.
+        self.doubt_since: float | None = None
+        self._node_count = len(cluster.nodes)
+        self._misses: dict[Node, Miss] = {}
+        self._count = 0
+        self._pause = 0.0
+
+    @property
+    def left(self) -> float:
+        return self.deadline - time.monotonic()
+
+    def note(self, node: Node, miss: Miss, is_change: bool = False) -> None:
+        self._misses.pop(node, None)
+        self._misses[node] = miss
+        if miss.in_doubt and is_change:
+            self.doubt_since = self.doubt_since or time.monotonic()
+        self._count += 1
+        rounds, rest = divmod(self._count, self._node_count)
+        # Another node is asked at once. The pause comes when all have had their turn.
+        if not rest or miss.status == 429:
+            backoff = min(2.0, 0.1 * 2 ** min(rounds, 5)) * random.uniform(0.5, 1)
+            self._pause = max(backoff, miss.retry_after)
+
+    async def pace(self) -> None:
+        """Waits until the next try is due, or raises if there is to be none."""
+        if sum(miss.is_lasting for miss in self._misses.values()) == self._node_count:
+            raise self.error()
+        pause, self._pause = self._pause, 0.0
+        if pause:
+            await asyncio.sleep(min(pause, self.left))
+        now = time.monotonic()
+        if self.left <= 0 or now - (self.doubt_since or now) > _LONGEST_DOUBT:
+            raise self.error()
+
+    def error(self, cause: str = "") -> ParleyError:
+        causes = [f"{node}: {miss}" for node, miss in self._misses.items()] + [cause]
+        detail = "; ".join(filter(None, causes)) or f"no answer within {self.timeout:g} s"
+        node, status = None, None
+        for missed, miss in self._misses.items():
+            node, status = str(missed), miss.status
+        if self.doubt_since:
+            return OutcomeUnknown(f"It may or may not have been done. {detail}", status, node)
+        return Unavailable(f"No node could do it, and nothing was done. {detail}", status, node)
+
+
+class Cluster:
+    """What one client knows in one process."""
+
+    def __init__(self, settings: Settings) -> None:
+        self.timeout = settings.timeout
+        self.nodes = [Node(address, settings.tls) for address in settings.addresses]
+        random.SystemRandom().shuffle(self.nodes)
+        self.node = self.nodes[0]
+        self.loop = background_loop()
+        self.is_closed = False
+        self._loading = WeakValueDictionary[object, Any]()
+        self._loading_guard = threading.Lock()
+        self._process = os.getpid()
+        self._source = settings.token
+        self._token: asyncio.Task[str] | None = None
+        self._tasks: set[asyncio.Task[Any]] = set()
+
+    # For the caller's threads
+
+    @property
+    def is_inherited(self) -> bool:
+        return self._process != os.getpid()
+
+    def start(
+        self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> Future[T]:
+        """Begins `function` on the background loop. Cancelling the result cancels it."""
+        if self.is_inherited:
+            raise ParleyError("Locks, jobs and rooms stay with the parent of a forked process.")
+
+        async def tracked() -> T:
+            try:
+                if not self.is_closed:
+                    self._track(asyncio.current_task())
+                    return await function(*args, **kwargs)
+            except asyncio.CancelledError:
+                if not self.is_closed:
+                    raise
+            raise ParleyError("The client is closed.")
+
+        return asyncio.run_coroutine_threadsafe(tracked(), self.loop)
+
+    def run(self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs) -> T:
+        """Blocks until `function` is done. Ctrl-C cancels it."""
+        future = self.start(function, *args, **kwargs)
+        try:
+            return future.result()
+        finally:
+            future.cancel()
+
+    def soon(self, function: Callable[[], object]) -> None:
+        """Calls `function` on the background loop. Safe in signal handlers and finalizers."""
+        if not self.is_inherited:
+            self.loop.call_soon_threadsafe(function)
+
+    @contextlib.contextmanager
+    def unless_closed(self) -> Iterator[None]:
+        """For loops that simply end when the client is closed."""
+        try:
+            yield
+        except ParleyError:
+            if not self.is_closed:
+                raise
+
+    def loading_lock(self, key: object, new: T) -> T:
+        """The lock that the loaders of this key share; `new` if nobody loads it now."""
+        with self._loading_guard:
+            return cast(T, self._loading.setdefault(key, new))
+
+    # Tasks
+
+    def spawn(self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
+        """A task that ends with the client at the latest."""
+        task = self.loop.create_task(coroutine)
+        self._track(task)
+        return task
+
+    def _track(self, task: asyncio.Task[Any] | None) -> None:
+        assert task
+        self._tasks.add(task)
+        task.add_done_callback(self._forget)
+        if self.is_closed:
+            self.loop.call_soon(task.cancel)
+
+    def _forget(self, task: asyncio.Task[Any]) -> None:
+        self._tasks.discard(task)
+        # The caller may have gone. Then a failed request is nothing that asyncio should log.
+        if not task.cancelled():
+            task.exception()
+
+    async def close(self) -> None:
+        self.is_closed = True
+        for task in self._tasks:
+            task.cancel()
+        if self._tasks:
+            await asyncio.wait(self._tasks, timeout=2)
+        for node in self.nodes:
+            node.close_idle()
+
+    # The token
+
+    @property
+    def can_refresh_token(self) -> bool:
+        return callable(self._source)
+
+    async def token(self, stale: str | None = None) -> str:
+        """The token. The caller's function is asked once, and again if its token is `stale`."""
+        if isinstance(self._source, str):
+            return self._source
+        task = self._token
+        if not task or (task.done() and (task.exception() or task.result() == stale)):
+            task = self._token = self.spawn(self._fetch_token(self._source))
+        return await asyncio.shield(task)
+
+    async def _fetch_token(self, source: Callable[[], str]) -> str:
+        try:
+            # In a thread, because it may block while leases need this loop.
+            async with asyncio.timeout(self.timeout):
+                return checked_token(await asyncio.to_thread(source))
+        except Exception as error:
+            raise Miss(f"the token function failed: {error!r}") from error
+
+    # Requests
+
+    @property
+    def has_answered(self) -> bool:
+        """False as long as the addresses may simply be wrong."""
+        return any(node.heard for node in self.nodes)
+
+    def leave(self, node: Node) -> None:
+        """Moves on to the next node, unless another request has done that already."""
+        node.close_idle()
+        if self.node is node:
+            self.node = self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
+
+    async def ask(self, request: Request, tries: Tries | None = None) -> Answer:
+        """The answer to a request that does no harm if it is done twice."""
+        tries = tries or Tries(self)
+        while not (answer := await self.ask_once(request, tries)):
+            pass
+        return answer
+
+    async def ask_once(self, request: Request, tries: Tries) -> Answer | None:
+        """Tries until a node may have done it. None means that the answer was lost."""
+        while True:
+            await tries.pace()
+            node, began, wait = self.node, time.monotonic(), request.wait
+            try:
+                answer = await self.ask_node(node, request, wait + tries.left, tries.patience)
+            except Miss as miss:
+                tries.note(node, miss, request.is_change)
+                if miss.status != 429:
+                    self.leave(node)
+                if miss.in_doubt:
+                    return None
+                continue
+            finally:
+                # Waiting comes on top of the timeout, as long as the node was alive.
+                tries.deadline += min(wait, max(0.0, node.heard - began))
+            # These refusals come before the node looks whether an earlier try was done.
+            if tries.doubt_since and request.is_change and answer.status in (401, 403, 429, 507):
+                raise tries.error(str(answer.error()))
+            return answer
+
+    async def ask_node(
+        self, node: Node, request: Request, seconds: float, patience: float
+    ) -> Answer:
+        """One try at one node. Raises `Miss` if another try may help."""
+        deadline = self.loop.time() + seconds
+        stale = None
+        while True:
+            try:
+                async with asyncio.timeout_at(deadline):
+                    token = await self.token(stale)
+            except TimeoutError:
+                raise Miss("the token function gave no answer in time") from None
+            limit = asyncio.timeout_at(deadline)
+            watch = self.loop.create_task(self._watch(node, limit, patience))
+            try:
+                answer = await node.exchange(request, token, limit)
+            finally:
+                watch.cancel()
+            if answer.status != 401 or stale is not None or not self.can_refresh_token:
+                return _unless_missed(answer)
+            stale = token
+
+    async def _watch(self, node: Node, limit: asyncio.Timeout, patience: float) -> None:
+        """Ends `limit` when the node has missed two questions for its health."""
+        await asyncio.sleep(patience)
+        misses = 0
+        while misses < 2:
+            if not node.probe or node.probe.done():
+                node.probe = self.spawn(self.is_well(node, "/health", patience))
+            if await asyncio.shield(node.probe):
+                misses = 0
+                # All waiting requests wake at the same times, so that one question serves them.
+                await asyncio.sleep(patience - self.loop.time() % patience)
+            else:
+                misses += 1
+        if not limit.expired():
+            limit.reschedule(0)
+
+    async def is_well(self, node: Node, path: str, patience: float) -> bool:
+        limit = asyncio.timeout(max(0.5, 0.3 * patience))
+        try:
+            return (await node.exchange(Request("GET", path), "", limit)).status < 500
+        except Miss:
+            return False
+
+
+def _unless_missed(answer: Answer) -> Answer:
+    is_too_fast = answer.status == 429 and answer.problem.get("title") in ("RATE_LIMITED", None)
+    if answer.status not in (408, 500, 502, 503, 504) and not is_too_fast:
+        return answer
+    retry_after = answer.headers.get("retry-after", "")
+    raise Miss(
+        f"{answer.status} {answer.problem.get('detail', '')}".rstrip(". "),
+        in_doubt=answer.status in (500, 502, 504),
+        status=answer.status,
+        retry_after=int(retry_after) if retry_after.isdecimal() else 0,
+    )
+
+
+def checked_token(token: object) -> str:
+    """The token without the white space that files and commands put around it."""
+    if inspect.iscoroutine(token):
+        token.close()
+    if not isinstance(token, str):
+        raise TypeError(f"A token is a text, not {type(token).__name__}.")
+    if not (token.isascii() and token.strip().isprintable()):
+        raise ValueError("A token has only printable ASCII characters.")
+    return token.strip()

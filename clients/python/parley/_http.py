@@ -1,0 +1,137 @@
+"""HTTP/1.1 with one node, over connections that are used again."""
+
+import asyncio
+import os
+import socket
+import ssl
+import time
+
+import h11
+
+from ._addresses import Address
+from ._errors import Miss
+from ._requests import Answer, Request
+from ._routes import VERSION
+
+#: Well below the 75 seconds of a node, so that it never closes a connection as we use it.
+_IDLE_SECONDS = 20
+
+
+class _Connection:
+    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self._reader = reader
+        self._writer = writer
+        self._parser = h11.Connection(h11.CLIENT)
+
+    @property
+    def is_usable(self) -> bool:
+        is_over = self._reader.at_eof() or self._writer.is_closing()
+        return self._parser.our_state is h11.IDLE and not is_over
+
+    async def exchange(self, head: h11.Request, body: bytes) -> tuple[h11.Response, bytes]:
+        # No wait for the body to leave: a refusal may come before the node has read it.
+        events = (head, h11.Data(body), h11.EndOfMessage())
+        self._writer.write(b"".join(self._parser.send(event) or b"" for event in events))
+        while not isinstance(response := await self._next_event(), h11.Response):
+            pass
+        parts = []
+        while isinstance(event := await self._next_event(), h11.Data):
+            parts.append(event.data)
+        if self._parser.our_state is h11.DONE and self._parser.their_state is h11.DONE:
+            self._parser.start_next_cycle()
+        return response, b"".join(parts)
+
+    async def _next_event(self) -> object:
+        while (event := self._parser.next_event()) is h11.NEED_DATA:
+            data = await self._reader.read(1 << 18)
+            if not data and self._parser.their_state is h11.SEND_RESPONSE:
+                raise ConnectionError("the connection ended before the answer")
+            self._parser.receive_data(data)
+        return event
+
+    def close(self) -> None:
+        self._writer.transport.abort()
+
+
+class Node:
+    """One node, and the idle connections to it."""
+
+    def __init__(self, address: Address, tls: ssl.SSLContext | None) -> None:
+        self.address = address
+        self.tls = tls if address.is_encrypted else None
+        #: When it last answered anything; 0 if it never has.
+        self.heard = 0.0
+        #: The question for /health that is under way. Waiting requests share it.
+        self.probe: asyncio.Task[bool] | None = None
+        self._idle: dict[_Connection, asyncio.TimerHandle] = {}
+
+    def __str__(self) -> str:
+        return str(self.address)
+
+    async def exchange(self, request: Request, token: str, limit: asyncio.Timeout) -> Answer:
+        """One request, until `limit` ends. Cancelling closes the connection."""
+        connection = None
+        try:
+            async with limit:
+                connection = self._take_idle() or await self._connect()
+                sent = time.monotonic()
+                response, body = await connection.exchange(self._head(request, token), request.body)
+        except BaseException as error:
+            if connection:
+                connection.close()
+            if isinstance(error, OSError | h11.RemoteProtocolError):
+                raise miss_for(error, in_doubt=connection is not None) from error
+            raise
+        self.heard = time.monotonic()
+        loop = asyncio.get_running_loop()
+        seconds = _IDLE_SECONDS if connection.is_usable else 0
+        self._idle[connection] = loop.call_later(seconds, self._close, connection)
+        headers = {name.decode(): value.decode("latin-1") for name, value in response.headers}
+        return Answer(str(self), response.status_code, headers, body, sent)
+
+    def close_idle(self) -> None:
+        for connection in list(self._idle):
+            self._close(connection)
+
+    def _close(self, connection: _Connection) -> None:
+        self._idle.pop(connection).cancel()
+        connection.close()
+
+    def _take_idle(self) -> _Connection | None:
+        while self._idle:
+            connection, timer = self._idle.popitem()
+            timer.cancel()
+            if connection.is_usable:
+                return connection
+            connection.close()
+        return None
+
+    async def _connect(self) -> _Connection:
+        host, port, _ = self.address
+        return _Connection(*await asyncio.open_connection(host, port, ssl=self.tls, limit=1 << 18))
+
+    def _head(self, request: Request, token: str) -> h11.Request:
+        headers = {"Host": self.address.authority, "User-Agent": f"parley-python/{VERSION}"}
+        if token:
+            headers["Authorization"] = f"Bearer {token}"
+        if request.body or request.method not in ("GET", "HEAD"):
+            headers["Content-Length"] = str(len(request.body))
+        headers |= request.headers
+        fields = [(name.encode(), value.encode()) for name, value in headers.items()]
+        return h11.Request(method=request.method, target=request.target, headers=fields)
+
+
+def miss_for(error: Exception, in_doubt: bool = False) -> Miss:
+    """Says in a few words why a connection has failed."""
+    match error:
+        case ssl.SSLCertVerificationError():
+            return Miss(f"its certificate is refused: {error.verify_message}", is_lasting=True)
+        case TimeoutError():
+            cause = "no answer in time"
+        case socket.gaierror():
+            cause = f"its name was not found: {error.strerror}"
+        case OSError(errno=int(number)) if not isinstance(error, ssl.SSLError):
+            cause = os.strerror(number)
+        case _:
+            cause = str(error) or type(error).__name__
+    return Miss(cause, in_doubt=in_doubt)

@@ -1,0 +1,159 @@
+"""Keeps a lock or a job for as long as the caller works on it."""
+
+import asyncio
+import math
+import threading
+import time
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from ._calls import batch
+from ._cluster import Cluster
+from ._errors import LeaseLost, Miss, ParleyError
+from ._http import Node
+from ._requests import Answer, Operation, Request
+
+
+class Lost(threading.Event):
+    """Set when a lease is lost.
+
+    It reads the clock itself: after a pause of the process, the caller may run before any timer.
+    """
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.at = math.inf
+
+    def is_set(self) -> bool:
+        if time.monotonic() >= self.at:
+            self.set()
+        return super().is_set()
+
+    def __bool__(self) -> bool:
+        return self.is_set()
+
+
+class Lease:
+    """Renews after a third of its time, which counts from the sending of the last renewal.
+
+    The node began to count later than that, so this clock always ends the lease first.
+    """
+
+    def __init__(self, cluster: Cluster, what: str, renewal: Request, seconds: float) -> None:
+        self.cluster = cluster
+        self.lost = Lost()
+        #: Called on the background loop when the lease is lost.
+        self.on_lost: Callable[[], object] = lambda: None
+        #: The holder has ended it, so it cannot be lost any more.
+        self.is_over = False
+        #: A request that ends it is under way, so a refused renewal proves nothing.
+        self.is_ending = False
+        self._what = what
+        self._renewal = renewal
+        self._seconds = seconds
+        self._cause = "its time ran out before it was renewed"
+        self._keeper: asyncio.Task[None] | None = None
+
+    @property
+    def left(self) -> float:
+        return self.lost.at - time.monotonic()
+
+    def error(self) -> LeaseLost:
+        return LeaseLost(f"The lease of {self._what} is lost: {self._cause}.")
+
+    async def begin(self, sent: float) -> bool:
+        """Starts to keep it; False if it is gone already."""
+        # After a long wait, the sending says little about when the node began to count.
+        if time.monotonic() - sent > self._seconds / 3:
+            answer = await self._renew(self._seconds)
+            if not answer or answer.status != 200:
+                return False
+            sent = answer.sent
+        self.lost.at = sent + self._seconds
+        self._keeper = self.cluster.spawn(self._keep())
+        return True
+
+    def end(self) -> None:
+        if not self.lost:
+            self.lost.at = math.inf
+        self.is_over = True
+        if self._keeper:
+            self._keeper.cancel()
+
+    def lose(self, cause: str = "") -> None:
+        if not self.is_over:
+            self._cause = cause or self._cause
+            self.lost.set()
+            self.end()
+            self.on_lost()
+
+    async def commit(self, proof: Operation, operations: Iterable[Operation]) -> list[Any]:
+        """A batch that begins with `proof`, an operation that only the holder can do."""
+        if self.lost:
+            raise self.error()
+        if self.is_over:
+            raise LeaseLost(f"The lease of {self._what} has been given up.")
+        try:
+            return (await batch(self.cluster, [proof, *operations]))[1:]
+        except ParleyError as error:
+            if error.answer.get("operation") == 0:
+                self.lose(f"{error.node} refused the commit")
+                raise LeaseLost(self.error().detail, error.status, error.node) from None
+            if "operation" in error.answer:
+                error.answer["operation"] -= 1
+            raise
+
+    async def _keep(self) -> None:
+        try:
+            while True:
+                await asyncio.sleep(self.left - self._seconds * 2 / 3)
+                answer = await self._renew(self.left)
+                if not answer or self.lost:
+                    break
+                if answer.status == 200:
+                    self.lost.at = answer.sent + self._seconds
+                    self._cause = "its time ran out before it was renewed"
+                elif self.is_ending:
+                    await asyncio.sleep(min(self.left, self._seconds / 10))
+                else:
+                    self._cause = f"{answer.node} refused to renew it"
+                    break
+        except asyncio.CancelledError:
+            self.lose("the client was closed")
+            raise
+        finally:
+            self.lose()
+
+    async def _renew(self, seconds: float) -> Answer | None:
+        """The first clear answer of any node within so many seconds.
+
+        A lease has no time to find out whether a silent node is dead. So the other nodes are
+        asked as well, one after the other, while the first request stays open.
+        """
+        if seconds <= 0:
+            return None
+        nodes = sorted(self.cluster.nodes, key=lambda node: node is not self.cluster.node)
+        step = min(2.0, self._seconds / 3 / len(nodes))
+        tasks = [
+            self.cluster.spawn(self._renew_at(node, place * step))
+            for place, node in enumerate(nodes)
+        ]
+        try:
+            done, _ = await asyncio.wait(tasks, timeout=seconds, return_when="FIRST_COMPLETED")
+            return done.pop().result() if done else None
+        finally:
+            for task in tasks:
+                task.cancel()
+
+    async def _renew_at(self, node: Node, delay: float) -> Answer:
+        await asyncio.sleep(delay)
+        while True:
+            try:
+                answer = await self.cluster.ask_node(node, self._renewal, self._seconds / 3, 5)
+                if answer.status == 200 or answer.says(404, 409):
+                    self.cluster.node = node
+                    return answer
+                self._cause = f"it could not be renewed in time: {answer.error()}"
+            except (Miss, ParleyError) as miss:
+                self._cause = f"it could not be renewed in time: {node}: {miss}"
+            await asyncio.sleep(min(1.0, self._seconds / 20))

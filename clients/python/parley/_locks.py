@@ -1,0 +1,163 @@
+"""Takes a lock, and gives it back."""
+
+import asyncio
+import contextlib
+import math
+import os
+import secrets
+import socket
+import time
+from collections.abc import Iterable
+from concurrent.futures import Future
+from typing import Any
+
+from ._cluster import Cluster, Tries, log
+from ._errors import LeaseLost, Miss, ParleyError
+from ._leases import Lease
+from ._requests import LONGEST_WAIT, Operation, operation, request
+
+
+class Hold:
+    """One use of a lock, from the first request to the release."""
+
+    fence: int
+    lease: Lease
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        name: str,
+        ttl: float,
+        wait: float | None,
+        shared: bool,
+        keep: float | None,
+    ) -> None:
+        if wait is not None and not wait >= 0:
+            raise ValueError(f"wait must be a number of seconds or None, not {wait}.")
+        # The node would refuse it only when the work is done.
+        if keep and not 0.1 <= keep <= 86_400:
+            raise ValueError(f"keep must be from 0.1 seconds to a day, not {keep}.")
+        self.cluster = cluster
+        self.name = name
+        self._ttl = ttl
+        self._wait = math.inf if wait is None else wait
+        self._is_shared = shared
+        self._keep = keep
+        self._owner = _new_owner()
+        self._taking: asyncio.Task[Any] | None = None
+
+    async def acquire(self) -> None:
+        self._taking = asyncio.current_task()
+        end = time.monotonic() + self._wait
+        tries = Tries(self.cluster)
+        while True:
+            made = request(
+                "lock.acquire",
+                self.name,
+                ttl=self._ttl,
+                owner=self._owner,
+                lock_type="shared" if self._is_shared else None,
+            )
+            made.waits_until = min(end, time.monotonic() + LONGEST_WAIT)
+            answer = await self.cluster.ask_once(made, tries)
+            if answer and answer.status not in (409, 423):
+                if await self._begin(answer.json()["fence"], answer.sent):
+                    return
+            # An earlier try may have got the lock. Then this one was refused because of it.
+            elif not answer or self._owner in _named(answer.problem):
+                fence = await self._own_fence(tries)
+                if fence and await self._begin(fence, -math.inf):
+                    return
+            if answer and answer.status == 423:
+                if made.waits_until >= end:
+                    others = ", ".join(answer.problem.get("owners", ["others"]))
+                    error = answer.error()
+                    error.detail = f"The lock {self.name!r} is held by {others}."
+                    raise error
+            elif answer:
+                # A grant has ended before we could use it. It must not count as our next one.
+                self._owner = _new_owner()
+                tries.note(self.cluster.node, Miss("the lease ended before it could be used"))
+            if time.monotonic() < end and (not answer or answer.status == 423):
+                tries = Tries(self.cluster)
+
+    async def _own_fence(self, tries: Tries) -> int | None:
+        """The fence if the lock is ours. Of a shared lock, only the newest fence is shown."""
+        state = (await self.cluster.ask(request("lock.get", self.name), tries)).json()
+        is_ours = state["owners"][-1:] == [self._owner]
+        return int(state["fence"]) if is_ours else None
+
+    async def _begin(self, fence: int, sent: float) -> bool:
+        self.fence = fence
+        renewal = request("lock.renew", self.name, token=fence, ttl=self._ttl)
+        self.lease = Lease(self.cluster, f"the lock {self.name!r}", renewal, self._ttl)
+        return await self.lease.begin(sent)
+
+    async def abandon(self) -> None:
+        """The caller has stopped waiting, perhaps just as the lock was granted."""
+        if not self._taking:
+            return
+        self._taking.cancel()
+        await asyncio.wait([self._taking])
+        if hasattr(self, "lease"):
+            self.lease.end()
+        with contextlib.suppress(ParleyError):
+            tries = Tries(self.cluster)
+            if fence := await self._own_fence(tries):
+                await self.cluster.ask(request("lock.release", self.name, token=fence), tries)
+
+    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
+        proof = operation("lock.renew", self.name, token=self.fence, ttl=self._ttl)
+        return await self.lease.commit(proof, operations)
+
+    def end(self) -> Future[None]:
+        """For the caller's thread. Fails with `LeaseLost` if the lock was not held all the time."""
+        ended = Future[None]()
+        # It cannot be cancelled: a release that never began would leave the lease running.
+        ended.set_running_or_notify_cancel()
+
+        def tell(release: Future[None]) -> None:
+            if error := release.exception():
+                ended.set_exception(self.lease.error() if self.lease.lost else error)
+            else:
+                ended.set_result(None)
+
+        if self.cluster.is_inherited:
+            ended.set_result(None)
+        else:
+            self.cluster.start(self._release).add_done_callback(tell)
+        return ended
+
+    async def _release(self) -> None:
+        seconds = min(self.cluster.timeout, max(1.0, self.lease.left))
+        self.lease.end()
+        if self._keep:
+            made = request("lock.renew", self.name, token=self.fence, ttl=self._keep)
+        else:
+            made = request("lock.release", self.name, token=self.fence)
+        if self.lease.lost:
+            # The cluster may count it as held for a while yet. Nobody should wait for that.
+            self.cluster.spawn(self.cluster.ask(made))
+            raise self.lease.error()
+        tries = Tries(self.cluster, None if self._keep else seconds)
+        try:
+            answer = await self.cluster.ask(made, tries)
+            if not answer.says(404, 409):
+                answer.check()
+        except ParleyError as error:
+            if self._keep:
+                raise
+            log.warning("The lock %r stays until its lease ends: %s", self.name, error)
+            return
+        if answer.status != 200 and (self._keep or not tries.doubt_since):
+            detail = f"The lease of the lock {self.name!r} was lost before its release."
+            raise LeaseLost(detail, answer.status, answer.node)
+
+
+def _named(problem: dict[str, Any]) -> list[str]:
+    return [*problem.get("owners", []), *problem.get("cycle", [])]
+
+
+def _new_owner() -> str:
+    """Tells operators who holds a lock, and tells us after a lost answer whether we do."""
+    return f"{socket.gethostname()[:64]}-{os.getpid()}-{secrets.token_hex(6)}"

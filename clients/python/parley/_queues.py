@@ -1,0 +1,185 @@
+"""Sends messages, and keeps the books of a worker.
+
+A worker has `concurrency` hands, threads or tasks of the caller. Each hand calls `take`, runs
+the handler, and calls `finish`. So no job is taken that nobody is free for.
+"""
+
+import asyncio
+import contextlib
+import time
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from ._calls import new_key
+from ._cluster import Cluster, Tries, log
+from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Unavailable
+from ._leases import Lease
+from ._requests import LONGEST_WAIT, Answer, Operation, Parameter, operation, request
+
+#: How long a worker that stops tries to give its unfinished jobs back.
+_FAREWELL_SECONDS = 3
+
+
+async def send(
+    cluster: Cluster, queue: str, data: object, dedup: str | None, options: Mapping[str, Parameter]
+) -> str:
+    made = request("queue.send", queue, data, dedup=dedup or new_key(), **options)
+    return str((await cluster.ask(made)).json()["id"])
+
+
+class Delivery:
+    """A job in the hands of this worker."""
+
+    def __init__(self, cluster: Cluster, queue: str, taken: dict[str, Any], lease: float) -> None:
+        self.cluster = cluster
+        self.id: str = taken["id"]
+        self.data: dict[str, Any] = taken["message"]
+        self.count: int = taken["deliveries"]
+        self.what = f"job {self.id} of the queue {queue!r}"
+        self.is_committed = False
+        self._queue = queue
+        self._receipt = {"receipt": taken["receipt"]}
+        extension = request("queue.extend", queue, self._receipt, visibility=lease)
+        self.lease = Lease(cluster, self.what, extension, lease)
+
+    async def commit(self, operations: Iterable[Operation]) -> list[Any]:
+        acknowledgement = operation("queue.ack", self._queue, self._receipt)
+        self.lease.is_ending = True
+        try:
+            answers = await self.lease.commit(acknowledgement, operations)
+        finally:
+            self.lease.is_ending = False
+        self.is_committed = True
+        self.lease.end()
+        return answers
+
+    async def acknowledge(self) -> None:
+        if not await self._end("queue.ack"):
+            log.warning("The lease of %s ended before its handler; it may run again.", self.what)
+
+    async def give_back(self, delay: float = 0) -> None:
+        await self._end("queue.nack", delay=delay)
+
+    async def _end(self, operation_id: str, **parameters: Parameter) -> bool:
+        """False if the job is known to have been somebody else's."""
+        self.lease.is_ending = True
+        tries = Tries(self.cluster)
+        try:
+            made = request(operation_id, self._queue, self._receipt, **parameters)
+            answer = await self.cluster.ask(made, tries)
+            if answer.says(409):
+                return tries.doubt_since is not None
+            answer.check()
+        except ParleyError as error:
+            log.warning("%s failed for %s, so it may run again: %s", operation_id, self.what, error)
+        finally:
+            self.lease.end()
+        return True
+
+
+class Worker:
+    def __init__(
+        self, cluster: Cluster, queue: str, concurrency: int, lease: float, grace: float
+    ) -> None:
+        if concurrency < 1 or not grace >= 0:
+            raise ValueError("concurrency must be at least 1, and grace must not be negative.")
+        self._cluster = cluster
+        self._queue = queue
+        self._lease = lease
+        self._grace = grace
+        self._stopping = asyncio.Event()
+        self._is_idle = asyncio.Event()
+        self._is_idle.set()
+        self._held: set[Delivery] = set()
+        self._waits: set[asyncio.Timeout] = set()
+        self._failure: Exception | None = None
+
+    def stop(self) -> None:
+        """Takes nothing new from now on. For any thread, and for signal handlers."""
+        self._cluster.soon(self._stop)
+
+    def _stop(self) -> None:
+        if not self._stopping.is_set():
+            self._stopping.set()
+            for wait in self._waits:
+                wait.reschedule(0)
+
+    async def supervise(self) -> None:
+        """Ends when the worker was stopped and its jobs are finished or given back."""
+        await self._stopping.wait()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(self._grace):
+                await self._is_idle.wait()
+        await self.give_up()
+        if self._failure:
+            raise self._failure
+
+    async def give_up(self) -> None:
+        """Stops at once, and gives the unfinished jobs back."""
+        self._stop()
+        held, self._held = self._held, set()
+        returns = []
+        for delivery in held:
+            if not delivery.is_committed:
+                delivery.lease.lose("the worker has stopped")
+                returns.append(self._cluster.spawn(delivery.give_back()))
+        if returns:
+            await asyncio.wait(returns, timeout=_FAREWELL_SECONDS)
+
+    async def take(self) -> Delivery | None:
+        """The next job; None when the worker stops."""
+        while not self._stopping.is_set():
+            try:
+                answer = await self._receive()
+                if answer and not answer.says(404) and (delivery := await self._begin(answer)):
+                    return delivery
+            except Exception as error:
+                if isinstance(error, Unavailable | OutcomeUnknown) and self._cluster.has_answered:
+                    log.warning("The worker of %r keeps trying: %s", self._queue, error)
+                    await asyncio.sleep(1)
+                else:
+                    self._failure = self._failure or error
+                    self._stop()
+        return None
+
+    async def _receive(self) -> Answer | None:
+        made = request("queue.receive", self._queue, visibility=self._lease)
+        made.waits_until = time.monotonic() + LONGEST_WAIT
+        # If the answer is lost, the job returns to the queue by itself.
+        made.is_change = False
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(None) as wait:
+                self._waits.add(wait)
+                try:
+                    return await self._cluster.ask(made)
+                finally:
+                    self._waits.discard(wait)
+        return None
+
+    async def _begin(self, answer: Answer) -> Delivery | None:
+        delivery = Delivery(self._cluster, self._queue, answer.json(), self._lease)
+        self._held.add(delivery)
+        self._is_idle.clear()
+        if await delivery.lease.begin(answer.sent) and not self._stopping.is_set():
+            return delivery
+        await delivery.give_back()
+        self._drop(delivery)
+        return None
+
+    async def finish(self, delivery: Delivery, error: BaseException | None) -> None:
+        """The handler has returned, or has raised `error`."""
+        if delivery not in self._held:
+            return
+        if isinstance(error, LeaseLost):
+            log.warning("The handler of %s has ended: %s", delivery.what, error)
+        elif error:
+            log.error("The handler of %s has failed.", delivery.what, exc_info=error)
+        if not delivery.is_committed:
+            delay = min(60, 2 ** (delivery.count - 1))
+            await (delivery.give_back(delay) if error else delivery.acknowledge())
+        self._drop(delivery)
+
+    def _drop(self, delivery: Delivery) -> None:
+        self._held.discard(delivery)
+        if not self._held:
+            self._is_idle.set()

@@ -1,0 +1,170 @@
+"""Requests, made from the table of routes, and their answers."""
+
+import json
+import re
+import time
+from dataclasses import dataclass, field
+from typing import Any
+from urllib.parse import quote, urlencode
+
+from ._errors import BY_STATUS, ParleyError
+from ._routes import ROUTES
+
+Parameter = str | int | float | bool | None
+#: One request waits at most this long, because proxies end connections that are silent.
+LONGEST_WAIT = 240.0
+
+
+@dataclass(frozen=True)
+class Operation:
+    """One step of a batch. `operation()` makes it."""
+
+    method: str
+    path: str
+    headers: dict[str, str]
+    body: Any
+
+
+@dataclass
+class Request:
+    method: str
+    path: str
+    query: dict[str, str] = field(default_factory=dict)
+    headers: dict[str, str] = field(default_factory=dict)
+    body: bytes = b""
+    #: After a lost answer the caller cannot know whether it was done.
+    is_change: bool = False
+    #: The node may hold back its answer until this time.
+    waits_until: float | None = None
+
+    @property
+    def wait(self) -> float:
+        """The rest of the waiting time; a second try does not begin it anew."""
+        return max(0.0, self.waits_until - time.monotonic()) if self.waits_until else 0.0
+
+    @property
+    def target(self) -> str:
+        query = self.query | ({"wait": f"{self.wait:.3f}"} if self.waits_until else {})
+        return f"{self.path}?{urlencode(query, quote_via=quote)}" if query else self.path
+
+
+@dataclass
+class Answer:
+    node: str
+    status: int
+    #: By their names in lower case.
+    headers: dict[str, str]
+    body: bytes
+    #: When the request was sent. Leases count from then.
+    sent: float
+
+    @property
+    def is_json(self) -> bool:
+        return bool(self.body) and "json" in self.headers.get("content-type", "")
+
+    @property
+    def problem(self) -> dict[str, Any]:
+        """What a node says about an error; empty if the answer is of another kind."""
+        if self.body and "problem+json" in self.headers.get("content-type", ""):
+            return self._parsed()
+        return {}
+
+    def says(self, *statuses: int) -> bool:
+        """True for these errors from a node. The 404 of another server is no missing value."""
+        return self.status in statuses and bool(self.problem)
+
+    def error(self) -> ParleyError:
+        problem = self.problem
+        detail = problem.get("detail") or "The request was refused."
+        kind = BY_STATUS.get(self.status, ParleyError)
+        if cause := problem.get("answer"):
+            detail = f"An operation of the batch failed, so none was done: {cause.get('detail')}"
+            kind = BY_STATUS.get(cause.get("status"), kind)
+        return kind(detail, self.status, self.node, problem)
+
+    def check(self) -> None:
+        if self.status >= 300 and self.status != 304:
+            raise self.error()
+
+    def json(self) -> dict[str, Any]:
+        """The object in a successful answer."""
+        self.check()
+        return self._parsed()
+
+    def header(self, name: str) -> str:
+        """A header field that a successful answer must have."""
+        self.check()
+        if name not in self.headers:
+            raise self._foreign()
+        return self.headers[name]
+
+    def _parsed(self) -> dict[str, Any]:
+        try:
+            value = json.loads(self.body)
+        except ValueError:
+            raise self._foreign() from None
+        if not isinstance(value, dict):
+            raise self._foreign()
+        return value
+
+    def _foreign(self) -> ParleyError:
+        return ParleyError("This is not the answer of a Parley node.", self.status, self.node)
+
+
+def encode(value: object) -> bytes:
+    return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+
+
+def request(
+    operation_id: str, name: str | None = None, body: object = None, /, **parameters: Parameter
+) -> Request:
+    """Puts the name into the path, and each parameter into the query or a header field."""
+    if not (route := ROUTES.get(operation_id)):
+        raise ValueError(f"There is no operation {operation_id!r}, only {', '.join(ROUTES)}.")
+    is_read = route.method in ("GET", "HEAD") and operation_id != "queue.take"
+    made = Request(route.method, _path(operation_id, route.path, name), is_change=not is_read)
+    headers = {header.lower().replace("-", "_"): header for header in route.headers}
+    for key, value in parameters.items():
+        if value is None:
+            continue
+        text = str(value).lower() if isinstance(value, bool) else str(value)
+        if key == "version" and "if_match" in headers:
+            made.headers |= {"If-Match": f'"{text}"'} if value else {"If-None-Match": "*"}
+        elif key in route.query:
+            made.query[key] = text
+        elif key in headers and text.isprintable():
+            made.headers[headers[key]] = text.strip()
+        elif key in headers:
+            raise ValueError(f"{key} must not have control characters.")
+        else:
+            known = ", ".join([*route.query, *headers]) or "none"
+            raise TypeError(f"{operation_id} has no parameter {key!r}; it has {known}.")
+    if isinstance(body, bytes | bytearray | memoryview):
+        made.body = bytes(body)
+        is_image = operation_id.startswith("image.")
+        made.headers |= {"Content-Type": "application/offset+octet-stream"} if is_image else {}
+    elif body is not None:
+        made.body = encode(body)
+        made.headers["Content-Type"] = "application/json"
+    return made
+
+
+def _path(operation_id: str, template: str, name: str | None) -> str:
+    if "{" not in template:
+        if name is not None:
+            raise ValueError(f"{operation_id} takes no name.")
+        return template
+    if not isinstance(name, str) or not name:
+        raise ValueError(f"{operation_id} needs a name, a text that is not empty; not {name!r}.")
+    return re.sub(
+        r"\{\w+\}", quote(name, safe="/" if operation_id == "node.file" else ""), template
+    )
+
+
+def operation(
+    operation_id: str, /, name: str | None = None, body: object = None, **parameters: Parameter
+) -> Operation:
+    """One step for `batch` or `commit`. The arguments are those of `call`."""
+    made = request(operation_id, name, body, **parameters)
+    made.headers.pop("Content-Type", None)
+    return Operation(made.method, made.target, made.headers, json.loads(made.body or "null"))

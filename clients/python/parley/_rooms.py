@@ -1,0 +1,287 @@
+"""Stays in a chat room while nodes come and go."""
+
+import asyncio
+import contextlib
+import copy
+from collections import deque
+from dataclasses import dataclass
+from datetime import datetime
+
+from ._calls import new_key
+from ._chat import Chat, Data, open_chat
+from ._cluster import Cluster, Tries, log
+from ._errors import Miss, ParleyError, Unavailable
+
+#: Messages that wait for the reader. Further ones are dropped, and fetched again when it has
+#: read these: the connection must be read all the time, for it also carries answers and pings.
+_MOST_UNREAD = 1_000
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message of a room. To go on after it later, pass `sequence` as `since`, and `epoch`."""
+
+    username: str
+    content: str
+    sequence: int
+    timestamp: datetime
+    id: str
+    #: Messages just before this one are missing: the room no longer has them.
+    gap: bool
+    epoch: int
+
+
+@dataclass(frozen=True)
+class RoomInfo:
+    """A room in the list of all rooms."""
+
+    id: str
+    name: str
+    description: str | None
+    creator: str | None
+    member_count: int
+
+
+async def list_rooms(cluster: Cluster) -> list[RoomInfo]:
+    tries = Tries(cluster)
+    while True:
+        await tries.pace()
+        node = cluster.node
+        try:
+            async with open_chat(cluster, node, tries) as chat:
+                return await _discover(chat, tries)
+        except Miss as miss:
+            tries.note(node, miss)
+            cluster.leave(node)
+
+
+async def _discover(chat: Chat, tries: Tries) -> list[RoomInfo]:
+    answer = await chat.ask("discover_rooms", {}, tries.left)
+    if answer.get("outdated"):
+        raise Miss("it knows no leader", status=503)
+    fields = ("room_id", "room_name", "description", "creator_id", "member_count")
+    return [RoomInfo(*(room[name] for name in fields)) for room in answer["rooms"]]
+
+
+class Membership:
+    """One user in one room. `members`, `pop` and `leave` are for any thread."""
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        name: str,
+        user: str,
+        since: int | None,
+        epoch: int | None,
+        history: int | None,
+    ) -> None:
+        self.cluster = cluster
+        self.members: list[str] = []
+        self._name = name
+        self._user = user
+        self._id = ""
+        #: What the next join asks for. After the first one: all after the last message in line.
+        self._position: Data = {"since": since, "epoch": epoch, "limit": history}
+        self._unread: deque[Message] = deque()
+        self._has_joined = False
+        self._has_gap = False
+        self._is_dropping = False
+        self._must_join = False
+        self._is_closed = False
+        self._chat: Chat | None = None
+        self._failure: Exception | None = None
+        self._last_miss = ""
+        self._task: asyncio.Task[None] | None = None
+        self._changed = asyncio.Event()
+
+    # For the caller
+
+    def pop(self) -> Message | None:
+        with contextlib.suppress(IndexError):
+            return None if self._is_closed or self.cluster.is_inherited else self._unread.popleft()
+        return None
+
+    def leave(self) -> None:
+        self._is_closed = True
+        self.cluster.soon(self._stop)
+
+    async def join(self) -> None:
+        """Returns once the room has been joined."""
+        while not self._has_joined:
+            await self._wait_for_change()
+
+    async def wait_for_message(self) -> bool:
+        """False if the room is closed. The caller pops the message, so cancelling loses none."""
+        while not self._is_closed:
+            if self._unread:
+                return True
+            if self._is_dropping:
+                self._join_again()
+            await self._wait_for_change()
+        return False
+
+    async def send(self, text: str) -> int:
+        tries = Tries(self.cluster)
+        message = {"username": self._user, "content": text, "client_message_id": new_key()}
+        # A node closes the connection over a very long message, and gives no reason.
+        if not isinstance(text, str) or len(text) > 100_000:
+            raise ParleyError("A message is a text of 1 to 5,000 characters.", 400)
+        while True:
+            await tries.pace()
+            chat = await self._joined_chat(tries)
+            try:
+                sent = await chat.ask("send_message", message | {"room_id": self._id}, tries.left)
+                return int(sent["sequence_number"])
+            except Miss as miss:
+                tries.note(chat.node, miss, is_change=True)
+                if miss.status != 429:
+                    chat.end(str(miss))
+            except ParleyError as error:
+                if tries.doubt_since and error.status != 400:
+                    raise tries.error(str(error)) from None
+                raise
+
+    async def _joined_chat(self, tries: Tries) -> Chat:
+        try:
+            async with asyncio.timeout(tries.left):
+                while self._is_closed or not self._chat or self._chat.ended.done():
+                    await self._wait_for_change()
+                return self._chat
+        except TimeoutError:
+            raise tries.error(self._last_miss) from None
+        except ParleyError as error:
+            if tries.doubt_since:
+                raise tries.error(str(error)) from None
+            raise
+
+    async def _wait_for_change(self) -> None:
+        if self._is_closed:
+            raise ParleyError(f"The room {self._name!r} is closed.")
+        if self._failure:
+            raise copy.copy(self._failure)
+        self._task = self._task or self.cluster.spawn(self._stay())
+        await self._changed.wait()
+
+    def _notify(self) -> None:
+        self._changed.set()
+        self._changed = asyncio.Event()
+
+    def _stop(self) -> None:
+        if self._task:
+            self._task.cancel()
+        self._notify()
+
+    def _join_again(self) -> None:
+        if not self._must_join:
+            self._must_join = True
+            self._notify()
+
+    # The connection
+
+    async def _stay(self) -> None:
+        try:
+            while True:
+                try:
+                    await self._visit_a_node()
+                except Unavailable as error:
+                    if not self._has_joined:
+                        raise
+                    log.warning("The room %r keeps trying: %s", self._name, error)
+                    await asyncio.sleep(1)
+        except Exception as error:
+            self._failure = error
+            self._notify()
+
+    async def _visit_a_node(self) -> None:
+        """Joins at some node, and returns when that connection has ended."""
+        tries = Tries(self.cluster)
+        while True:
+            await tries.pace()
+            node = self.cluster.node
+            try:
+                async with open_chat(self.cluster, node, tries, self._hear) as chat:
+                    self._id = self._id or await self._find(chat, tries)
+                    await self._join(chat, tries.left)
+                    await self._follow(chat)
+            except Miss as miss:
+                self._last_miss = f"{node}: {miss}"
+                tries.note(node, miss)
+                self.cluster.leave(node)
+                if self._chat:
+                    self._chat = None
+                    # A node that throws us out after each join must not keep us busy.
+                    return await asyncio.sleep(0.1)
+
+    async def _find(self, chat: Chat, tries: Tries) -> str:
+        # Looking comes first, because a token may allow reading a room but not creating it.
+        for room in await _discover(chat, tries):
+            if room.name == self._name:
+                return room.id
+        wish = {"room_name": self._name, "creator_id": self._user}
+        if room_id := (await chat.ask("create_room", wish, tries.left)).get("room_id"):
+            return str(room_id)
+        raise Miss("the name is taken by a room that is not listed yet")
+
+    async def _join(self, chat: Chat, seconds: float) -> None:
+        # Messages that are still on their way would come again after the join.
+        self._is_dropping = self._must_join = True
+        position = {key: value for key, value in self._position.items() if value is not None}
+        wish = {"room_id": self._id, "username": self._user, **position}
+        await chat.ask("join_room", wish, seconds)
+
+    async def _follow(self, chat: Chat) -> None:
+        self._chat = chat
+        chat.ended.add_done_callback(lambda _: self._notify())
+        self._notify()
+        while not chat.ended.done():
+            if self._must_join:
+                await self._join(chat, self.cluster.timeout)
+            else:
+                await self._changed.wait()
+        raise Miss(chat.ended.result())
+
+    def _hear(self, kind: str, data: Data) -> None:
+        match kind:
+            case "new_message" if not self._is_dropping:
+                self._on_message(data)
+            case "join_room_success":
+                self._on_joined(data)
+            case "member_joined":
+                self.members = sorted({*self.members, data["username"]})
+            case "member_left" if data["username"] == self._user:
+                self._join_again()
+            case "member_left":
+                self.members = [user for user in self.members if user != data["username"]]
+            case "room_deleted":
+                # The join fails, and that tells the caller.
+                self._join_again()
+
+    def _on_joined(self, data: Data) -> None:
+        self.members = sorted(data["members"])
+        self._position = {"since": data["history_from"] - 1, "epoch": data.get("epoch", 0)}
+        self._has_gap |= not data["history_complete"]
+        self._has_joined = True
+        self._is_dropping = self._must_join = False
+        self._notify()
+
+    def _on_message(self, data: Data) -> None:
+        sequence, epoch = data["sequence_number"], data.get("epoch", 0)
+        last = self._position["since"] if epoch == self._position["epoch"] else 0
+        if sequence <= last:
+            return
+        if len(self._unread) >= _MOST_UNREAD:
+            self._is_dropping = True
+            return
+        message = Message(
+            username=data["username"],
+            content=data["content"],
+            sequence=sequence,
+            timestamp=datetime.fromisoformat(data["timestamp"]),
+            id=data["message_id"],
+            gap=self._has_gap or sequence > last + 1,
+            epoch=epoch,
+        )
+        self._unread.append(message)
+        self._position = {"since": sequence, "epoch": epoch}
+        self._has_gap = False
+        self._notify()

@@ -1,0 +1,75 @@
+"""The cache and registers: values with versions."""
+
+import json
+from typing import Any, NamedTuple
+
+from ._calls import new_key
+from ._cluster import Cluster
+from ._requests import Answer, Request, encode, request
+
+
+class Entry(NamedTuple):
+    """A value of the cache."""
+
+    data: Any
+    version: int
+
+
+class Register(NamedTuple):
+    """The content of a register."""
+
+    value: str
+    version: int
+
+
+async def entry(cluster: Cluster, key: str) -> Entry | None:
+    answer = await cluster.ask(request("cache.get", key))
+    if answer.says(404):
+        return None
+    found = answer.json()
+    return Entry(found["data"], found["version"])
+
+
+async def set_value(
+    cluster: Cluster, key: str, value: object, ttl: float | None, version: int | None
+) -> int:
+    made = request("cache.set", key, {"data": value}, ttl=ttl, version=version)
+    return int((await _write(cluster, made, version)).json()["version"])
+
+
+async def delete_value(cluster: Cluster, key: str, version: int | None) -> None:
+    answer = await _write(cluster, request("cache.delete", key, version=version), version)
+    if not answer.says(404):
+        answer.check()
+
+
+async def offer(cluster: Cluster, key: str, value: object, ttl: float | None) -> Any:
+    """Writes a loaded value unless there is one by now. Returns the one that counts."""
+    # No key is spent: a repetition finds a value, and it does not matter whose it is.
+    answer = await cluster.ask(request("cache.set", key, {"data": value}, ttl=ttl, version=0))
+    if not answer.says(412):
+        answer.check()
+    elif other := await entry(cluster, key):
+        return other.data
+    # As later readers will see it: a tuple has become a list.
+    return json.loads(encode(value))
+
+
+async def register(cluster: Cluster, key: str) -> Register | None:
+    answer = await cluster.ask(request("register.get", key))
+    if answer.says(404):
+        return None
+    found = answer.json()
+    return Register(found["value"], found["version"])
+
+
+async def set_register(cluster: Cluster, key: str, text: str, version: int | None) -> int:
+    made = request("register.set", key, {"value": text}, version=version)
+    return int((await _write(cluster, made, version)).json()["version"])
+
+
+async def _write(cluster: Cluster, made: Request, version: int | None) -> Answer:
+    # Without a key, the repetition of a conditional write would conflict with its first try.
+    if version is not None:
+        made.headers["Idempotency-Key"] = new_key()
+    return await cluster.ask(made)

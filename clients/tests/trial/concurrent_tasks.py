@@ -1,0 +1,126 @@
+"""Works, locks, chats and uploads with `AsyncParley` until SIGTERM, for test_trial.py to judge."""
+
+import asyncio
+import hashlib
+import itertools
+import json
+import os
+import random
+import signal
+import sys
+import traceback
+from collections.abc import Awaitable, Callable
+
+from parley import AsyncJob, AsyncParley, AsyncRoom, ParleyError
+
+NAME = sys.argv[1]
+parley = AsyncParley()
+stop = asyncio.Event()
+joining = asyncio.Lock()
+joined: list[AsyncRoom] = []
+
+
+def tell(**fields: object) -> None:
+    os.write(1, json.dumps(fields).encode() + b"\n")
+
+
+def failed(loop: str, name: str, error: ParleyError) -> None:
+    tell(failed=loop, id=name, error=type(error).__name__, detail=str(error))
+
+
+def crash() -> None:
+    traceback.print_exc()
+    os._exit(1)
+
+
+async def repeat(step: Callable[[str], Awaitable[None]], pause: float) -> None:
+    for number in itertools.count(1):
+        try:
+            await step(f"{NAME}-{number}")
+        except ParleyError as error:
+            failed(step.__name__, f"{NAME}-{number}", error)
+        except BaseException:
+            crash()
+        try:
+            await asyncio.wait_for(stop.wait(), pause)
+        except TimeoutError:
+            continue
+        return
+
+
+async def send(name: str) -> None:
+    await parley.send("trial", {"id": name}, attempts=1000)
+    tell(sent=name)
+
+
+async def handle(job: AsyncJob) -> None:
+    try:
+        await asyncio.sleep(4 if job.data["id"].endswith("00") else 0.05)
+        await job.commit([parley.operation("queue.send", "trial-done", body=job.data)])
+    except ParleyError as error:
+        failed("work", job.data["id"], error)
+        raise
+    except Exception:
+        crash()
+    tell(done=job.data["id"])
+
+
+async def work(_: str) -> None:
+    await parley.work("trial", handle, concurrency=4, lease=3, stop=stop)
+
+
+async def lock(_: str) -> None:
+    async with parley.lock("trial", ttl=3, wait=10) as held:
+        count = (await parley.cache.get("trial-count") or 0) + 1
+        record = {"fence": held.fence, "count": count}
+        await held.commit(
+            [
+                parley.operation("cache.set", "trial-count", body={"data": count}),
+                parley.operation("queue.send", "trial-fences", body=record),
+            ]
+        )
+        tell(locked=held.fence, count=count)
+
+
+async def swap(_: str) -> None:
+    value, version = await parley.cache.entry(f"trial-{NAME}") or (0, 0)
+    await parley.cache.set(f"trial-{NAME}", value + 1, version=version)
+    tell(swapped=value + 1)
+
+
+async def room() -> AsyncRoom:
+    async with joining:
+        if not joined:
+            joined.append(await parley.room("trial", user=NAME))
+        return joined[0]
+
+
+async def say(name: str) -> None:
+    tell(said=name, sequence=await (await room()).send(name))
+
+
+async def hear(_: str) -> None:
+    async for message in await room():
+        tell(heard=message.content, sequence=message.sequence, gap=message.gap)
+
+
+async def upload(name: str) -> None:
+    content = random.randbytes(random.randint(1, 600_000))
+    image = await parley.upload(content, name, piece_size=128 << 10)
+    tell(uploaded=image, sha256=hashlib.sha256(content).hexdigest())
+    if await parley.download(image) != content:
+        raise AssertionError(f"image {image} differs from what was uploaded")
+
+
+async def main() -> None:
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, stop.set)
+    pauses = {send: 0.5, lock: 0.3, swap: 0.5, say: 1, upload: 5, work: 1, hear: 1}
+    tasks = [asyncio.create_task(repeat(*loop)) for loop in pauses.items()]
+    await stop.wait()
+    # The last task listens until the client is closed.
+    await asyncio.wait(tasks[:-1], timeout=32)
+    await parley.close()
+    await asyncio.wait(tasks)
+
+
+asyncio.run(main())
