@@ -1,0 +1,44 @@
+// The platform of browsers: fetch and WebSocket.
+
+import { describe, Miss } from "./errors.js";
+
+/** @returns {import("./platform.js").Platform} */
+export function create() {
+  return {
+    async exchange(attempt, { method, path, headers, bytes }) {
+      const request = new Request(attempt.node + path, {
+        method,
+        headers,
+        body: bytes,
+        signal: attempt.signal,
+        cache: "no-store",
+      });
+      // A page cannot tell a refused connection from a lost answer.
+      attempt.sent = true;
+      try {
+        const response = await fetch(request);
+        return {
+          status: response.status,
+          header: (name) => response.headers.get(name) ?? undefined,
+          bytes: new Uint8Array(await response.arrayBuffer()),
+        };
+      } catch (error) {
+        throw new Miss(`the node is away or does not allow this page (${describe(error)})`);
+      }
+    },
+
+    connect(node, events) {
+      const socket = new WebSocket(`${node.replace(/^http/, "ws")}/`);
+      socket.onopen = events.open;
+      socket.onmessage = ({ data }) => events.message(data);
+      socket.onclose = ({ code }) => events.close(`the connection ended with code ${code}`, code);
+      return socket;
+    },
+
+    openFile() {
+      throw new TypeError("A page cannot open a path. Give upload a File or a Blob.");
+    },
+
+    close() {},
+  };
+}

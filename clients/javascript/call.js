@@ -1,0 +1,70 @@
+// Any route by its operation id, and batches.
+
+import { LONGEST_WAIT } from "./client.js";
+import { LeaseLost, refusal } from "./errors.js";
+import { build, uniqueId } from "./request.js";
+import { routes } from "./routes.js";
+import { checkSeconds, now } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./index.js").Operation} Operation
+ * @typedef {import("./index.js").CallOptions} CallOptions
+ */
+
+export const TUS = { "Tus-Resumable": "1.0.0" };
+export const IMAGE_BYTES = { ...TUS, "Content-Type": "application/offset+octet-stream" };
+
+/**
+ * @param {Client} client
+ * @param {string} id
+ * @param {string | undefined} name
+ * @param {import("./index.js").RouteOptions} options
+ */
+export async function call(client, id, name, { signal, timeout, ...parameters }) {
+  const { wait: given, ...others } = parameters;
+  // Each try adds the rest of the wait to the query.
+  const wait = routes[id]?.query?.includes("wait") ? checkSeconds("wait", Number(given ?? 0)) : 0;
+  const request = build(id, name, wait > 0 ? others : parameters);
+  const changes = !["GET", "HEAD"].includes(request.method) || id === "queue.take";
+  const hasKey = routes[id].takesKey && wait === 0;
+  if (hasKey) request.headers["Idempotency-Key"] ??= uniqueId();
+  if (request.body instanceof Uint8Array) {
+    Object.assign(request.headers, id.startsWith("image.") ? IMAGE_BYTES : {});
+  }
+  for (const end = now() + wait, policy = { signal, timeout, changes };;) {
+    const left = Math.max(0, end - now());
+    const isLast = left <= LONGEST_WAIT;
+    const answer = await client.request(
+      request,
+      { ...policy, wait: left, once: changes && !hasKey },
+      isLast ? [] : [404, 423],
+    );
+    const isUnchanged = id === "lock.get" && answer.json?.index === Number(parameters.index);
+    if (isLast || (answer.status < 300 && !isUnchanged)) return answer.json ?? answer.bytes;
+  }
+}
+
+/**
+ * @param {Client} client
+ * @param {readonly Operation[]} operations
+ * @param {CallOptions} options
+ * @param {Operation} [guard] Goes first and proves a lease. The caller sees nothing of it.
+ * @returns {Promise<import("./index.js").Json[]>}
+ */
+export async function batch(client, operations, { signal, timeout }, guard) {
+  const request = build("batch", undefined, {
+    body: { operations: guard ? [guard, ...operations] : operations },
+    idempotencyKey: uniqueId(),
+  });
+  const answer = await client.request(request, { signal, timeout, changes: true }, [409]);
+  const { status, node, json } = answer;
+  if (status < 300) return json.answers.slice(guard ? 1 : 0);
+  if (guard && json.operation === 0 && [404, 409].includes(json.answer.status)) {
+    throw new LeaseLost(json.answer.detail, { status, node, answer: json.answer });
+  }
+  // An index of -1 would name no operation of the caller.
+  if (guard && json.operation === 0) throw refusal({ ...json.answer, node, json: json.answer });
+  if (guard) json.operation -= 1;
+  throw refusal(answer);
+}

@@ -1,0 +1,80 @@
+// The errors that callers see, and the failure of one try, which they do not see.
+
+export class ParleyError extends Error {
+  name = "ParleyError";
+
+  /**
+   * @param {string} detail
+   * @param {{status?: number, node?: string, answer?: import("./index.js").Json}} facts
+   */
+  constructor(detail, { status, node, answer } = {}) {
+    super(node ? `${detail} (at ${node})` : detail);
+    this.detail = detail;
+    this.status = status;
+    this.node = node;
+    this.answer = answer;
+  }
+}
+
+// The names are written out because minifiers rename classes.
+export class Unavailable extends ParleyError {
+  name = "Unavailable";
+}
+export class OutcomeUnknown extends ParleyError {
+  name = "OutcomeUnknown";
+}
+export class Conflict extends ParleyError {
+  name = "Conflict";
+}
+export class Locked extends ParleyError {
+  name = "Locked";
+}
+export class LeaseLost extends ParleyError {
+  name = "LeaseLost";
+}
+export class Full extends ParleyError {
+  name = "Full";
+}
+
+/** One try has failed, and another one may succeed. */
+export class Miss extends Error {
+  /**
+   * @param {string} cause
+   * @param {object} facts
+   * @param {number} [facts.status]
+   * @param {boolean} [facts.refused] The node has said that it did nothing.
+   * @param {boolean} [facts.stay] Another node would do no better.
+   * @param {number} [facts.retryAfter]
+   */
+  constructor(cause, { status, refused = false, stay = false, retryAfter = 0 } = {}) {
+    super(cause);
+    this.status = status;
+    this.refused = refused;
+    this.stay = stay;
+    this.retryAfter = retryAfter;
+  }
+}
+
+/** @type {Record<number, typeof ParleyError>} */
+const kinds = { 409: Conflict, 412: Conflict, 423: Locked, 429: Full, 507: Full };
+
+/**
+ * The error for an answer that another try would not change.
+ * @param {{status: number, node: string, json?: import("./index.js").Json}} answer
+ */
+export function refusal({ status, node, json }) {
+  // A batch has the refusal of the operation that stopped it in `answer`.
+  const inner = json?.answer;
+  const detail = inner
+    ? `Operation ${json.operation} could not be done, so none was: ${inner.detail}`
+    : json?.detail ?? `The answer has status ${status}.`;
+  const Kind = kinds[inner?.status] ?? kinds[status] ?? ParleyError;
+  return new Kind(detail, { status, node, answer: json });
+}
+
+/** @param {unknown} error */
+export function describe(error) {
+  // If a host has several addresses, Node.js has the causes in `errors` and no message.
+  if (error instanceof AggregateError) error = error.errors[0];
+  return error instanceof Error ? error.message.trim() : String(error);
+}

@@ -1,0 +1,138 @@
+// Uploads with tus 1.0, and downloads. Both go in pieces and resume at any node.
+
+import { IMAGE_BYTES, TUS } from "./call.js";
+import { Miss, ParleyError } from "./errors.js";
+import { build } from "./request.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./platform.js").Source} Source
+ * @typedef {Parameters<import("./index.js").Parley["upload"]>[0]} Image
+ */
+
+const SMALLEST_PIECE = 32 << 10;
+const DOWNLOAD_PIECE = 4 << 20;
+
+/**
+ * @param {Client} client
+ * @param {Image} image
+ * @param {import("./index.js").UploadOptions} options
+ */
+export async function upload(client, image, options) {
+  const { pieceSize = 1 << 20, progress, signal, timeout } = options;
+  if (!Number.isInteger(pieceSize) || pieceSize < SMALLEST_PIECE) {
+    throw new TypeError(`pieceSize must be ${SMALLEST_PIECE} bytes or more, not ${pieceSize}.`);
+  }
+  const source = await open(client, image);
+  try {
+    const name = options.name ?? source.name;
+    const request = build("image.begin", undefined, {
+      uploadLength: source.size,
+      uploadMetadata: name ? `filename ${base64(name)}` : undefined,
+    });
+    // If the answer is lost, it begins another upload. The cluster removes the unused one.
+    const { header, node } = await client.request(withHeaders(request, TUS), { signal, timeout });
+    const id = header("location")?.split("/").pop();
+    if (!id) throw new ParleyError("The answer to a new upload has no Location.", { node });
+    progress?.(0, source.size);
+    for (let done = 0; done < source.size;) {
+      const piece = await source.read(done, Math.min(source.size, done + pieceSize));
+      done = await append(client, id, done, piece, { signal, timeout, changes: true });
+      progress?.(done, source.size);
+    }
+    return id;
+  } finally {
+    await source.close?.();
+  }
+}
+
+/**
+ * Sends a piece, and returns how many bytes of the image are safe then.
+ * @param {Client} client
+ * @param {string} id
+ * @param {number} offset
+ * @param {Uint8Array} body
+ * @param {import("./client.js").Policy} policy
+ */
+function append(client, id, offset, body, policy) {
+  const request = build("image.append", id, { uploadOffset: offset, body });
+  let isRepeated = false;
+  return client.persist(policy, async (attempt) => {
+    if (isRepeated) {
+      const { safe } = await inquire(client, attempt, id);
+      if (safe !== offset) return safe;
+    }
+    isRepeated = true;
+    const answer = await client.ask(attempt, withHeaders(request, IMAGE_BYTES), [409, 423]);
+    const safe = Number(answer.header("upload-offset"));
+    if (answer.status < 300 && safe > offset) return safe;
+    throw new Miss(answer.json?.detail ?? "the node took no bytes", { stay: true });
+  });
+}
+
+/**
+ * @param {Client} client
+ * @param {import("./client.js").Attempt} attempt
+ * @param {string} id
+ */
+async function inquire(client, attempt, id) {
+  // Without Tus-Resumable the node says 503 or 401, where it would say 423 for both.
+  const answer = await client.ask({ ...attempt }, build("image.progress", id), [404, 423]);
+  const { status, header } = answer;
+  if (status === 404) throw new ParleyError(`There is no image ${id}.`, answer);
+  if (status === 423) throw new Miss("the node cannot tell how far the upload is", { status });
+  return { safe: Number(header("upload-offset")), size: Number(header("upload-length")) };
+}
+
+/**
+ * @param {Client} client
+ * @param {string} id
+ * @param {import("./index.js").CallOptions} options
+ */
+export async function download(client, id, { signal, timeout }) {
+  const policy = { signal, timeout };
+  const { safe, size } = await client.persist(policy, (attempt) => inquire(client, attempt, id));
+  if (safe < size) throw new ParleyError(`The upload of ${id} is not finished.`, { status: 404 });
+  const bytes = new Uint8Array(size);
+  let type;
+  for (let done = 0; done < size;) {
+    const range = `bytes=${done}-${Math.min(size, done + DOWNLOAD_PIECE) - 1}`;
+    const answer = await client.request(build("image.get", id, { range, accept: "*/*" }), policy);
+    // A proxy may ignore the range and send all.
+    if (answer.status === 200) done = 0;
+    bytes.set(answer.bytes, done);
+    done += answer.bytes.length;
+    type = answer.header("content-type");
+  }
+  return { bytes, type };
+}
+
+/**
+ * @param {Client} client
+ * @param {Image} image
+ * @returns {Promise<Source>}
+ */
+async function open(client, image) {
+  if (typeof image === "string") return (await client.platform()).openFile(image);
+  const isBytes = image instanceof ArrayBuffer || ArrayBuffer.isView(image);
+  const blob = isBytes ? new Blob([image]) : image;
+  if (!(blob instanceof Blob)) throw new TypeError("upload needs a path, bytes or a Blob.");
+  return {
+    name: Reflect.get(blob, "name"),
+    size: blob.size,
+    read: async (from, to) => new Uint8Array(await blob.slice(from, to).arrayBuffer()),
+  };
+}
+
+/**
+ * @param {import("./request.js").Request} request
+ * @param {Record<string, string>} headers
+ */
+function withHeaders(request, headers) {
+  return { ...request, headers: { ...request.headers, ...headers } };
+}
+
+/** @param {string} text */
+function base64(text) {
+  return btoa(String.fromCharCode(...new TextEncoder().encode(text)));
+}

@@ -1,0 +1,11 @@
+export {
+  Conflict,
+  Full,
+  LeaseLost,
+  Locked,
+  OutcomeUnknown,
+  ParleyError,
+  Unavailable,
+} from "./errors.js";
+export { Parley } from "./parley.js";
+export { version } from "./routes.js";

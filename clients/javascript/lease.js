@@ -1,0 +1,123 @@
+// Keeps a lock or a job, and tells when it is lost.
+
+import { describe, LeaseLost } from "./errors.js";
+import { after, now, onAbort, Scope, sleep } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ *
+ * @typedef {object} Terms
+ * @property {string} what For messages, such as 'lock "report"'.
+ * @property {number} seconds
+ * @property {import("./request.js").Request} renewal
+ */
+
+/** The answers to a renewal or a release that comes too late. */
+export const STALE = [404, 409];
+
+/**
+ * Returns the time from which a new lease counts, or undefined if it is lost already. A lease
+ * counts from the sending of its request. After a long wait that leaves too little, so it is
+ * renewed before the work begins.
+ * @param {Client} client
+ * @param {Terms} terms
+ * @param {number} sentAt
+ * @param {import("./client.js").Policy} policy
+ */
+export async function confirm(client, { seconds, renewal }, sentAt, policy) {
+  if (now() - sentAt < seconds / 3) return sentAt;
+  const answer = await client.request(renewal, policy, STALE);
+  return answer.status < 300 ? answer.sentAt : undefined;
+}
+
+export class Lease {
+  #client;
+  #terms;
+  #until;
+  #isLost = false;
+  #work;
+  #keeping = new Scope();
+  #trouble = "it was not renewed in time";
+  /**
+   * A request that ends the lease if it succeeds. Renewals that it overtakes prove no loss.
+   * @type {Promise<unknown> | undefined}
+   */
+  ending;
+
+  /**
+   * @param {Client} client
+   * @param {Terms} terms
+   * @param {number} since
+   * @param {AbortSignal} [signal] Tells the work to stop. The lease is kept until it has.
+   */
+  constructor(client, terms, since, signal) {
+    this.#client = client;
+    this.#terms = terms;
+    this.#until = since + terms.seconds;
+    this.#work = new Scope(signal, client.closing);
+    this.signal = this.#work.signal;
+    this.#keeping.defer(onAbort(client.closed, () => this.lose("the client is closed")));
+    this.#keep();
+  }
+
+  get lost() {
+    if (!this.#keeping.signal.aborted && now() >= this.#until) this.lose(this.#trouble);
+    return this.#isLost;
+  }
+
+  /** @param {string} [node] */
+  error(node) {
+    return new LeaseLost(`The ${this.#terms.what} is lost: ${this.#trouble}`, { node });
+  }
+
+  /**
+   * @param {string} cause
+   * @param {string} [node]
+   */
+  lose(cause, node = this.#client.nodes.current) {
+    if (this.#keeping.signal.aborted) return;
+    this.#isLost = true;
+    this.#trouble = cause;
+    this.#keeping.abort();
+    this.#work.abort(this.error(node));
+  }
+
+  /** Stops the renewals. */
+  settle() {
+    this.#keeping.abort();
+  }
+
+  /** The work is over: whatever it has left running gets the signal. */
+  end() {
+    this.settle();
+    this.#work.abort(new LeaseLost(`The ${this.#terms.what} was given back.`));
+  }
+
+  async #keep() {
+    const { signal } = this.#keeping;
+    const { seconds, renewal } = this.#terms;
+    let forget = () => {};
+    this.#keeping.defer(() => forget());
+    while (!signal.aborted) {
+      forget();
+      forget = after(this.#until - now(), () => this.lose(this.#trouble));
+      await sleep(Math.max(seconds / 30, this.#until - seconds * 2 / 3 - now()), signal);
+      if (signal.aborted || this.lost) return;
+      try {
+        // Half of the rest, so that one lost answer does not use it up.
+        const timeout = Math.max(1, (this.#until - now()) / 2);
+        const policy = { signal, timeout, until: this.#client.closed };
+        const answer = await this.#client.request(renewal, policy, STALE);
+        if (answer.status < 300) {
+          this.#until = answer.sentAt + seconds;
+          this.#trouble = "it was not renewed in time";
+        } else {
+          await this.ending?.catch(() => {});
+          this.lose(answer.json?.detail ?? "the renewal was refused", answer.node);
+        }
+      } catch (error) {
+        if (!signal.aborted) this.#trouble = `it was not renewed in time. ${describe(error)}`;
+      }
+    }
+  }
+}

@@ -1,0 +1,122 @@
+// Takes a lock, keeps it while the body runs, and gives it back.
+
+import { batch } from "./call.js";
+import { LeaseLost, Locked, Miss, refusal } from "./errors.js";
+import { confirm, Lease, STALE } from "./lease.js";
+import { build, uniqueId } from "./request.js";
+import { checkSeconds, now } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./index.js").LockOptions} LockOptions
+ */
+
+/**
+ * @template T
+ * @param {Client} client
+ * @param {string} name
+ * @param {(lock: import("./index.js").Lock) => T} body
+ * @param {LockOptions} options
+ * @returns {Promise<Awaited<T>>}
+ */
+export async function withLock(client, name, body, options) {
+  const { ttl = 30, keep = 0, signal, timeout = client.timeout } = options;
+  checkSeconds("keep", keep);
+  const { fence, since, terms } = await acquire(client, name, checkSeconds("ttl", ttl), options);
+  const lease = new Lease(client, terms, since, signal);
+
+  /** @param {unknown} error */
+  const report = (error) => client.log(`Parley could not give back the ${terms.what}.`, error);
+  // After `ttl` the lock is free anyway.
+  const release = () =>
+    client.request(
+      build("lock.release", name, { token: fence }),
+      { timeout: Math.min(timeout, Math.max(1, ttl)), until: client.closed },
+      STALE,
+    ).catch(report);
+  const prolong = async () => {
+    const request = build("lock.renew", name, { token: fence, ttl: keep });
+    const policy = { timeout, until: client.closed, changes: true };
+    const answer = await client.request(request, policy, STALE);
+    if (answer.status >= 300) throw new LeaseLost(answer.json.detail, answer);
+  };
+
+  let result;
+  try {
+    result = await body({
+      fence,
+      signal: lease.signal,
+      get lost() {
+        return lease.lost;
+      },
+      async commit(operations, options) {
+        if (lease.lost) throw lease.error();
+        try {
+          return await batch(client, operations, { signal, timeout, ...options }, terms.renewal);
+        } catch (error) {
+          if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
+          throw error;
+        }
+      },
+    });
+    if (lease.lost) throw lease.error(client.nodes.current);
+  } catch (error) {
+    // The functions of Node.js wrap the reason of a signal in an AbortError.
+    const isWrapped = error instanceof Error && error.name === "AbortError";
+    const failure = isWrapped && lease.signal.aborted ? lease.signal.reason : error;
+    lease.end();
+    await (keep > 0 ? prolong().catch(report) : release());
+    throw failure;
+  }
+  lease.end();
+  await (keep > 0 ? prolong() : release());
+  return result;
+}
+
+/**
+ * @param {Client} client
+ * @param {string} name
+ * @param {number} ttl
+ * @param {LockOptions} options
+ */
+async function acquire(client, name, ttl, { wait = Infinity, shared, signal, timeout }) {
+  const end = now() + checkSeconds("wait", wait);
+  /** @type {Set<string>} The owners of tries without an answer. Each try has its own. */
+  const unanswered = new Set();
+
+  /** @param {import("./client.js").Attempt} attempt */
+  async function take(attempt) {
+    if (unanswered.size > 0) {
+      const { json } = await client.ask({ ...attempt, wait: 0 }, build("lock.get", name));
+      // `fence` is that of the last owner. A share before it cannot be told, and runs out.
+      // Without a time of sending, the lease is renewed first, as the cluster demands here.
+      if (unanswered.delete(json.owners.at(-1))) return { fence: json.fence, sentAt: -Infinity };
+    }
+    const owner = uniqueId();
+    const lockType = shared ? "shared" : undefined;
+    const request = build("lock.acquire", name, { owner, ttl, lockType });
+    unanswered.add(owner);
+    const answer = await client.ask(attempt, request, [423]).catch((error) => {
+      if (error instanceof Miss && (error.refused || !attempt.sent)) unanswered.delete(owner);
+      throw error;
+    });
+    unanswered.delete(owner);
+    if (answer.status < 300) return { fence: answer.json.fence, sentAt: answer.sentAt };
+    if (now() < end || unanswered.has(answer.json.owners.at(-1))) return undefined;
+    throw refusal({ ...answer, json: { ...answer.json, detail: `${name} is held by others.` } });
+  }
+
+  for (let losses = 0;;) {
+    const grant = await client.persist({ signal, timeout, wait: Math.max(0, end - now()) }, take);
+    if (!grant) continue;
+    /** @type {number} */
+    const fence = grant.fence;
+    const renewal = build("lock.renew", name, { token: fence, ttl });
+    const terms = { what: `lock "${name}"`, seconds: ttl, renewal };
+    const since = await confirm(client, terms, grant.sentAt, { signal, timeout });
+    if (since !== undefined) return { fence, since, terms };
+    if (++losses >= 3 && now() >= end) {
+      throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
+    }
+  }
+}

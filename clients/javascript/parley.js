@@ -1,0 +1,161 @@
+// The face of the library. index.d.ts documents it.
+
+import { batch, call } from "./call.js";
+import { Client } from "./client.js";
+import { download, upload } from "./images.js";
+import { withLock } from "./lock.js";
+import { build, uniqueId } from "./request.js";
+import { listRooms, Room } from "./room.js";
+import { version } from "./routes.js";
+import { createCache, createRegisters } from "./values.js";
+import { Worker } from "./worker.js";
+
+/**
+ * @typedef {import("./index.js").CallOptions} CallOptions
+ * @typedef {import("./index.js").LockOptions} LockOptions
+ * @typedef {import("./index.js").Operation} Operation
+ * @typedef {import("./index.js").RouteOptions} RouteOptions
+ */
+
+export class Parley {
+  version = version;
+  #client;
+
+  /**
+   * @param {string | readonly string[]} [nodes]
+   * @param {import("./index.js").ParleyOptions} options
+   */
+  constructor(nodes, options = {}) {
+    this.#client = new Client(nodes, options);
+    this.cache = createCache(this.#client);
+    this.registers = createRegisters(this.#client);
+  }
+
+  get node() {
+    return this.#client.nodes.current;
+  }
+
+  /** @returns {readonly string[]} */
+  get nodes() {
+    return this.#client.nodes.list;
+  }
+
+  set nodes(nodes) {
+    this.#client.nodes.replace(nodes);
+  }
+
+  /**
+   * @param {string} id
+   * @param {string | RouteOptions} [name]
+   * @param {RouteOptions} options
+   */
+  call(id, name, options = {}) {
+    return typeof name === "object" && name !== null
+      ? call(this.#client, id, undefined, name)
+      : call(this.#client, id, name ?? undefined, options);
+  }
+
+  /**
+   * @param {string} id
+   * @param {string} [name]
+   * @param {import("./index.js").RouteParameters} [parameters]
+   * @returns {Operation}
+   */
+  operation(id, name, parameters) {
+    return build(id, name, parameters);
+  }
+
+  /**
+   * @param {readonly Operation[]} operations
+   * @param {CallOptions} options
+   */
+  batch(operations, options = {}) {
+    return batch(this.#client, operations, options);
+  }
+
+  /**
+   * @template T
+   * @param {string} name
+   * @param {LockOptions | ((lock: import("./index.js").Lock) => T)} first
+   * @param {LockOptions | ((lock: import("./index.js").Lock) => T)} [second]
+   */
+  lock(name, first, second) {
+    const [body, options] = typeof first === "function" ? [first, second] : [second, first];
+    if (typeof body !== "function" || typeof options === "function") {
+      return Promise.reject(new TypeError("lock needs one function to run."));
+    }
+    return this.#client.hold(withLock(this.#client, name, body, options ?? {}));
+  }
+
+  /**
+   * @param {string} queue
+   * @param {object} data
+   * @param {import("./index.js").SendOptions} options
+   * @returns {Promise<string>}
+   */
+  async send(queue, data, { signal, timeout, dedup, ...others } = {}) {
+    const parameters = { ...others, dedup: dedup || uniqueId(), body: data };
+    const request = build("queue.send", queue, parameters);
+    return (await this.#client.request(request, { signal, timeout, changes: true })).json.id;
+  }
+
+  /**
+   * @param {string} queue
+   * @param {(job: import("./index.js").Job) => unknown} handler
+   * @param {import("./index.js").WorkOptions} options
+   */
+  async work(queue, handler, options = {}) {
+    await this.#client.hold(new Worker(this.#client, queue, handler, options).run());
+  }
+
+  /**
+   * @param {string} name
+   * @param {import("./index.js").RoomOptions} options
+   */
+  room(name, options) {
+    return new Room(this.#client, name, options);
+  }
+
+  /** @param {CallOptions} options */
+  rooms(options = {}) {
+    return listRooms(this.#client, options);
+  }
+
+  /**
+   * @param {import("./images.js").Image} image
+   * @param {import("./index.js").UploadOptions} options
+   */
+  upload(image, options = {}) {
+    return upload(this.#client, image, options);
+  }
+
+  /**
+   * @param {string} id
+   * @param {CallOptions} options
+   */
+  async download(id, options = {}) {
+    return (await download(this.#client, id, options)).bytes;
+  }
+
+  /**
+   * @param {string} id
+   * @param {CallOptions} options
+   */
+  async downloadBlob(id, options = {}) {
+    const { bytes, type } = await download(this.#client, id, options);
+    return new Blob([bytes], { type });
+  }
+
+  /**
+   * @param {string} id
+   * @param {CallOptions} options
+   */
+  async deleteImage(id, { signal, timeout } = {}) {
+    const policy = { signal, timeout, changes: true };
+    await this.#client.request(build("image.delete", id), policy, [404]);
+  }
+
+  close() {
+    return this.#client.close();
+  }
+}

@@ -1,0 +1,67 @@
+// Makes HTTP requests from operation ids and the table of routes.
+
+import { routes } from "./routes.js";
+
+/**
+ * @typedef {object} Request
+ * @property {string} method
+ * @property {string} path with the query
+ * @property {Record<string, string>} headers
+ * @property {unknown} [body]
+ */
+
+/**
+ * @param {string} id
+ * @param {string} [name]
+ * @param {import("./index.js").RouteParameters} parameters
+ * @returns {Request}
+ */
+export function build(id, name, { body, ...parameters } = {}) {
+  if (!Object.hasOwn(routes, id)) throw new TypeError(`There is no operation "${id}".`);
+  const route = routes[id];
+  const query = [];
+  /** @type {Record<string, string>} */
+  const headers = {};
+  for (const [given, value] of Object.entries(parameters)) {
+    if (value === undefined || value === null) continue;
+    /** @param {string} known */
+    const matches = (known) => plain(known) === plain(given);
+    const inQuery = route.query.find(matches);
+    const header = [...route.headers, "Accept"].find(matches);
+    if (inQuery) {
+      query.push(`${inQuery}=${encodeURIComponent(String(value))}`);
+    } else if (header) {
+      const isVersion = header.startsWith("If-") && typeof value === "number";
+      headers[header] = isVersion ? `"${value}"` : String(value);
+    } else {
+      const known = [...route.query, ...route.headers].join(", ") || "none";
+      throw new TypeError(`${id} has no parameter "${given}". It has: ${known}.`);
+    }
+  }
+  if (name !== undefined && !route.path.includes("{")) throw new TypeError(`${id} takes no name.`);
+  const path = route.path.replace(/\{(\w+)\}/, (_, kind) =>
+    kind === "file" ? String(name).split("/").map(segment).join("/") : segment(name));
+  const search = query.length > 0 ? `?${query.join("&")}` : "";
+  return { method: route.method, path: path + search, headers, body };
+}
+
+/** @param {string} name */
+function plain(name) {
+  return name.replace(/[-_]/g, "").toLowerCase();
+}
+
+/** @param {unknown} name */
+function segment(name) {
+  // Browsers and proxies resolve "." and "..", even if they are percent-encoded.
+  if (typeof name !== "string" || ["", ".", ".."].includes(name)) {
+    throw new TypeError(`A name must be a text other than "", "." and "..", not "${name}".`);
+  }
+  return encodeURIComponent(name);
+}
+
+/** 128 random bits. Pages on plain http have no `crypto.randomUUID`, Node.js 18 no `crypto`. */
+export function uniqueId() {
+  const bytes = globalThis.crypto?.getRandomValues(new Uint8Array(16)) ??
+    Uint8Array.from({ length: 16 }, () => Math.random() * 256);
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}

@@ -1,0 +1,367 @@
+// A chat room. It joins again after a lost connection, and misses nothing that the room still has.
+
+import { Channel } from "./channel.js";
+import { describe, Miss, ParleyError, Unavailable } from "./errors.js";
+import { uniqueId } from "./request.js";
+import { backoff, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
+
+/**
+ * @typedef {import("./client.js").Client} Client
+ * @typedef {import("./client.js").Attempt} Attempt
+ * @typedef {import("./index.js").CallOptions} CallOptions
+ * @typedef {import("./index.js").Json} Json
+ * @typedef {import("./index.js").Message} Message
+ */
+
+/** Further messages are not kept. They are fetched again when the reader has caught up. */
+const MOST_UNREAD = 1000;
+
+/**
+ * @param {Client} client
+ * @param {CallOptions} options
+ * @returns {Promise<import("./index.js").RoomInfo[]>}
+ */
+export function listRooms(client, { signal, timeout }) {
+  return client.persist({ signal, timeout }, async (attempt) => {
+    const channel = new Channel(client, attempt.node);
+    onAbort(attempt.signal, () => channel.close());
+    await channel.open(attempt.signal, timeout);
+    const { rooms } = await channel.ask("discover_rooms", {}, attempt.signal);
+    return rooms.map((/** @type {Json} */ room) => ({
+      id: room.room_id,
+      name: room.room_name,
+      description: room.description ?? undefined,
+      creator: room.creator_id ?? "",
+      memberCount: room.member_count,
+    }));
+  });
+}
+
+export class Room {
+  /** @type {import("./index.js").RoomState} */
+  state = "connecting";
+  /** @type {readonly string[]} */
+  members = [];
+  /** @type {Error | undefined} */
+  error;
+  #client;
+  #options;
+  #life;
+  #changed = new Condition();
+  /** @type {string | undefined} */
+  #id;
+  /** @type {Channel | undefined} Set while the user is in the room. */
+  #channel;
+  #hasJoined = false;
+  #trouble = "no answer";
+  /** @type {Promise<unknown>} */
+  #lastSend = Promise.resolve();
+  /** @type {Message[]} */
+  #unread = [];
+  #isSkipping = false;
+  #hasGap = false;
+  /** The last message that was kept, or the place before the first. */
+  #since;
+  #epoch;
+
+  /**
+   * @param {Client} client
+   * @param {string} name
+   * @param {import("./index.js").RoomOptions} options
+   */
+  constructor(client, name, options) {
+    if (typeof name !== "string" || typeof options?.user !== "string") {
+      throw new TypeError('A room needs a name and a user, as in room("tea", {user: "ann"}).');
+    }
+    this.name = name;
+    this.#client = client;
+    this.#options = options;
+    this.#since = options.since;
+    this.#epoch = options.epoch;
+    this.#life = new Scope(options.signal, client.closing);
+    this.#life.defer(() => this.#end("closed"));
+    this.#stay().catch((error) => this.#end("closed", error));
+  }
+
+  /** @param {CallOptions} options */
+  async joined(options = {}) {
+    await this.#whenJoined(options, false, async () => {});
+  }
+
+  /**
+   * @param {string} content
+   * @param {CallOptions} options
+   * @returns {Promise<number>}
+   */
+  send(content, options = {}) {
+    const message = { content, client_message_id: uniqueId() };
+    // One at a time, or a message that needs a second try would be overtaken.
+    const earlier = this.#lastSend;
+    const sent = this.#whenJoined(options, true, async (channel, attempt) => {
+      return (await this.#ask(channel, "send_message", message, attempt)).sequence_number;
+    }, earlier);
+    this.#lastSend = sent.catch(() => {}).then(() => earlier);
+    return sent;
+  }
+
+  /** @param {CallOptions} options */
+  async delete(options = {}) {
+    try {
+      await this.#whenJoined(options, true, (channel, attempt) => {
+        return this.#ask(channel, "delete_room", {}, attempt);
+      });
+    } catch (error) {
+      // The news for all members can come before the answer, and ends the connection.
+      if (this.state !== "deleted") throw error;
+    }
+    this.#end("deleted");
+  }
+
+  close() {
+    this.#unread = [];
+    this.#end("closed");
+  }
+
+  async *[Symbol.asyncIterator]() {
+    const { signal } = this.#life;
+    try {
+      for (;;) {
+        await this.#changed.until(() => this.#unread.length > 0, signal);
+        const message = this.#unread.shift();
+        if (!message && signal.aborted) break;
+        if (this.#isSkipping && this.#unread.length === 0) this.#changed.notify();
+        if (message) yield message;
+      }
+      if (this.error) throw this.error;
+    } finally {
+      this.close();
+    }
+  }
+
+  /** Joins, and joins again, until the room ends. */
+  async #stay() {
+    const { signal } = this.#life;
+    const { timeout } = this.#options;
+    for (let failures = 0; !signal.aborted;) {
+      const began = now();
+      try {
+        const channel = await this.#client.persist({ signal, timeout }, (at) => this.#enter(at));
+        await this.#attend(channel);
+      } catch (error) {
+        // Only the first join gives up: then the address is probably wrong.
+        if (!(error instanceof Unavailable && this.#hasJoined)) throw error;
+      }
+      failures = now() - began < 5 ? failures + 1 : 0;
+      await sleep(backoff(failures), signal);
+    }
+  }
+
+  /** @param {Attempt} attempt */
+  async #enter({ node, signal }) {
+    /** @type {Channel} */
+    const channel = new Channel(this.#client, node, (type, data) => this.#on(type, data, channel));
+    const forget = onAbort(signal, () => channel.close());
+    try {
+      await channel.open(signal, this.#options.timeout);
+      this.#id ??= await this.#find(channel, signal);
+      await this.#join(channel, signal);
+    } catch (error) {
+      if (!signal.aborted) this.#trouble = describe(error);
+      throw error;
+    }
+    forget();
+    return channel;
+  }
+
+  /**
+   * Returns when the connection has ended.
+   * @param {Channel} channel
+   */
+  async #attend(channel) {
+    const forget = onAbort(this.#life.signal, () => channel.close());
+    try {
+      this.#channel = channel;
+      this.#become("joined");
+      for (;;) {
+        const hasCaughtUp = () => this.#isSkipping && this.#unread.length === 0;
+        await this.#changed.until(hasCaughtUp, channel.signal);
+        await this.#join(channel, channel.signal);
+      }
+    } catch (error) {
+      if (!(error instanceof Miss)) throw error;
+      if (!error.stay) this.#client.nodes.leave(channel.node);
+      this.#trouble = error.message;
+      this.#become("connecting");
+    } finally {
+      this.#channel = undefined;
+      forget();
+      channel.close();
+    }
+  }
+
+  /**
+   * @param {Channel} channel
+   * @param {AbortSignal} signal
+   * @returns {Promise<string>}
+   */
+  async #find(channel, signal) {
+    const { user, description, create = true } = this.#options;
+    // The list comes first: a token that may only read cannot create.
+    const { rooms, outdated } = await channel.ask("discover_rooms", {}, signal);
+    const found = rooms.find((/** @type {Json} */ room) => room.room_name === this.name);
+    if (outdated) throw new Miss("the node has no leader", { status: 503 });
+    if (found) return found.room_id;
+    if (!create) {
+      const { node } = channel;
+      throw new ParleyError(`There is no room "${this.name}".`, { status: 404, node });
+    }
+    try {
+      const wish = { room_name: this.name, creator_id: user, description };
+      return (await channel.ask("create_room", wish, signal)).room_id;
+    } catch (error) {
+      if (error instanceof ParleyError && error.answer?.room_id) return error.answer.room_id;
+      throw error;
+    }
+  }
+
+  /**
+   * @param {Channel} channel
+   * @param {AbortSignal} signal
+   */
+  async #join(channel, signal) {
+    const wish = {
+      room_id: this.#id,
+      username: this.#options.user,
+      since: this.#since,
+      epoch: this.#epoch,
+      limit: this.#hasJoined ? undefined : this.#options.history,
+    };
+    try {
+      await channel.ask("join_room", wish, signal);
+    } catch (error) {
+      if (error instanceof ParleyError && error.status === 404) this.#end("deleted");
+      throw error;
+    }
+  }
+
+  /**
+   * Runs `action` with a connection on which the user is in the room, again if need be.
+   * @template T
+   * @param {CallOptions} options
+   * @param {boolean} changes
+   * @param {(channel: Channel, attempt: Attempt) => Promise<T>} action
+   * @param {Promise<unknown>} [earlier] What must end first.
+   */
+  async #whenJoined({ signal, timeout = this.#options.timeout }, changes, action, earlier) {
+    const policy = { signal, timeout, changes, until: this.#life.signal, hasChannel: true };
+    try {
+      return await this.#client.persist(policy, async (attempt) => {
+        await race(earlier, attempt.signal);
+        const isUsable = () => this.#channel && !this.#channel.signal.aborted;
+        await this.#changed.until(isUsable, attempt.signal);
+        if (!this.#channel || attempt.signal.aborted) throw new Miss(this.#trouble);
+        return action(this.#channel, attempt);
+      });
+    } catch (error) {
+      if (!(error instanceof Unavailable)) throw error;
+      if (this.error) throw this.error;
+      if (this.state === "deleted") {
+        throw new ParleyError(`The room "${this.name}" was deleted.`, { status: 404 });
+      }
+      if (this.state !== "connecting") throw error;
+      throw new Unavailable(`Cannot join the room "${this.name}": ${this.#trouble}`, error);
+    }
+  }
+
+  /**
+   * @param {Channel} channel
+   * @param {string} type
+   * @param {object} fields
+   * @param {Attempt} attempt
+   */
+  async #ask(channel, type, fields, attempt) {
+    const data = { room_id: this.#id, username: this.#options.user, ...fields };
+    attempt.node = channel.node;
+    attempt.sent = true;
+    try {
+      return await channel.ask(type, data, attempt.signal);
+    } catch (error) {
+      // The node has no leader, or has forgotten the user: join again at the next one.
+      const mustMove = error instanceof Miss && error.status && !error.stay;
+      if (mustMove) channel.close(new Miss(error.message));
+      throw error;
+    }
+  }
+
+  /**
+   * @param {string} type
+   * @param {Json} data
+   * @param {Channel} channel
+   */
+  #on(type, data, channel) {
+    if (type === "new_message") {
+      this.#onMessage(data);
+    } else if (type === "join_room_success") {
+      this.#onJoined(data);
+    } else if (type === "member_left" && data.username === this.#options.user) {
+      channel.close(new Miss(`the user was removed: ${data.reason}`, { stay: true }));
+    } else if (type === "member_joined" || type === "member_left") {
+      const others = this.members.filter((member) => member !== data.username);
+      this.members = type === "member_joined" ? [...others, data.username] : others;
+      this.#tell();
+    } else if (type === "room_deleted") {
+      this.#end("deleted");
+    }
+  }
+
+  /** @param {Json} data */
+  #onJoined({ members, history_from: first, history_complete: isComplete, epoch = 0 }) {
+    const isRestored = this.#epoch !== undefined && this.#epoch !== epoch;
+    this.#hasGap ||= !isComplete || isRestored || first > (this.#since ?? first) + 1;
+    this.#since = first - 1;
+    this.#epoch = epoch;
+    this.#hasJoined = true;
+    this.#isSkipping = false;
+    this.members = members;
+  }
+
+  /** @param {Json} data */
+  #onMessage({ message_id: id, sequence_number: sequence, epoch = 0, ...data }) {
+    this.#isSkipping ||= this.#unread.length >= MOST_UNREAD;
+    if (this.#isSkipping) return;
+    const gap = this.#hasGap || epoch !== this.#epoch || sequence !== (this.#since ?? 0) + 1;
+    const { username, content, timestamp } = data;
+    this.#unread.push({ id, username, content, sequence, epoch, timestamp, gap });
+    this.#since = sequence;
+    this.#epoch = epoch;
+    this.#hasGap = false;
+    this.#changed.notify();
+  }
+
+  /** @param {import("./index.js").RoomState} state */
+  #become(state) {
+    if (this.state === "closed" || this.state === "deleted") return;
+    this.state = state;
+    this.#changed.notify();
+    this.#tell();
+  }
+
+  /**
+   * @param {"closed" | "deleted"} state
+   * @param {Error} [error]
+   */
+  #end(state, error) {
+    if (this.state === "closed" || this.state === "deleted") return;
+    this.error = error;
+    this.members = [];
+    this.#become(state);
+    this.#life.abort(new Miss("the room is closed", { stay: true }));
+  }
+
+  /** Calls the user's function later, so that it meets the room in a settled state. */
+  #tell() {
+    Promise.resolve().then(() => this.#options.onChange?.(this)).catch((error) => {
+      this.#client.log(`onChange of the room "${this.name}" failed.`, error);
+    });
+  }
+}

@@ -1,0 +1,114 @@
+// The cache and the registers.
+
+import { Conflict } from "./errors.js";
+import { build, uniqueId } from "./request.js";
+import { race } from "./time.js";
+
+/** @typedef {import("./client.js").Client} Client */
+
+/**
+ * @param {Client} client
+ * @returns {import("./index.js").Cache}
+ */
+export function createCache(client) {
+  /** @type {Map<string, Promise<import("./index.js").Json>>} */
+  const loads = new Map();
+
+  /** @type {import("./index.js").Cache} */
+  const cache = {
+    get: async (key, options) => (await cache.entry(key, options))?.data,
+
+    async entry(key, options) {
+      const found = await read(client, "cache.get", key, options);
+      return found && { data: found.data, version: found.version };
+    },
+
+    async set(key, data, { ttl, ...options } = {}) {
+      if (data === undefined) throw new TypeError(`The value for "${key}" is undefined.`);
+      return (await write(client, "cache.set", key, { body: { data }, ttl }, options)).version;
+    },
+
+    async delete(key, options = {}) {
+      await write(client, "cache.delete", key, {}, options, [404]);
+    },
+
+    async load(key, loader, { ttl, signal, timeout } = {}) {
+      const found = await cache.entry(key, { signal, timeout });
+      if (found) return found.data;
+      // The load has no signal: one caller that gives up must not end it for the others.
+      const load = loads.get(key) ??
+        fill(key, loader, { ttl, timeout }).finally(() => loads.delete(key));
+      loads.set(key, load);
+      return race(load, signal);
+    },
+  };
+
+  /**
+   * @param {string} key
+   * @param {() => unknown} loader
+   * @param {{ttl?: number, timeout?: number}} options
+   */
+  async function fill(key, loader, options) {
+    // Another load may have ended while the caller's read was on its way.
+    const found = await cache.entry(key, options);
+    if (found) return found.data;
+    const data = await loader();
+    if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
+    // It needs no Idempotency-Key: a second try meets the value of the first, and reads it.
+    const request = build("cache.set", key, { body: { data }, ttl: options.ttl, ifNoneMatch: "*" });
+    try {
+      return (await client.request(request, { ...options, changes: true })).json.new_data;
+    } catch (error) {
+      if (!(error instanceof Conflict)) throw error;
+      return (await cache.entry(key, options) ?? { data }).data;
+    }
+  }
+
+  return cache;
+}
+
+/**
+ * @param {Client} client
+ * @returns {import("./index.js").Registers}
+ */
+export function createRegisters(client) {
+  return {
+    async get(key, options) {
+      const found = await read(client, "register.get", key, options);
+      return found && { value: found.value, version: found.version };
+    },
+
+    async set(key, value, options = {}) {
+      return (await write(client, "register.set", key, { body: { value } }, options)).version;
+    },
+  };
+}
+
+/**
+ * @param {Client} client
+ * @param {string} id
+ * @param {string} key
+ * @param {import("./index.js").CallOptions} options
+ */
+async function read(client, id, key, { signal, timeout } = {}) {
+  const { status, json } = await client.request(build(id, key), { signal, timeout }, [404]);
+  return status === 404 ? undefined : json;
+}
+
+/**
+ * @param {Client} client
+ * @param {string} id
+ * @param {string} key
+ * @param {import("./index.js").RouteParameters} parameters
+ * @param {import("./index.js").WriteOptions} options
+ * @param {number[]} [expected]
+ */
+async function write(client, id, key, parameters, { version, signal, timeout }, expected) {
+  // Without a key, the second try of a conditional write would conflict with the first.
+  const condition = version === undefined ? {} : {
+    ...(version === 0 ? { ifNoneMatch: "*" } : { ifMatch: version }),
+    idempotencyKey: uniqueId(),
+  };
+  const request = build(id, key, { ...parameters, ...condition });
+  return (await client.request(request, { signal, timeout, changes: true }, expected)).json;
+}

@@ -1,0 +1,178 @@
+// Takes jobs from a queue and runs a handler for each.
+
+import { batch } from "./call.js";
+import { LONGEST_WAIT, TIME_TO_CLOSE } from "./client.js";
+import { LeaseLost, Unavailable } from "./errors.js";
+import { confirm, Lease, STALE } from "./lease.js";
+import { onTerminate } from "./platform.js";
+import { build } from "./request.js";
+import { after, checkSeconds, Condition, onAbort, race, Scope, sleep } from "./time.js";
+
+/** @typedef {{id: string, message: unknown, receipt: string, deliveries: number}} Delivery */
+
+/** A node hands out no more messages at once. */
+const MOST_AT_ONCE = 100;
+const LONGEST_DELAY = 300;
+
+export class Worker {
+  #client;
+  #queue;
+  #handler;
+  #concurrency;
+  #lease;
+  #grace;
+  #timeout;
+  #signal;
+  #running = 0;
+  #jobEnded = new Condition();
+  /** Aborted when the grace is over. */
+  #handlers = new Scope();
+  /** Aborted a moment later, when there is no more time to give jobs back. */
+  #requests = new Scope();
+
+  /**
+   * @param {import("./client.js").Client} client
+   * @param {string} queue
+   * @param {(job: import("./index.js").Job) => unknown} handler
+   * @param {import("./index.js").WorkOptions} options
+   */
+  constructor(client, queue, handler, options) {
+    const { concurrency = 1, lease = 30, grace = 25, timeout = client.timeout, signal } = options;
+    if (typeof handler !== "function") throw new TypeError("work needs a function to run.");
+    if (!Number.isInteger(concurrency) || concurrency < 1) {
+      throw new TypeError(`concurrency must be a whole number from 1, not ${concurrency}.`);
+    }
+    this.#client = client;
+    this.#queue = queue;
+    this.#handler = handler;
+    this.#concurrency = concurrency;
+    this.#lease = checkSeconds("lease", lease);
+    this.#grace = checkSeconds("grace", grace);
+    this.#timeout = timeout;
+    this.#signal = signal;
+  }
+
+  async run() {
+    const { closing } = this.#client;
+    closing.throwIfAborted();
+    const taking = new Scope(this.#signal, closing);
+    const stopHandlers = () => {
+      this.#handlers.abort(new LeaseLost("The worker stops, and gives the job back."));
+      this.#requests.defer(after(TIME_TO_CLOSE, () => this.#requests.abort("the worker stops")));
+    };
+    this.#requests.defer(onTerminate(() => taking.abort()));
+    this.#requests.defer(onAbort(closing, stopHandlers));
+    try {
+      await this.#take(taking.signal);
+    } catch (error) {
+      if (!taking.signal.aborted) throw error;
+    } finally {
+      taking.abort();
+      this.#requests.defer(after(this.#grace, stopHandlers));
+      await this.#jobEnded.until(() => this.#running === 0);
+      this.#requests.abort();
+    }
+  }
+
+  /** @param {AbortSignal} signal */
+  async #take(signal) {
+    // The first request does not wait: if it fails, the address is probably wrong.
+    for (let wait = 0; !signal.aborted; wait = LONGEST_WAIT) {
+      await this.#jobEnded.until(() => this.#running < this.#concurrency, signal);
+      const max = Math.min(MOST_AT_ONCE, this.#concurrency - this.#running);
+      const request = build("queue.receive", this.#queue, { max, visibility: this.#lease });
+      try {
+        // A message whose answer is lost comes again by itself.
+        const policy = { signal, wait, timeout: this.#timeout };
+        const { status, json, sentAt } = await this.#client.request(request, policy, [404]);
+        if (status === 404) continue;
+        for (const delivery of json.messages ?? [json]) this.#start(delivery, sentAt);
+      } catch (error) {
+        if (!(error instanceof Unavailable) || wait === 0 || signal.aborted) throw error;
+        this.#client.log(`Parley takes no jobs from "${this.#queue}", and keeps trying.`, error);
+        await sleep(1, signal);
+      }
+    }
+  }
+
+  /**
+   * @param {Delivery} delivery
+   * @param {number} sentAt
+   */
+  async #start(delivery, sentAt) {
+    const what = `job ${delivery.id} of "${this.#queue}"`;
+    this.#running += 1;
+    try {
+      await this.#process(what, delivery, sentAt);
+    } catch (error) {
+      this.#client.log(`Parley could not finish the ${what}. It may run again.`, error);
+    } finally {
+      this.#running -= 1;
+      this.#jobEnded.notify();
+    }
+  }
+
+  /**
+   * @param {string} what
+   * @param {Delivery} delivery
+   * @param {number} sentAt
+   */
+  async #process(what, { id, message, receipt, deliveries }, sentAt) {
+    const [client, queue, body] = [this.#client, this.#queue, { receipt }];
+    const policy = { timeout: this.#timeout, until: this.#requests.signal };
+    const renewal = build("queue.extend", queue, { body, visibility: this.#lease });
+    const acknowledgement = build("queue.ack", queue, { body });
+    const terms = { what, seconds: this.#lease, renewal };
+    const since = await confirm(client, terms, sentAt, policy);
+    if (since === undefined) return;
+    const lease = new Lease(client, terms, since, this.#handlers.signal);
+    let isCommitted = false;
+
+    /** @type {import("./index.js").Job["commit"]} */
+    const commit = async (operations, options) => {
+      if (lease.lost) throw lease.error();
+      try {
+        const limits = { timeout: this.#timeout, ...options };
+        const answers = await batch(client, operations, limits, acknowledgement);
+        isCommitted = true;
+        lease.settle();
+        return answers;
+      } catch (error) {
+        if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
+        throw error;
+      }
+    };
+    const job = {
+      id,
+      data: message,
+      deliveries,
+      signal: lease.signal,
+      get lost() {
+        return lease.lost;
+      },
+      /** @type {typeof commit} */
+      commit: (operations, options) => lease.ending = commit(operations, options),
+    };
+
+    let ending = acknowledgement;
+    try {
+      lease.signal.throwIfAborted();
+      await race(this.#handler(job), this.#handlers.signal);
+      // A handler that was told to stop may return with half of its work done.
+      if (!isCommitted && (lease.lost || lease.signal.aborted)) throw lease.signal.reason;
+    } catch (error) {
+      const isStopped = this.#handlers.signal.aborted || client.closing.aborted;
+      if (!isStopped) client.log(`The ${what} failed.`, error);
+      const delay = isStopped ? 0 : Math.min(LONGEST_DELAY, 2 ** (deliveries - 1));
+      ending = build("queue.nack", queue, { body, delay });
+    }
+    // The lease is kept meanwhile: the acknowledgement may need several tries.
+    const ended = isCommitted ? undefined : client.request(ending, policy, STALE);
+    lease.ending = ended;
+    try {
+      await ended;
+    } finally {
+      lease.end();
+    }
+  }
+}

@@ -1,0 +1,110 @@
+// Uses every service until SIGTERM, and prints what it was told. test_trial.py judges the lines.
+
+import { createHash, randomBytes, randomInt } from "node:crypto";
+import { writeSync } from "node:fs";
+import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Parley, ParleyError } from "parley-client";
+
+const name = process.argv[2];
+const parley = new Parley();
+const stop = new AbortController();
+const { signal } = stop;
+
+/** @param {object} line */
+function print(line) {
+  writeSync(1, `${JSON.stringify(line)}\n`);
+}
+
+/** @type {(loop: string, id: string, error: unknown) => void} */
+function report(loop, id, error) {
+  if (error === signal.reason) return;
+  if (error instanceof ParleyError) {
+    return print({ failed: loop, id, error: error.name, detail: error.message });
+  }
+  console.error(error);
+  process.exit(1);
+}
+
+/** @type {(loop: string, pause: number, step: (id: string) => Promise<void>) => Promise<void>} */
+async function repeat(loop, pause, step) {
+  for (let count = 1; !signal.aborted; count++) {
+    const id = `${name}-${count}`;
+    await step(id).catch((error) => report(loop, id, error));
+    await sleep(pause * 1000, undefined, { signal }).catch(() => {});
+  }
+}
+
+/** @param {string} id */
+async function send(id) {
+  await parley.send("trial", { id }, { attempts: 1000 });
+  print({ sent: id });
+}
+
+/** @param {import("parley-client").Job} job */
+async function handle(job) {
+  const { id } = job.data;
+  await sleep(id.endsWith("00") ? 4000 : 50);
+  try {
+    await job.commit([parley.operation("queue.send", "trial-done", { body: job.data })]);
+  } catch (error) {
+    report("work", id, error);
+    throw error;
+  }
+  print({ done: id });
+}
+
+function lock() {
+  return parley.lock("trial", { ttl: 3, wait: 10, signal }, async ({ fence, commit }) => {
+    const count = (await parley.cache.get("trial-count") ?? 0) + 1;
+    // Without the signal: a commit that SIGTERM cuts short would go unreported.
+    await commit([
+      parley.operation("cache.set", "trial-count", { body: { data: count } }),
+      parley.operation("queue.send", "trial-fences", { body: { fence, count } }),
+    ], { signal: undefined });
+    print({ locked: fence, count });
+  });
+}
+
+async function swap() {
+  const { data = 0, version = 0 } = await parley.cache.entry(`trial-${name}`) ?? {};
+  await parley.cache.set(`trial-${name}`, data + 1, { version });
+  print({ swapped: data + 1 });
+}
+
+let room = parley.room("trial", { user: name });
+
+/** @param {string} id */
+async function say(id) {
+  print({ said: id, sequence: await room.send(id) });
+}
+
+async function hear() {
+  // A room gives up only if its first join fails, so no message is heard twice.
+  if (room.state === "closed") room = parley.room("trial", { user: name });
+  for await (const { content, sequence, gap } of room) print({ heard: content, sequence, gap });
+}
+
+async function upload() {
+  const bytes = randomBytes(randomInt(1, 600_001));
+  const id = await parley.upload(bytes, { pieceSize: 128 << 10 });
+  print({ uploaded: id, sha256: createHash("sha256").update(bytes).digest("hex") });
+  if (!bytes.equals(await parley.download(id))) throw new Error(`image ${id} has other bytes`);
+}
+
+process.on("SIGTERM", () => {
+  stop.abort();
+  // Calls under way may finish, but several in a row could take longer than the judge waits.
+  sleep(30_000, undefined, { ref: false }).then(() => parley.close());
+});
+const hearing = repeat("hear", 0, hear);
+await Promise.all([
+  repeat("send", 0.5, send),
+  repeat("work", 0, () => parley.work("trial", handle, { concurrency: 4, lease: 3, signal })),
+  repeat("lock", 0.3, lock),
+  repeat("swap", 0.5, swap),
+  repeat("say", 1, say),
+  repeat("upload", 5, upload),
+]);
+await parley.close();
+await hearing;
