@@ -29,17 +29,13 @@ export async function call(client, id, name, { signal, timeout, ...parameters })
   const changes = !["GET", "HEAD"].includes(request.method) || id === "queue.take";
   const hasKey = routes[id].takesKey && wait === 0;
   if (hasKey) request.headers["Idempotency-Key"] ??= uniqueId();
-  if (request.body instanceof Uint8Array) {
-    Object.assign(request.headers, id.startsWith("image.") ? IMAGE_BYTES : {});
-  }
-  for (const end = now() + wait, policy = { signal, timeout, changes };;) {
+  if (id.startsWith("image.") && request.body) Object.assign(request.headers, IMAGE_BYTES);
+  const end = now() + wait;
+  for (;;) {
     const left = Math.max(0, end - now());
     const isLast = left <= LONGEST_WAIT;
-    const answer = await client.request(
-      request,
-      { ...policy, wait: left, once: changes && !hasKey },
-      isLast ? [] : [404, 423],
-    );
+    const policy = { signal, timeout, changes, wait: left, once: changes && !hasKey };
+    const answer = await client.request(request, policy, isLast ? [304] : [404, 423]);
     const isUnchanged = id === "lock.get" && answer.json?.index === Number(parameters.index);
     if (isLast || (answer.status < 300 && !isUnchanged)) return answer.json ?? answer.bytes;
   }

@@ -130,7 +130,11 @@ export class Client {
       bytes: encode(body),
     });
     const answer = { ...incoming, node: attempt.node, json: decode(incoming), sentAt };
-    if (answer.status < 300 || expected.includes(answer.status)) return answer;
+    // The 404 or the start page of another server must not pass for a missing value.
+    const isPage = answer.header("content-type")?.startsWith("text/html");
+    if (answer.status < 300 && !(isPage && headers.Accept === "application/json")) return answer;
+    const isBare = method === "HEAD" || answer.status === 304;
+    if (expected.includes(answer.status) && (answer.json || isBare)) return answer;
     throw miss(answer) ?? refusal(answer);
   }
 

@@ -67,7 +67,7 @@ export function refusal({ status, node, json }) {
   const inner = json?.answer;
   const detail = inner
     ? `Operation ${json.operation} could not be done, so none was: ${inner.detail}`
-    : json?.detail ?? `The answer has status ${status}.`;
+    : json?.detail ?? `Unexpected answer with status ${status}. Is this a Parley node?`;
   const Kind = kinds[inner?.status] ?? kinds[status] ?? ParleyError;
   return new Kind(detail, { status, node, answer: json });
 }

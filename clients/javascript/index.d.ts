@@ -98,7 +98,7 @@ export class Parley {
   /** Succeeds also if there is no such image. */
   deleteImage(id: string, options?: CallOptions): Promise<void>;
 
-  /** Ends all calls, rooms and workers, and gives back locks and jobs. Takes 2 s at most. */
+  /** Ends all calls, rooms and workers within 2 s. Frees each lock whose body ends by then. */
   close(): Promise<void>;
 }
 
@@ -176,7 +176,7 @@ export interface Job<T = Json> extends Leased {
 }
 
 export interface WorkOptions extends CallOptions {
-  /** Stops the worker as SIGTERM does: `work` returns and throws nothing. */
+  /** Stops the worker as SIGTERM does: `work` returns when the running jobs have ended. */
   signal?: AbortSignal;
   /** 1 if missing. */
   concurrency?: number;

@@ -52,7 +52,7 @@ export async function withLock(client, name, body, options) {
       async commit(operations, options) {
         if (lease.lost) throw lease.error();
         try {
-          return await batch(client, operations, { signal, timeout, ...options }, terms.renewal);
+          return await batch(client, operations, { timeout, ...options }, terms.renewal);
         } catch (error) {
           if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
           throw error;

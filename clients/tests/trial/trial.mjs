@@ -57,11 +57,10 @@ async function handle(job) {
 function lock() {
   return parley.lock("trial", { ttl: 3, wait: 10, signal }, async ({ fence, commit }) => {
     const count = (await parley.cache.get("trial-count") ?? 0) + 1;
-    // Without the signal: a commit that SIGTERM cuts short would go unreported.
     await commit([
       parley.operation("cache.set", "trial-count", { body: { data: count } }),
       parley.operation("queue.send", "trial-fences", { body: { fence, count } }),
-    ], { signal: undefined });
+    ]);
     print({ locked: fence, count });
   });
 }

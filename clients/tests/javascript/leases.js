@@ -1,0 +1,143 @@
+// Locks and workers, on healthy nodes.
+
+import assert from "node:assert/strict";
+import process from "node:process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { aborted, connect, fails, logged, name, order, proxy, until } from "./tools.js";
+
+const other = connect();
+const state = () => other.call("lock.get", name);
+const stats = () => other.call("queue.stats", name);
+
+export async function aLockExcludesOthersAndIsRenewed() {
+  const parley = connect();
+  /** @type {Promise<number> | undefined} */
+  let next;
+  const fence = await parley.lock(name, { ttl: 2 }, async (lock) => {
+    await fails(other.lock(name, () => {}, { wait: 0 }), "Locked", /held by others/);
+    // It waits for longer than its own lease and timeout.
+    next = other.lock(name, { ttl: 2, timeout: 2 }, (lock) => lock.lost ? 0 : lock.fence);
+    await sleep(2500);
+    await fails(other.lock(name, () => {}, { wait: 0.1 }), "Locked");
+    const write = parley.operation("cache.set", name, { body: { data: 1 }, ifNoneMatch: "*" });
+    assert.deepEqual((await lock.commit([write])).map((answer) => answer.new_data), [1]);
+    await fails(lock.commit([write]), "Conflict", /Operation 0/);
+    return lock.fence;
+  });
+  assert.ok(Number(await next) > fence);
+  await fails(parley.lock(name, () => Promise.reject(new RangeError("no"))), "RangeError");
+  assert.equal((await state()).status, "available");
+}
+
+export async function locksAreSharedAndKept() {
+  const shared = { shared: true, wait: 0 };
+  const inner = await other.lock(name, shared, () => other.lock(name, shared, state));
+  assert.equal(inner.owner_count, 2);
+  await other.lock(name, () => {}, { keep: 600 });
+  assert.ok((await state()).expires_in > 30);
+}
+
+export async function aLostLockIsNoticed() {
+  const parley = connect();
+  /** @param {number} token */
+  const steal = (token) => other.call("lock.release", name, { token });
+  const sleeper = parley.lock(name, { ttl: 2 }, async ({ fence, signal }) => {
+    await steal(fence);
+    await sleep(600_000, undefined, { signal });
+  });
+  await fails(sleeper, "LeaseLost");
+  const writer = parley.lock(name, async (lock) => {
+    await steal(lock.fence);
+    const write = parley.operation("cache.set", name, { body: { data: 1 } });
+    await fails(lock.commit([write]), "LeaseLost");
+    assert.ok(lock.lost);
+  });
+  await fails(writer, "LeaseLost");
+  assert.equal(await parley.cache.get(name), undefined);
+}
+
+export async function aBlockedEventLoopLearnsOfTheLoss() {
+  const body = (/** @type {{lost: boolean}} */ lock) => {
+    while (!lock.lost) continue;
+  };
+  await fails(other.lock(name, { ttl: 1 }, body), "LeaseLost", /not renewed in time/);
+}
+
+export async function aLockWhoseGrantWasLostIsFound() {
+  await order("lose", "lock acquired");
+  await connect(proxy).lock(name, { ttl: 3600, wait: 0 }, async ({ fence }) => {
+    assert.equal((await state()).fence, fence);
+  });
+  assert.equal(await order("lost"), 1);
+}
+
+export async function aWorkerTakesOnlyWhatItHasHandsFor() {
+  const stop = new AbortController();
+  for (let n = 0; n < 5; n++) await other.send(name, { n }, { priority: n, dedup: `${n}` });
+  await other.send(name, { n: 0 }, { dedup: "0" });
+  /** @type {number[]} */
+  const begun = [];
+  let mayEnd = false;
+  const working = connect().work(name, async ({ data }) => {
+    begun.push(data.n);
+    await until(() => mayEnd);
+  }, { concurrency: 2, signal: stop.signal });
+  await until(() => begun.length === 2);
+  assert.equal((await stats()).depth, 3);
+  mayEnd = true;
+  await until(() => begun.length === 5);
+  stop.abort();
+  await working;
+  const { depth, in_flight } = await stats();
+  assert.deepEqual([begun, depth, in_flight, logged], [[4, 3, 2, 1, 0], 0, 0, []]);
+}
+
+export async function aFailedJobComesAgainAndCommitsOnce() {
+  const [parley, stop] = [connect(proxy), new AbortController()];
+  const id = await parley.send(name, {});
+  await order("lose", "all done");
+  await parley.work(name, async (job) => {
+    if (job.deliveries === 1) throw new RangeError("no");
+    stop.abort();
+    await job.commit([parley.operation("queue.send", `${name}-done`, { body: { id: job.id } })]);
+  }, { signal: stop.signal });
+  assert.deepEqual(logged.map((error) => error.name), ["RangeError"]);
+  const { messages } = await parley.call("queue.receive", `${name}-done`, { max: 9 });
+  assert.deepEqual([messages.length, messages[0].message], [1, { id }]);
+  const { depth, in_flight, delayed } = await stats();
+  assert.equal(depth + in_flight + delayed, 0);
+}
+
+export async function sigtermKeepsLeasesAndGivesBackTheRest() {
+  for (const kind of ["slow", "endless"]) await other.send(name, { kind });
+  let begun = 0;
+  const working = connect().work(name, async ({ data }) => {
+    if (++begun === 2) process.kill(process.pid, "SIGTERM");
+    await (data.kind === "slow" ? sleep(2500) : new Promise(() => {}));
+  }, { concurrency: 2, lease: 2, grace: 4 });
+  await working;
+  const { messages } = await other.call("queue.receive", name, { max: 9 });
+  assert.deepEqual([messages.length, messages[0].message], [1, { kind: "endless" }]);
+  assert.deepEqual([begun, logged, process.listenerCount("SIGTERM")], [2, [], 0]);
+}
+
+export async function closeEndsEverything() {
+  const parley = connect();
+  await parley.send(name, {});
+  let begun = 0;
+  /** @param {{signal: AbortSignal}} held */
+  const hold = ({ signal }) => (begun++, aborted(signal));
+  const room = parley.room(name, { user: "ann" });
+  const tasks = [
+    parley.work(name, hold, { lease: 3600 }),
+    parley.lock(name, hold, { ttl: 3600 }),
+    fails(parley.call("queue.receive", `${name}-2`, { wait: 600 }), "OutcomeUnknown", /closed/),
+  ];
+  parley.lock(`${name}-2`, () => (begun++, new Promise(() => {})), { ttl: 3600 });
+  await until(() => begun === 3 && room.state === "joined");
+  await parley.close();
+  await Promise.all(tasks);
+  assert.deepEqual([(await stats()).depth, (await state()).status], [1, "available"]);
+  assert.equal(room.state, "closed");
+  await fails(parley.cache.get(name), "Unavailable", /closed/);
+}

@@ -1,0 +1,33 @@
+// Uses each service from a browser, and returns what it saw.
+
+import { Parley } from "../../javascript/index.js";
+
+/** @param {{nodes: string[], token: string}} cluster */
+export async function visit({ nodes, token }) {
+  const parley = new Parley(nodes, { token: () => token, shuffle: false });
+  const version = await parley.cache.set("page/1", "茶", { version: 0 });
+  const conflict = await parley.cache.set("page/1", 2, { version: version + 1 }).catch(String);
+  await parley.lock("page", ({ commit }) => {
+    return commit([parley.operation("queue.send", "page", { body: { n: 1 } })]);
+  });
+  let job;
+  const stop = new AbortController();
+  await parley.work("page", ({ data }) => (job = data, stop.abort()), { signal: stop.signal });
+
+  const room = parley.room("page", { user: "ann" });
+  await room.send("hello");
+  const heard = (await room[Symbol.asyncIterator]().next()).value.content;
+  const file = new File(["GIF89a".repeat(20_000)], "a.gif");
+  const image = await parley.downloadBlob(await parley.upload(file, { pieceSize: 32_768 }));
+  const seen = {
+    isSecureContext,
+    node: parley.node,
+    value: await parley.cache.get("page/1"),
+    conflict: String(conflict).split(":")[0],
+    job,
+    heard,
+    image: [image.type, await image.text() === await file.text()],
+  };
+  await parley.close();
+  return seen;
+}

@@ -1,0 +1,12 @@
+// Runs one case: node run.js FILE CASE. The process must end by itself, without a timer or a
+// socket left over.
+
+import process from "node:process";
+import { finish } from "./tools.js";
+
+process.on("warning", (/** @type {Error} */ warning) => {
+  throw warning;
+});
+const [file, name] = process.argv.slice(2);
+await (await import(`./${file}`))[name]();
+await finish();

@@ -1,0 +1,101 @@
+// What the cases share. test_javascript.py owns the nodes and a proxy in front of the first one.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:http";
+import process from "node:process";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Parley } from "../../javascript/index.js";
+
+/** @typedef {import("../../javascript/index.js").Json} Json */
+
+/** @type {string[]} */
+export const urls = process.env.PARLEY_HTTP_NODES.split(",");
+/** @type {string} */
+export const proxy = process.env.PROXY_URL;
+/** The name of the case, for its locks, queues and keys. */
+export const name = `js-${process.argv[3]}`;
+/** @type {Json[]} The errors that clients have logged. */
+export const logged = [];
+/** @type {(() => unknown)[]} */
+const cleanups = [];
+const input = createInterface({ input: process.stdin });
+const replies = input[Symbol.asyncIterator]();
+
+export async function finish() {
+  input.close();
+  for (const cleanup of cleanups) await cleanup();
+}
+
+/**
+ * @param {string | string[]} [nodes]
+ * @param {import("../../javascript/index.js").ParleyOptions} [options]
+ */
+export function connect(nodes, options) {
+  const log = (/** @type {string} */ _, /** @type {unknown} */ error) => logged.push(error);
+  const parley = new Parley(nodes, { shuffle: false, log, ...options });
+  cleanups.push(() => parley.close());
+  return parley;
+}
+
+/**
+ * Lets the Python side do something, such as `order("kill", 2)`.
+ * @param {unknown[]} words
+ */
+export async function order(...words) {
+  console.log(JSON.stringify(words));
+  return JSON.parse((await replies.next()).value);
+}
+
+/**
+ * Waits for a true result. The Python side ends a case that waits for too long.
+ * @param {() => unknown} condition
+ */
+export async function until(condition) {
+  while (!await condition()) await sleep(20);
+}
+
+/** @param {AbortSignal} signal */
+export function aborted(signal) {
+  return until(() => signal.aborted);
+}
+
+/**
+ * Checks that a promise fails with an error of this name, and returns the error.
+ * @param {Promise<unknown>} promise
+ * @param {string} kind
+ * @param {RegExp} [message]
+ * @returns {Promise<Json>}
+ */
+export async function fails(promise, kind, message = /./) {
+  await assert.rejects(promise, { name: kind, message });
+  return promise.catch((error) => error);
+}
+
+/**
+ * The next messages of a room. Unlike `break` in a loop, it leaves the room open.
+ * @param {import("../../javascript/index.js").Room} room
+ * @param {number} count
+ * @returns {Promise<import("../../javascript/index.js").Message[]>}
+ */
+export async function hear(room, count) {
+  const iterator = room[Symbol.asyncIterator]();
+  const messages = [];
+  while (messages.length < count) messages.push((await iterator.next()).value);
+  return messages;
+}
+
+/**
+ * A server in place of a node, for answers that real nodes seldom give.
+ * @param {(request: Json, response: Json) => void} answer
+ */
+export async function impostor(answer) {
+  const server = createServer(answer);
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+  const close = () => {
+    server.close();
+    server.closeAllConnections();
+  };
+  cleanups.push(close);
+  return { url: `http://127.0.0.1:${server.address().port}`, close };
+}

@@ -1,0 +1,32 @@
+// Never run: tsc checks that index.d.ts fits the implementation, and that programs fit index.d.ts.
+
+import * as declared from "parley-client";
+import * as errors from "../../javascript/errors.js";
+import { Parley } from "../../javascript/parley.js";
+import { version } from "../../javascript/routes.js";
+
+export const implemented: typeof declared = { ...errors, Parley, version };
+type Undeclared = Exclude<keyof Parley, keyof declared.Parley>;
+export const isComplete: [Undeclared] extends [never] ? true : Undeclared = true;
+
+export async function program(file: File, signal: AbortSignal): Promise<unknown[]> {
+  const parley = new declared.Parley(["a:8000"], { token: () => Promise.resolve("t") });
+  parley.nodes = "a:8000,b:8000";
+  const user: { id: number } = await parley.cache.load("user", () => Promise.resolve({ id: 7 }));
+  const fence: number = await parley.lock("report", (lock) => lock.fence, { wait: 0 });
+  const answers = await parley.lock("report", { ttl: 3 }, (lock) => {
+    return lock.commit([parley.operation("cache.set", "a", { body: { data: 1 }, ttl: 9 })]);
+  });
+  await parley.work<{ file: string }>("photos", (job) => job.data.file.length, { signal });
+  for await (const { gap } of parley.room("tea", { user: "ann" })) if (gap) break;
+  const id: string = await parley.upload(file, { progress: (done, total) => done / total });
+  const metrics = await parley.call<Uint8Array>("node.metrics", { accept: "text/plain" });
+
+  // @ts-expect-error: a value may be missing
+  const text: string = await parley.cache.get<string>("a");
+  // @ts-expect-error: a room needs a user
+  parley.room("tea", {});
+  // @ts-expect-error: a message is an object
+  await parley.send("photos", "cat.png");
+  return [user, fence, answers, metrics, text, URL.createObjectURL(await parley.downloadBlob(id))];
+}

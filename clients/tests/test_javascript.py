@@ -1,0 +1,121 @@
+"""The JavaScript library. The cases are the exported functions in javascript/; NODE runs them."""
+
+import contextlib
+import functools
+import http.server
+import json
+import os
+import re
+import shutil
+import subprocess
+import threading
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import sync_playwright
+
+from cluster import PROGRAMS, ROOT, Cluster, Proxy
+
+CASES = Path(__file__).parent / "javascript"
+
+
+def cases(*files: str) -> list[tuple[str, str]]:
+    pattern = re.compile(r"^export (?:async )?function (\w+)", re.MULTILINE)
+    return [(file, name) for file in files for name in pattern.findall((CASES / file).read_text())]
+
+
+def make_certificate(directory: Path) -> str:
+    command = "openssl req -x509 -newkey ed25519 -nodes -keyout key -out cert -subj /CN=test"
+    names = ["-addext", "subjectAltName=IP:127.0.0.1"]
+    subprocess.run([*command.split(), *names], cwd=directory, check=True, capture_output=True)
+    return str(directory)
+
+
+def backend_key(cluster: Cluster, backend: str) -> str:
+    command = [str(PROGRAMS / "parley"), "access", "key", backend]
+    return subprocess.check_output(command, env=cluster.settings, text=True).strip()
+
+
+def run(file: str, name: str, cluster: Cluster, directory: Path) -> None:
+    """Runs a case, and does what it orders on its standard output."""
+    with (
+        Proxy(cluster.url(1)) as proxy,
+        subprocess.Popen(
+            [os.environ.get("NODE", "node"), CASES / "run.js", file, name],
+            env={**cluster.environment, "PROXY_URL": proxy.url},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        ) as process,
+    ):
+        orders: dict[str, Callable[..., object]] = {
+            "kill": cluster.kill,
+            "start": cluster.start,
+            "pause": cluster.pause,
+            "resume": cluster.resume,
+            "key": lambda backend: backend_key(cluster, backend),
+            "lose": lambda mark, hang=False: proxy.lose(mark.encode(), hang),
+            "lost": lambda: proxy.lost,
+            "directory": lambda: str(directory),
+            "certificate": lambda: make_certificate(directory),
+        }
+        assert process.stdin and process.stdout
+        limit = threading.Timer(90, process.kill)
+        limit.start()
+        try:
+            for line in process.stdout:
+                order, *arguments = json.loads(line)
+                reply = json.dumps(orders[order](*arguments))
+                with contextlib.suppress(BrokenPipeError):
+                    os.write(process.stdin.fileno(), f"{reply}\n".encode())
+            assert process.wait() == 0, "the case failed or hung; see its standard error"
+        finally:
+            limit.cancel()
+            process.kill()
+
+
+@pytest.mark.parametrize(("file", "name"), cases("calls.js", "leases.js", "rooms.js"))
+def test_with_shared_nodes(file: str, name: str, cluster: Cluster, tmp_path: Path) -> None:
+    run(file, name, cluster, tmp_path)
+
+
+@pytest.mark.parametrize(("file", "name"), cases("faults.js"))
+def test_with_own_nodes(file: str, name: str, tmp_path: Path) -> None:
+    with Cluster(tmp_path / "cluster", ACCESS="closed", HISTORY_COUNT="5") as cluster:
+        run(file, name, cluster, tmp_path)
+
+
+def test_a_page_on_plain_http_uses_every_service(closed_cluster: Cluster) -> None:
+    closed_cluster.kill(1)
+    files = functools.partial(http.server.SimpleHTTPRequestHandler, directory=ROOT / "clients")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), files) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            with sync_playwright() as playwright:
+                # A page from 127.0.0.1 would count as secure, and have all of `crypto`.
+                browser = playwright.chromium.launch(
+                    executable_path=shutil.which("chromium"),
+                    args=["--host-resolver-rules=MAP page.test 127.0.0.1", "--no-proxy-server"],
+                )
+                page = browser.new_page()
+                page.goto(f"http://page.test:{server.server_port}/tests/javascript/")
+                seen = page.evaluate(
+                    "async (cluster) => (await import('/tests/javascript/page.js')).visit(cluster)",
+                    {"nodes": closed_cluster.urls, "token": closed_cluster.access},
+                )
+        finally:
+            server.shutdown()
+    assert seen.pop("node") in closed_cluster.urls[1:]
+    assert seen == {
+        "isSecureContext": False,
+        "value": "茶",
+        "conflict": "Conflict",
+        "job": {"n": 1},
+        "heard": "hello",
+        "image": ["image/gif", True],
+    }
+
+
+def test_the_types_fit_the_implementation_and_its_users() -> None:
+    subprocess.run(["tsc", "--project", ROOT / "clients/javascript"], check=True, timeout=300)
