@@ -1,0 +1,77 @@
+// The token of this tab. It is kept in sessionStorage only, and never stays in the address.
+
+import { ParleyError } from "../javascript/index.js";
+
+export const access = Object.assign(new EventTarget(), {
+  token: stored("token"),
+  /**
+   * Why the nodes refuse all requests. Nothing is asked until there is another token, because
+   * the nodes count and log refusals.
+   * @type {string | undefined}
+   */
+  refusal: undefined,
+});
+
+/** @param {string} key */
+export function stored(key) {
+  try {
+    return sessionStorage.getItem(key) ?? "";
+  } catch {
+    return "";
+  }
+}
+
+/**
+ * @param {string} key
+ * @param {string} value Empty to remove it.
+ */
+export function store(key, value) {
+  try {
+    if (value) sessionStorage.setItem(key, value);
+    else sessionStorage.removeItem(key);
+  } catch {
+    // The browser is set to store nothing. The value lasts until the page is loaded again.
+  }
+}
+
+/** @param {string} token Empty to forget it. */
+export function useToken(token) {
+  access.token = token;
+  access.refusal = undefined;
+  store("token", token);
+  access.dispatchEvent(new Event("token"));
+}
+
+/** Takes `#token=eyJ...` or `#eyJ...` out of the address. Returns false if there is none. */
+export function takeTokenFromAddress() {
+  const found = location.hash.match(/^#token=([\w.-]+)|^#([\w-]+\.[\w-]+\.[\w-]+)$/);
+  if (!found) return false;
+  history.replaceState(null, "", location.pathname + location.search);
+  useToken(found[1] ?? found[2]);
+  return true;
+}
+
+/** The user that the token names, or "". The nodes verify it. */
+export function tokenUser() {
+  try {
+    const text = atob(access.token.split(".")[1].replaceAll("-", "+").replaceAll("_", "/"));
+    const bytes = Uint8Array.from(text, (character) => character.charCodeAt(0));
+    return String(JSON.parse(new TextDecoder().decode(bytes)).sub ?? "");
+  } catch {
+    return "";
+  }
+}
+
+/** @param {unknown} error */
+export const statusOf = (error) => (error instanceof ParleyError ? error.status : undefined);
+
+/**
+ * Asks for a token if that is why a request failed.
+ * @param {unknown} error
+ * @param {string} token The one that was sent. A late refusal of an earlier token does not count.
+ */
+export function noteFailure(error, token = access.token) {
+  if (!(error instanceof ParleyError) || error.status !== 401 || token !== access.token) return;
+  access.refusal = error.detail;
+  access.dispatchEvent(new Event("refusal"));
+}

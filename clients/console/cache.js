@@ -1,0 +1,147 @@
+// The keys of the cache, and the value of one key.
+
+import { statusOf } from "./access.js";
+import { h } from "./dom.js";
+import { bytes, duration } from "./format.js";
+import { parley, read } from "./nodes.js";
+import { action, confirmed, link, typed } from "./page.js";
+import {
+  card, empty, field, listCard, longText, nodeOption, readPage, table, tiles,
+} from "./parts.js";
+
+/**
+ * @typedef {import("./page.js").Route} Route
+ * @typedef {{key: string, version: number, bytes: number, expires_in: number | null}} Entry
+ * @typedef {Entry & {text: string}} Value
+ */
+
+/** @param {Route} route */
+export const cacheView = (route) => (route.name ? oneValue(route.name) : allKeys(route));
+
+/** @param {Entry} entry */
+const expiry = (entry) => (entry.expires_in === null ? "never" : duration(entry.expires_in));
+
+/**
+ * @param {Route} route
+ * @returns {import("./page.js").View<import("./parts.js").Page<Entry>>}
+ */
+function allKeys(route) {
+  /** @param {Entry} entry */
+  const row = (entry) => ({
+    key: entry.key,
+    cells: [
+      h("a", { href: link("cache", entry.key) }, entry.key),
+      bytes(entry.bytes),
+      entry.version,
+      expiry(entry),
+    ],
+  });
+  return {
+    title: "Cache",
+    load: (signal) => readPage({ id: "cache.list", items: "values", key: "key" }, route, signal),
+    draw: (page) => [
+      card("Set a value", null, writeForm()),
+      listCard("Keys", route, page,
+        table(["Key", "#Size", "#Version", "#Expires in"], page.items.map(row)),
+        empty("The cache is empty", "Set a value above, or from a shell:",
+          `parley cache set greeting hello --ttl 60s ${nodeOption()}`)),
+    ],
+  };
+}
+
+/**
+ * Only the list has the size and the expiry of a value.
+ * @param {string} key
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Entry | undefined>}
+ */
+async function listed(key, signal) {
+  const { values: [first] } = await read("cache.list", undefined, { after: key, signal });
+  return first?.key === key ? first : undefined;
+}
+
+/**
+ * @param {string} key
+ * @returns {import("./page.js").View<Value | null>}
+ */
+function oneValue(key) {
+  /** @type {Value | null} */
+  let value = null;
+  return {
+    title: key,
+    async load(signal) {
+      const entry = await listed(key, signal);
+      if (!entry) return null;
+      // A value may have 1 MiB, so it is read again only after a change.
+      if (value?.version === entry.version) return value = { ...value, ...entry };
+      try {
+        const { data, version } = await read("cache.get", key, { signal });
+        return value = { ...entry, version, text: JSON.stringify(data, null, 2) };
+      } catch (error) {
+        if (statusOf(error) === 404) return null;
+        throw error;
+      }
+    },
+    draw: (value) => [
+      value && tiles([
+        ["Version", value.version],
+        ["Size", bytes(value.bytes)],
+        ["Expires in", expiry(value)],
+      ]),
+      card("Value",
+        value && h("button.danger", { onclick: action(() => remove(value)) }, "Delete the value"),
+        value
+          ? longText(value.text, "Value")
+          : empty("This key has no value", "It was never set, was deleted, or has expired.")),
+      card("Set a value", null, writeForm(key)),
+    ],
+  };
+}
+
+/** @param {string} [key] */
+const writeForm = (key) =>
+  h("form.row", { onsubmit: action((form) => write(key ?? typed(form, "key"), form)) },
+    !key && field("Key", { name: "key", required: true, autocapitalize: "off" }),
+    field("Value, as JSON or text", { name: "value", class: "code", required: true }),
+    field("Seconds to live", {
+      name: "ttl", type: "number", min: 0.1, step: "any", placeholder: "for ever",
+    }),
+    h("button.solid", {}, "Set"));
+
+/**
+ * @param {string} key
+ * @param {HTMLFormElement} form
+ */
+async function write(key, form) {
+  const old = await listed(key);
+  if (old && !await confirmed(`Replace ${key}?`, "Its present value is lost.", "Replace")) return;
+  await parley.call("cache.set", key, {
+    body: new TextEncoder().encode(`{"data":${asJSON(typed(form, "value"))}}`),
+    ttl: typed(form, "ttl") || undefined,
+    // The write fails if somebody else has written since.
+    ...(old ? { ifMatch: `"${old.version}"` } : { ifNoneMatch: "*" }),
+  });
+  form.reset();
+  return `Set ${key}.`;
+}
+
+/**
+ * JSON stays as it was typed, so that numbers keep their digits. Anything else is a text.
+ * @param {string} text
+ */
+function asJSON(text) {
+  try {
+    JSON.parse(text);
+    return text;
+  } catch {
+    return JSON.stringify(text);
+  }
+}
+
+/** @param {Entry} entry */
+async function remove({ key, version }) {
+  if (!await confirmed(`Delete ${key}?`, "Its value is gone for good.", "Delete")) return;
+  await parley.cache.delete(key, { version });
+  location.hash = link("cache");
+  return `Deleted ${key}.`;
+}

@@ -1,0 +1,214 @@
+// The list of rooms, and one room with its members and history.
+
+import { statusOf, store, stored, tokenUser } from "./access.js";
+import { Conversation } from "./conversation.js";
+import { element, h } from "./dom.js";
+import { number } from "./format.js";
+import { discountRequest, parley } from "./nodes.js";
+import { action, link, reason, typed } from "./page.js";
+import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.js";
+
+/**
+ * @typedef {import("./page.js").Route} Route
+ * @typedef {import("../javascript/index.js").RoomInfo} RoomInfo
+ * @typedef {import("../javascript/index.js").Message} Message
+ */
+
+const ROOMS_A_PAGE = 50;
+const MEMBERS_SHOWN = 100;
+
+let chosenName = stored("user");
+/** The room that the form has named. An address alone creates no room. */
+let roomToCreate = "";
+
+const userName = () => tokenUser() || chosenName;
+
+/** @param {Route} route */
+export const chatView = (route) => (route.name ? oneRoom(route) : allRooms(route));
+
+/** @param {string} [room] Missing if the form asks for it. */
+function joinForm(room) {
+  const onsubmit = action((form) => {
+    if (!tokenUser()) store("user", chosenName = typed(form, "user").trim());
+    if (!room) location.hash = link("chat", roomToCreate = typed(form, "room").trim());
+  });
+  const name = { required: true, maxlength: 100, pattern: String.raw`.*\S.*` };
+  return h("form.row", { onsubmit },
+    field("Your name", { ...name, name: "user", value: userName(), readonly: tokenUser() !== "" }),
+    !room && field("Room", { ...name, name: "room" }),
+    h("button.solid", {}, "Join"));
+}
+
+/**
+ * @param {Route} route
+ * @returns {import("./page.js").View<import("./parts.js").Page<RoomInfo>>}
+ */
+function allRooms(route) {
+  const [prefix, from] = [route.query.get("prefix") ?? "", route.query.get("from") ?? ""];
+  /** @param {RoomInfo} room */
+  const row = (room) => ({
+    key: room.id,
+    cells: [
+      h("a", { href: link("chat", room.name) }, room.name),
+      room.description || "–",
+      room.creator,
+      number(room.memberCount),
+    ],
+  });
+  return {
+    title: "Chat",
+    // The list may have 1 MB, and other clusters are asked for it too.
+    interval: 5,
+    // Not cancelled: browsers log a warning about a WebSocket that is closed while it connects.
+    async load() {
+      discountRequest();
+      const rooms = (await parley.rooms())
+        .filter(({ name }) => name.startsWith(prefix) && name >= from)
+        .sort((a, b) => (a.name < b.name ? -1 : 1));
+      return { items: rooms.slice(0, ROOMS_A_PAGE), next: rooms[ROOMS_A_PAGE]?.name ?? "" };
+    },
+    draw: (page) => [
+      card("Join a room", "It is created if it does not exist", joinForm()),
+      listCard("Rooms", route, page,
+        table(["Room", "Description", "Created by", "#Members"], page.items.map(row)),
+        empty("There are no rooms", "Join one above, or from a terminal:",
+          `parley chat --user ann --room tea ${nodeOption()}`)),
+    ],
+  };
+}
+
+/**
+ * @param {Route} route
+ * @returns {import("./page.js").View<Conversation | null>}
+ */
+function oneRoom({ name }) {
+  /** @type {Conversation | null} */
+  let talk = null;
+  return {
+    title: name,
+    load() {
+      if (userName() && talk?.user !== userName()) {
+        talk?.leave();
+        talk = new Conversation(name, userName());
+        talk.join(roomToCreate === name);
+        roomToCreate = "";
+      }
+      talk?.resume();
+      return Promise.resolve(talk);
+    },
+    draw: (talk) => (talk ? room(talk) : card("Join this room", null, joinForm(name))),
+    close: () => talk?.leave(),
+  };
+}
+
+/** @param {Conversation} talk */
+function room(talk) {
+  const { state, error } = talk.room ?? {};
+  const members = talk.room?.members ?? [];
+  if (statusOf(error) === 404 && talk.messages.length === 0) {
+    return card("Join this room",
+      h("button.solid", { onclick: () => talk.join(true) }, "Create the room"),
+      empty("There is no such room", "You can create it."));
+  }
+  const isOver = state === "deleted" || (state === "closed" && statusOf(error) !== 401);
+  const standing = state === "joined"
+    ? badge(`joined as ${talk.user}`, "good")
+    : badge(state ?? "", state === "connecting" ? "warn" : "bad");
+  const onsubmit = action((form) => {
+    if (typed(form, "text").trim()) talk.say(typed(form, "text"));
+    form.reset();
+    element("log").scrollTop = 0;
+  });
+  return h("div.room", {},
+    card("Messages", h("span", { role: "status" }, standing),
+      log(talk),
+      isOver
+        ? h("p.problem", { role: "alert" }, error ? reason(error) : "The room was deleted.")
+        : h("form.row", { onsubmit },
+          h("input", {
+            name: "text",
+            "aria-label": "Message",
+            placeholder: `Write to ${talk.name}`,
+            maxlength: 5000,
+            autocomplete: "off",
+          }),
+          h("button.solid", {}, "Send"))),
+    card("Members", number(members.length),
+      h("ul.members", {}, [...new Set(members)].slice(0, MEMBERS_SHOWN).map((name) =>
+        h("li", { key: name }, avatar(name), name))),
+      members.length > MEMBERS_SHOWN &&
+        h("p.note", {}, `and ${number(members.length - MEMBERS_SHOWN)} more`)));
+}
+
+/**
+ * The style sheet keeps the log at its end, unless the user has scrolled up.
+ * @param {Conversation} talk
+ */
+function log(talk) {
+  const { messages } = talk;
+  const isNew = messages.length + talk.unsent.length === 0 && talk.room?.state === "joined";
+  return h("div.log", { id: "log", role: "log", "aria-label": "Messages", tabindex: 0 },
+    h("div", {},
+      talk.canGoBack &&
+        h("button.earlier", { onclick: () => talk.goBack() }, "Show earlier messages"),
+      isNew && empty("No messages yet", "Write the first one."),
+      messages.map(describeOnce),
+      talk.unsent.map((line) => unsentLine(talk, line))));
+}
+
+const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
+const calendar = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "short" });
+
+/** @type {WeakMap<Message, import("./dom.js").Description>} */
+const described = new WeakMap();
+
+/**
+ * A busy room is drawn in every frame. `render` skips a description that it has drawn before.
+ * @param {Message} message
+ */
+function describeOnce(message) {
+  if (!described.has(message)) described.set(message, describe(message));
+  return described.get(message);
+}
+
+/** @param {Message} message */
+function describe({ id, username, content, timestamp, gap }) {
+  const time = new Date(timestamp);
+  const format = time.toDateString() === new Date().toDateString() ? clock : calendar;
+  return h("div", { key: id },
+    gap && h("p.gap", {}, "Messages before this one are no longer kept."),
+    said(username,
+      // Another cluster may send any text as the time.
+      h("time", {}, Number.isNaN(time.getTime()) ? timestamp : format.format(time)),
+      content));
+}
+
+/**
+ * @param {Conversation} talk
+ * @param {import("./conversation.js").Line} line
+ */
+const unsentLine = (talk, line) =>
+  h("div.unsent", { key: line.key },
+    said(talk.user, h("span.note", {}, line.error ? "not confirmed" : "sending …"), line.text),
+    line.error && h("div.buttons", {},
+      h("span.problem", {}, line.error),
+      talk.room?.state === "joined" &&
+        h("button.small", { onclick: () => void talk.send(line) }, "Send again"),
+      h("button.small", { onclick: () => talk.discard(line) }, "Discard")));
+
+/**
+ * @param {string} name
+ * @param {import("./dom.js").Content} note
+ * @param {string} text
+ */
+const said = (name, note, text) =>
+  h("div.message", {},
+    avatar(name),
+    h("div", {}, h("b", {}, h("bdi", {}, name)), " ", note, h("p", { dir: "auto" }, text)));
+
+/** @param {string} name */
+function avatar(name) {
+  const initial = [...name][0]?.toUpperCase();
+  const hue = (name.codePointAt(0) ?? 0) % 4;
+  return h("span.avatar", { class: `hue${hue}`, "aria-hidden": "true", "data-initial": initial });
+}

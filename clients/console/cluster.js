@@ -1,0 +1,120 @@
+// The cluster: its members and links, its load, and the details of one node.
+
+import { ParleyError } from "../javascript/index.js";
+import { chart } from "./chart.js";
+import { h } from "./dom.js";
+import { bytes, counted, duration, number } from "./format.js";
+import { latency, recent } from "./metrics.js";
+import { addresses, answering } from "./nodes.js";
+import { link } from "./page.js";
+import { badge, card, empty, longText, table, tiles } from "./parts.js";
+import { picture, readTopology } from "./topology.js";
+
+/** @typedef {import("./topology.js").Topology} Topology */
+/** @typedef {import("./metrics.js").Rates} Rates */
+
+/**
+ * The page asks the nodes all the time, so this view sends no requests of its own.
+ * @param {import("./page.js").Route} route
+ * @returns {import("./page.js").View<Topology>}
+ */
+export function clusterView({ name }) {
+  return {
+    title: name || "Cluster",
+    load() {
+      const topology = readTopology();
+      if (topology.members.length === 0 && addresses.some((each) => each.isForbidden)) {
+        const detail = "The status of the nodes needs the right to read node*:.";
+        return Promise.reject(new ParleyError(detail, { status: 403 }));
+      }
+      return Promise.resolve(topology);
+    },
+    draw: (topology) => (name ? details(name) : overview(topology)),
+  };
+}
+
+/** @param {Topology} topology */
+function overview(topology) {
+  const now = recent();
+  const leader = topology.members.find((member) => member.isLeader);
+  const summary = leader ? `${leader.name} leads in term ${topology.term}` : "No known leader";
+  const obstacle = leader?.status?.change_waits;
+  return [
+    obstacle && h("p.notice.warn", {}, h("b", {}, "A change of members waits: "), obstacle, "."),
+    h("div.overview", {},
+      card("Members", summary, picture(topology, (now?.entries ?? 0) >= 1)),
+      throughput(now),
+      latencies(now)),
+    totals(now),
+    card("Nodes", "Lag counts the committed entries that a node has not applied",
+      nodeTable(topology)),
+  ];
+}
+
+/** @param {Rates | undefined} now */
+const throughput = (now) =>
+  card("Throughput",
+    h("span.reading", {}, h("b", { id: "throughput" }, number(now?.requests)), " requests/s"),
+    chart("Requests a second", [(rates) => rates.requests], number, 10));
+
+/** @param {Rates | undefined} now */
+const latencies = (now) =>
+  card("HTTP latency",
+    [
+      h("span.reading.line0", {},
+        h("b", { id: "median" }, duration(now && latency(now, 0.5))), " median"),
+      h("span.reading.line1", {}, h("b", {}, duration(now && latency(now, 0.99))), " p99"),
+    ],
+    chart("Median and 99th percentile of the latency",
+      [(rates) => latency(rates, 0.5), (rates) => latency(rates, 0.99)], duration, 0.001));
+
+/** @param {Rates | undefined} now */
+function totals(now) {
+  /** @param {string} name */
+  const all = (name) => answering().flatMap(({ meter }) => meter.figures.get(name) ?? []);
+  const [limit] = all("state_limit_bytes");
+  return tiles([
+    ["Log entries", number(now?.entries), "a second"],
+    ["Chat deliveries", number(now?.deliveries), "a second"],
+    ["Connections", number(all("connections").reduce((a, b) => a + b, 0)), "open"],
+    ["Replicated state", bytes(all("state_bytes")[0]), limit > 0 && `of ${bytes(limit)}`],
+  ]);
+}
+
+/** @param {Topology} topology */
+const nodeTable = ({ members }) =>
+  table(
+    ["Node", "State", "Address", "#Lag", "#Applied", "#Requests/s", "#Memory"],
+    members.map(({ name, state, mood, lag, status, address, missingImages }) => {
+      const meter = status && address?.meter;
+      return {
+        key: name,
+        cells: [
+          h("a", { href: link("cluster", name) }, name),
+          [
+            badge(state, mood),
+            missingImages > 0 && badge(`lacks ${counted(missingImages, "image")}`, "warn"),
+          ],
+          address ? h("a.quiet", { href: address.url }, new URL(address.url).host) : "–",
+          number(lag),
+          number(status?.applied_index),
+          number(meter?.rates?.requests),
+          bytes(meter?.figures.get("memory_bytes")),
+        ],
+      };
+    }),
+  );
+
+/** @param {string} name */
+function details(name) {
+  const address = answering().find((each) => each.name === name);
+  if (!address?.status) {
+    return card("Status", null,
+      empty(`This browser does not reach ${name}`, "Ask from a server:", "parley doctor"));
+  }
+  return [
+    card("Status", h("a", { href: `${address.url}/openapi.yaml` }, "The HTTP routes"),
+      longText(JSON.stringify(address.status, null, 2), "Status")),
+    card("Metrics", null, longText(address.meter.text, "Metrics")),
+  ];
+}

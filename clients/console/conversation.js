@@ -1,0 +1,132 @@
+// One user's stay in a room: the messages that are shown, and the lines on their way.
+
+import { access, noteFailure, statusOf } from "./access.js";
+import { parley } from "./nodes.js";
+import { reason, redraw } from "./page.js";
+
+/**
+ * @typedef {import("../javascript/index.js").Message} Message
+ * @typedef {{key: number, text: string, error?: string, isRefused?: boolean}} Line
+ */
+
+/** The nodes recognise a repeated line for ten minutes. */
+const PATIENCE = 540;
+
+/** How many messages come first, and with each step back. */
+const STEP = 100;
+const MOST_MESSAGES = 2000;
+
+let unsentCount = 0;
+
+addEventListener("beforeunload", (event) => {
+  if (unsentCount > 0) event.preventDefault();
+});
+
+export class Conversation {
+  /** @type {Message[]} */
+  messages = [];
+  /** @type {Line[]} */
+  unsent = [];
+  /** @type {import("../javascript/index.js").Room | undefined} */
+  room;
+  #lineCount = 0;
+  #token = "";
+  #isLeft = false;
+
+  /**
+   * @param {string} name
+   * @param {string} user
+   */
+  constructor(name, user) {
+    this.name = name;
+    this.user = user;
+  }
+
+  /** Joins, after the last message that is shown. The library reconnects by itself. */
+  join(create = false) {
+    const last = this.messages.at(-1);
+    this.#listen(last ? { since: last.sequence, epoch: last.epoch } : { history: STEP, create });
+  }
+
+  /** Going back joins anew, which would lose the lines on their way. */
+  get canGoBack() {
+    const [first] = this.messages;
+    const fits = this.messages.length + STEP <= MOST_MESSAGES;
+    return first?.sequence > 1 && !first.gap && fits && this.unsent.length === 0;
+  }
+
+  goBack() {
+    const [{ sequence, epoch }] = this.messages;
+    this.#listen({ since: Math.max(0, sequence - 1 - STEP), epoch });
+  }
+
+  /** @param {Partial<import("../javascript/index.js").RoomOptions>} start */
+  async #listen(start) {
+    this.room?.close();
+    const token = this.#token = access.token;
+    const options = { user: this.user, create: false, timeout: PATIENCE, onChange: redraw };
+    const room = this.room = parley.room(this.name, { ...options, ...start });
+    for (const line of this.unsent) if (line.isRefused) this.send(line);
+    try {
+      for await (const message of room) this.#add(message);
+    } catch (error) {
+      noteFailure(error, token);
+    }
+    redraw();
+  }
+
+  /** @param {Message} message */
+  #add(message) {
+    // After a restore the room sends all its messages again, with a new epoch.
+    if (message.epoch !== this.messages[0]?.epoch) this.messages = [];
+    const { messages } = this;
+    let place = messages.length;
+    while (place > 0 && messages[place - 1].sequence >= message.sequence) place -= 1;
+    messages.splice(place, messages[place]?.sequence === message.sequence ? 1 : 0, message);
+    messages.splice(0, messages.length - MOST_MESSAGES);
+    redraw();
+  }
+
+  /** Joins again if the room has refused an earlier token. */
+  resume() {
+    if (this.room?.error && this.#token !== access.token) this.join();
+  }
+
+  /** @param {string} text */
+  say(text) {
+    const line = { key: this.#lineCount++, text };
+    this.unsent.push(line);
+    this.send(line);
+  }
+
+  /** @param {Line} line */
+  async send(line) {
+    line.error = line.isRefused = undefined;
+    unsentCount += 1;
+    redraw();
+    try {
+      await this.room?.send(line.text, { timeout: PATIENCE });
+      this.discard(line);
+    } catch (error) {
+      line.error = reason(error);
+      // Nothing was done, so the line can go out with the next token.
+      line.isRefused = statusOf(error) === 401;
+    }
+    unsentCount -= 1;
+    if (this.#isLeft) this.leave();
+    redraw();
+  }
+
+  /** @param {Line} line */
+  discard(line) {
+    this.unsent = this.unsent.filter((each) => each !== line);
+    redraw();
+  }
+
+  /** Lines on their way are still sent, unless the token was forgotten. */
+  leave() {
+    this.#isLeft = true;
+    const isForgotten = this.#token !== "" && access.token === "";
+    if (isForgotten || this.unsent.every((line) => line.error)) this.room?.close();
+  }
+}

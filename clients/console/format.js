@@ -1,0 +1,41 @@
+// Numbers as people read them. A missing value is a dash.
+
+/** @typedef {number | null | undefined} Value */
+
+/** @param {number} value */
+const short = (value) => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
+
+/** @param {Value} value */
+export const number = (value) => (typeof value === "number" ? short(value) : "–");
+
+/**
+ * @param {number} count
+ * @param {string} one
+ */
+export const counted = (count, one, many = `${one}s`) =>
+  `${number(count)} ${count === 1 ? one : many}`;
+
+/** @param {Value} count */
+export function bytes(count) {
+  if (typeof count !== "number") return "–";
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, count)) / 10));
+  return `${short(count / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+/** @param {Value} seconds */
+export function duration(seconds) {
+  if (typeof seconds !== "number") return "–";
+  if (seconds < 0.001) return `${Number((seconds * 1000).toFixed(2))} ms`;
+  if (seconds < 1) return `${short(seconds * 1000)} ms`;
+  if (seconds < 120) return `${short(seconds)} s`;
+  if (seconds < 7200) return `${Math.round(seconds / 60)} min`;
+  if (seconds < 172_800) return `${Math.round(seconds / 3600)} h`;
+  return `${Math.round(seconds / 86_400)} days`;
+}
+
+/**
+ * A name as one word of a shell command.
+ * @param {string} text
+ */
+export const shellWord = (text) =>
+  /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -1,0 +1,171 @@
+// Asks every node for its status, and keeps the client on a node that serves.
+
+import { Parley } from "../javascript/index.js";
+import { access, noteFailure, statusOf } from "./access.js";
+import { Meter } from "./metrics.js";
+
+/**
+ * The answer to `GET /cluster`.
+ * @typedef {object} Status
+ * @property {string} node
+ * @property {string} role
+ * @property {number} term
+ * @property {string | null} leader
+ * @property {string[]} members
+ * @property {string[]} learners
+ * @property {string[]} connected
+ * @property {string[]} urls
+ * @property {{node: string, count: number}[]} missing_images
+ * @property {string | null} change_waits
+ * @property {number} commit_index
+ * @property {number} applied_index
+ * @property {boolean} ready
+ */
+
+const token = () => access.token || undefined;
+
+/** The client of all views. */
+export const parley = new Parley(location.origin, { token, shuffle: false, timeout: 15 });
+
+/** One address of a node. A node may have two: the page's own, and the one in `urls`. */
+export class Address {
+  /** @type {Status | undefined} */
+  status;
+  /** The node that answered here last. */
+  name = "";
+  /** @type {"unasked" | "serves" | "not ready" | "silent"} */
+  state = "unasked";
+  /** The token may not read the status. */
+  isForbidden = false;
+  meter = new Meter();
+  #isAsking = false;
+  #quietUntil = 0;
+
+  /** @param {string} url */
+  constructor(url) {
+    this.client = new Parley(url, { token, timeout: 3 });
+    this.url = this.client.node;
+  }
+
+  get answers() {
+    return this.state === "serves" || this.state === "not ready";
+  }
+
+  async ask() {
+    if (this.#isAsking || performance.now() < this.#quietUntil) return;
+    this.#isAsking = true;
+    const sent = access.token;
+    try {
+      await (this.isForbidden ? this.#askReady() : this.#askStatus(sent));
+    } catch (error) {
+      noteFailure(error, sent);
+      this.#fail(statusOf(error), sent);
+    } finally {
+      this.#isAsking = false;
+    }
+  }
+
+  /** @param {string} sent */
+  async #askStatus(sent) {
+    /** @type {Status} */
+    const status = await this.client.call("cluster.get");
+    if (sent !== access.token) return;
+    this.status = status;
+    this.name = status.node;
+    this.state = status.ready ? "serves" : "not ready";
+    if (!answering().includes(this)) return;
+    const text = await this.client.call("node.metrics", { accept: "text/plain" });
+    this.meter.add(new TextDecoder().decode(text));
+  }
+
+  /** `/ready` needs no right. */
+  async #askReady() {
+    await this.client.call("node.ready");
+    this.state = "serves";
+  }
+
+  /**
+   * @param {number | undefined} status
+   * @param {string} sent
+   */
+  #fail(status, sent) {
+    if (status === 401 || sent !== access.token) return;
+    this.status = undefined;
+    if (status === 403) {
+      this.isForbidden = true;
+      this.state = "serves";
+    } else {
+      this.state = status === 503 ? "not ready" : "silent";
+      this.#quietUntil = performance.now() + 2000;
+    }
+  }
+}
+
+/** The page's own address is the first. */
+export let addresses = [new Address(location.origin)];
+
+/** One address for each node that answers. */
+export function answering() {
+  const all = addresses.filter((each) => each.answers);
+  return all.filter((one) => !one.name || one === all.find((each) => each.name === one.name));
+}
+
+export const statuses = () => answering().flatMap((each) => each.status ?? []);
+
+/** The address that the views use. */
+export const addressInUse = () => addresses.find((each) => each.url === parley.node);
+
+/** Asks all nodes. A node that hangs does not hold up the others. */
+export async function survey() {
+  const patience = new Promise((resolve) => setTimeout(resolve, 800));
+  await Promise.race([Promise.all(addresses.map((each) => each.ask())), patience]);
+  learnAddresses();
+  const serving = answering().filter((each) => each.state === "serves");
+  const best = [serving, answering(), addresses].find((list) => list.length > 0) ?? addresses;
+  const urls = best.map((each) => each.url);
+  if (String(urls) !== String(parley.nodes)) parley.nodes = urls;
+}
+
+function learnAddresses() {
+  const listed = statuses().flatMap((status) => status.urls ?? []);
+  if (listed.length === 0) return;
+  const urls = listed.map((url) => (url.includes("://") ? url : `${location.protocol}//${url}`));
+  const origins = new Set([location.origin, ...urls.flatMap(originOf)]);
+  addresses = [...origins].map((origin) =>
+    addresses.find((each) => originOf(each.url)[0] === origin) ?? new Address(origin)
+  );
+}
+
+/**
+ * Nothing for an entry that is no address, so that one wrong setting hides only one node.
+ * @param {string} url
+ */
+function originOf(url) {
+  try {
+    const { origin, protocol } = new URL(url);
+    return protocol.startsWith("http") ? [origin] : [];
+  } catch {
+    return [];
+  }
+}
+
+access.addEventListener("token", () => {
+  for (const each of addresses) each.isForbidden = false;
+});
+
+/**
+ * Reads for a view, from the node's own copy. That works without a leader, costs the other nodes
+ * nothing, and does not enter the node's figures for latency.
+ * @param {string} id
+ * @param {string | undefined} name
+ * @param {import("../javascript/index.js").RouteOptions} options
+ */
+export function read(id, name, options) {
+  discountRequest();
+  return parley.call(id, name, { consistency: "stale", timeout: 4, ...options });
+}
+
+/** The next request is the console's own, and no load of users. */
+export function discountRequest() {
+  addressInUse()?.meter.discount();
+}

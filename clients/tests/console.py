@@ -1,0 +1,208 @@
+"""A tab with the web console, and data for its views."""
+
+import contextlib
+import io
+import json
+import os
+import re
+import socket
+import subprocess
+from pathlib import Path
+from typing import Any, Literal
+from urllib.parse import quote, urljoin, urlsplit
+
+from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
+from PIL import Image, ImageOps
+from playwright.sync_api import Browser, ConsoleMessage, Locator, Route, expect
+from websockets.sync.client import ClientConnection, connect
+
+from cluster import PROGRAMS, ROOT, Cluster, until
+
+PATIENCE = 60_000
+MARKUP = "<img src=x onerror=alert(1)> & 100% a/b?#"
+SVG = b"""<svg xmlns="http://www.w3.org/2000/svg" width="300" height="300" onload="alert(1)">
+<script>alert(2)</script><circle cx="150" cy="150" r="120" fill="teal"/></svg>"""
+LOOKS: list[tuple[str, Literal["light", "dark"], int, int]] = [
+    ("light", "light", 1200, 800),
+    ("dark", "dark", 1200, 800),
+    ("phone", "light", 360, 740),
+]
+
+
+class Console:
+    """One tab. All that the browser logs as an error fails the test, unless it is allowed."""
+
+    def __init__(self, browser: Browser, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.page = browser.new_context(reduced_motion="reduce").new_page()
+        self._listed: list[str] = ask(cluster, "GET", "/cluster")["urls"]
+        self.errors: list[str] = []
+        self.allowed: list[str] = []
+        self.page.set_default_timeout(PATIENCE)
+        self.page.on("console", self._note)
+        self.page.on("pageerror", lambda error: self.errors.append(f"{error.stack or error}"))
+        self.page.on("dialog", lambda dialog: self.errors.append(f"dialog: {dialog.message}"))
+        if os.environ.get("CONSOLE_FROM_DISK"):
+            self.page.context.grant_permissions(["local-network-access"])
+            self.page.route(re.compile(r"^http://[^/]+/(clients/.*)?$"), self._from_disk)
+
+    @staticmethod
+    def _from_disk(route: Route) -> None:
+        path = urlsplit(route.request.url).path[1:]
+        if path:
+            route.fulfill(path=ROOT / path)
+        else:
+            # The node sends its policy with every file.
+            name = "content-security-policy"
+            served = route.fetch(url=urljoin(route.request.url, "/clients/javascript/routes.js"))
+            headers = {name: served.headers[name]}
+            route.fulfill(path=ROOT / "clients/console/index.html", headers=headers)
+
+    def _note(self, message: ConsoleMessage) -> None:
+        line = f"{message.text} at {message.location['url']}"
+        is_allowed = any(re.search(pattern, line) for pattern in self.allowed)
+        if message.type in ("error", "warning") and not is_allowed:
+            self.errors.append(line)
+
+    def hosts(self, node: int) -> str:
+        """A pattern for the node's HTTP port and for the address that `/cluster` gives for it."""
+        hosts = [urlsplit(self.cluster.url(node)).netloc, self._listed[node - 1]]
+        return f"({'|'.join(map(re.escape, hosts))})"
+
+    def allow_failed_connections(self, node: int) -> None:
+        host = self.hosts(node)
+        self.allowed += [
+            rf"^Failed to load resource: net::ERR_\w+ at http://{host}/",
+            rf"^WebSocket connection to 'ws://{host}/[^']*' failed",
+        ]
+
+    def kill(self, node: int) -> None:
+        self.allow_failed_connections(node)
+        self.cluster.kill(node)
+
+    def open(self, fragment: str = "", node: int = 1) -> None:
+        self.page.goto(f"{self.cluster.url(node)}/#{fragment}")
+
+    def go(self, fragment: str) -> None:
+        self.page.evaluate("fragment => { location.hash = fragment }", fragment)
+
+    def sees(self, *texts: str | re.Pattern[str], within: str = "main") -> None:
+        for text in texts:
+            expect(self.page.locator(within)).to_contain_text(text)
+
+    def row(self, name: str) -> Locator:
+        header = self.page.get_by_role("rowheader", name=name, exact=True)
+        return self.page.get_by_role("row").filter(has=header)
+
+    def press(self, button: str, confirm: str = "") -> None:
+        self.page.get_by_role("button", name=button, exact=True).click()
+        if confirm:
+            self.page.get_by_role("dialog").get_by_role("button", name=confirm).click()
+
+    def submit(self, fields: dict[str, str]) -> None:
+        for label, text in fields.items():
+            self.page.get_by_label(label, exact=True).fill(text)
+        self.page.keyboard.press("Enter")
+
+    def ticks(self, count: int) -> None:
+        """Waits until the console has asked its node so many more times."""
+        for _ in range(count):
+            with self.page.expect_response(re.compile(f"{self.cluster.url(1)}/(metrics|ready)")):
+                pass
+
+    def inspect(self, name: str) -> None:
+        """Checks the view in light, in dark and at the width of a phone."""
+        if not self.page.evaluate("'axe' in window"):
+            self.page.evaluate(Axe().axe_script)
+        for look, scheme, width, height in LOOKS:
+            self.page.emulate_media(color_scheme=scheme)
+            self.page.set_viewport_size({"width": width, "height": height})
+            if directory := os.environ.get("SCREENSHOTS"):
+                self.page.screenshot(path=Path(directory, f"{name}-{look}.png"), full_page=True)
+            # Dark differs from light only in its colours.
+            rules = {"runOnly": ["color-contrast"]} if scheme == "dark" else {}
+            options = {"resultTypes": ["violations"], **rules}
+            found = self.page.evaluate("options => axe.run(options)", options)["violations"]
+            assert [(each["id"], each["nodes"][0]["html"]) for each in found] == [], (name, look)
+            assert self.page.evaluate("document.documentElement.scrollWidth") <= width, (name, look)
+        self.page.set_viewport_size({"width": 1200, "height": 800})
+
+
+def ask(cluster: Cluster, method: str, path: str, body: object = None) -> Any:
+    status, answer = cluster.ask(method, path, body)
+    assert status == 200, answer
+    return answer
+
+
+def add_waiter(cluster: Cluster, node: int, lock: str, owner: str) -> socket.socket:
+    waiter = socket.create_connection(("127.0.0.1", urlsplit(cluster.url(node)).port))
+    target = f"/lock/{lock}?owner={owner}&wait=900&ttl=900"
+    waiter.sendall(f"POST {target} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode())
+    until(lambda: owner in ask(cluster, "GET", f"/lock/{lock}")["waiters"], "a waiter")
+    return waiter
+
+
+def add_dead_letters(cluster: Cluster, queue: str, count: int) -> None:
+    for number in range(count):
+        body = {"invoice": 4100 + number, "to": "ann@example.org"}
+        ask(cluster, "POST", f"/queue/{queue}?attempts=1&priority=9", body)
+    ask(cluster, "POST", f"/queue/{queue}/receive?max={count}&visibility=0.1")
+    until(lambda: stats(cluster, queue)["dead_letters"] == count, "dead letters")
+
+
+def stats(cluster: Cluster, queue: str) -> Any:
+    return ask(cluster, "GET", f"/queue/{queue}/stats")
+
+
+def png(colour: str) -> bytes:
+    shape = Image.effect_mandelbrot((640, 480), (-2.2, -1.2, 1.0, 1.2), 40)
+    file = io.BytesIO()
+    ImageOps.colorize(shape, colour, "white", whitepoint=120).save(file, "PNG")
+    return file.getvalue()
+
+
+class Speaker:
+    """Another user in a room."""
+
+    def __init__(self, connection: ClientConnection, user: str, room: str) -> None:
+        self.connection = connection
+        made = self.ask("create_room", "room_created", room_name=room, creator_id=user)
+        self.place = {"room_id": made["room_id"], "username": user}
+        self.ask("join_room", "join_room_success", **self.place)
+
+    def ask(self, kind: str, answer: str, **data: str) -> Any:
+        self.connection.send(json.dumps({"type": kind, "data": data}))
+        while (message := json.loads(self.connection.recv(60)))["type"] != answer:
+            assert "error" not in message["type"], message
+        return message["data"]
+
+    def say(self, text: str) -> None:
+        self.ask("send_message", "message_sent", content=text, **self.place)
+
+
+def speaker(cluster: Cluster, node: int, held: contextlib.ExitStack) -> Speaker:
+    url = cluster.url(node).replace("http", "ws")
+    return Speaker(held.enter_context(connect(url, proxy=None, max_queue=None)), "ben", "tea")
+
+
+def fill(cluster: Cluster, node: int, held: contextlib.ExitStack, directory: Path) -> Speaker:
+    """Gives every view something to show. Connections that must last go to `node`."""
+    ask(cluster, "POST", "/lock/backup?ttl=900&owner=alice")
+    ask(cluster, "POST", "/lock/index?ttl=900&owner=eve&lock_type=shared")
+    ask(cluster, "POST", f"/lock/{quote(MARKUP, '')}?ttl=900")
+    for owner in ["bob", "carol"]:
+        held.enter_context(add_waiter(cluster, node, "backup", owner))
+    for number in range(12):
+        ask(cluster, "POST", f"/queue/{'thumbnails' if number % 4 else 'mail'}", {"n": number})
+    add_dead_letters(cluster, "mail", 3)
+    ask(cluster, "POST", "/cache/front-page?ttl=900", {"data": MARKUP})
+    ask(cluster, "POST", "/cache/user:7", {"data": {"name": "Ann", "teams": ["ops", "web"]}})
+    files = {f"{colour}.png": png(colour) for colour in ["navy", "darkgreen", "maroon"]}
+    for name, content in {**files, "script.svg": SVG, "notes.txt": b"no picture"}.items():
+        (directory / name).write_bytes(content)
+        command = [str(PROGRAMS / "parley"), "images", "send-image", str(directory / name)]
+        subprocess.run(command, env=cluster.environment, check=True, capture_output=True)
+    ben = speaker(cluster, node, held)
+    for text in ["The backup is done.", MARKUP, "Tea at four?"]:
+        ben.say(text)
+    return ben

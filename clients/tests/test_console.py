@@ -1,0 +1,369 @@
+"""The web console in headless Chromium, against real nodes.
+
+SCREENSHOTS names a directory for pictures of all views. With CONSOLE_FROM_DISK=1 the console's
+files come from the work tree instead of the node, so a change needs no build.
+"""
+
+import contextlib
+import json
+import re
+import shutil
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from urllib.parse import urlsplit
+
+import pytest
+from console import (
+    MARKUP,
+    PATIENCE,
+    SVG,
+    Console,
+    add_dead_letters,
+    add_waiter,
+    ask,
+    fill,
+    png,
+    speaker,
+    stats,
+)
+from playwright.sync_api import Browser, Locator, expect, sync_playwright
+
+from cluster import NODES, Cluster, until
+
+Opener = Callable[[Cluster], Console]
+
+
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Browser]:
+    expect.set_options(timeout=PATIENCE)
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=shutil.which("chromium"))
+
+
+@pytest.fixture
+def held() -> Iterator[contextlib.ExitStack]:
+    """Connections that last as long as the test."""
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture
+def new_console(browser: Browser) -> Iterator[Opener]:
+    """Name it after the cluster's fixture, so that the tab is closed before the nodes end."""
+    consoles: list[Console] = []
+
+    def make(cluster: Cluster) -> Console:
+        consoles.append(Console(browser, cluster))
+        return consoles[-1]
+
+    yield make
+    for console in consoles:
+        console.page.context.close()
+    errors = [line for console in consoles for line in console.errors]
+    assert not errors, "\n".join(errors)
+
+
+def test_every_view_outlives_the_node_that_served_the_page(
+    own_cluster: Cluster, held: contextlib.ExitStack, tmp_path: Path, new_console: Opener
+) -> None:
+    leader = own_cluster.leader()
+    ben = fill(own_cluster, leader % 3 + 1, held, tmp_path)
+    console = new_console(own_cluster)
+    page = console.page
+    console.open(node=leader)
+    expect(page.locator(".link.feeds")).to_have_text([re.compile(r"lag \d")] * 2)
+    expect(console.row(f"node{leader}")).to_contain_text("leader")
+    console.inspect("cluster")
+    console.go("/chat/tea")
+    console.submit({"Your name": "ann"})
+    console.sees("joined as ann", "Tea at four?")
+
+    # The node hangs first, so that the line is certainly on its way when the node dies.
+    console.allow_failed_connections(leader)
+    own_cluster.pause(leader)
+    console.submit({"Message": "Yes, please."})
+    console.sees("sending")
+    console.kill(leader)
+    expect(page.locator(".unsent")).to_have_count(0)
+    ben.say("I bring the cake.")
+    expect(page.locator(".message p")).to_have_text(
+        ["The backup is done.", MARKUP, "Tea at four?", "Yes, please.", "I bring the cake."]
+    )
+    console.sees("ann", "ben", within=".members")
+    console.sees(re.compile(f"Connected to node[^{leader}]"), within="header")
+    console.inspect("room")
+
+    for view, name, shown, detail in [
+        ("Chat", "", "tea", ""),
+        ("Locks", "backup", "bobcarol", "Release the lock"),
+        ("Queues", "mail", "thumbnails", "4102"),
+        ("Cache", "user:7", "front-page", '"teams"'),
+        ("Images", "navy.png", "No preview", "Download"),
+    ]:
+        page.get_by_role("navigation").get_by_role("link", name=view).click()
+        console.sees(shown)
+        expect(page.locator(".preview img")).to_have_count(4 if view == "Images" else 0)
+        console.inspect(view.lower())
+        if name:
+            page.get_by_role("link", name=name).click()
+            console.sees(detail)
+            expect(page.locator(".preview img")).to_have_count(1 if view == "Images" else 0)
+            expect(page).to_have_title(f"{name} · Parley")
+            console.inspect(f"{view.lower()}-one")
+    console.go("/locks")
+    page.get_by_role("link", name=MARKUP).click()
+    console.sees(MARKUP, "anonymous")
+
+    console.go("/cluster")
+    expect(console.row(f"node{leader}")).to_contain_text("down")
+    expect(console.row(f"node{own_cluster.leader()}")).to_contain_text("leader")
+    expect(page.locator(".link.down")).to_have_count(2)
+    console.inspect("cluster-down")
+    own_cluster.start(leader)
+    expect(page.locator(".link.feeds")).to_have_count(2)
+    page.get_by_role("link", name=f"node{leader}").click()
+    console.sees('"applied_index"', "parley_raft_term")
+
+
+def test_actions(own_cluster: Cluster, held: contextlib.ExitStack, new_console: Opener) -> None:
+    cluster, console = own_cluster, new_console(own_cluster)
+    page = console.page
+    console.open()
+    for view, command in [
+        ("locks", "lock run"),
+        ("queues", "queue send"),
+        ("cache", "cache set"),
+        ("chat", "chat --user"),
+        ("images", "images send-image"),
+    ]:
+        console.go(f"/{view}")
+        console.sees(f"parley {command}", within=".empty")
+    console.inspect("empty")
+
+    content = png("indigo")
+    dropped = page.evaluate_handle(
+        """bytes => {
+            const transfer = new DataTransfer();
+            transfer.items.add(new File([new Uint8Array(bytes)], "dropped.png"));
+            return transfer;
+        }""",
+        list(content),
+    )
+    page.locator(".drop").dispatch_event("drop", {"dataTransfer": dropped})
+    with page.expect_file_chooser() as chooser:
+        console.press("Choose files")
+    chooser.value.set_files({"name": "a.svg", "mimeType": "image/svg+xml", "buffer": SVG})
+    expect(page.locator(".preview img[src^='data:image/webp']")).to_have_count(2)
+    page.locator(".uploads").get_by_role("link", name="dropped.png").click()
+    with page.expect_download() as download:
+        console.press("Download")
+    assert download.value.path().read_bytes() == content
+    console.press("Delete the image", confirm="Delete")
+    expect(page.locator(".gallery li")).to_have_text([re.compile("a.svg")])
+
+    add_dead_letters(cluster, "mail", 22)
+    console.go("/queues/mail")
+    expect(page.locator(".letter")).to_have_count(20)
+    page.get_by_role("link", name="Next page").click()
+    expect(page.locator(".letter")).to_have_count(2)
+    page.locator("summary").last.click()
+    console.sees('"invoice": 4121', within=".letter pre")
+    console.press("Purge dead letters")
+    console.inspect("question")
+    page.keyboard.press("Escape")
+    console.press("Resend all", confirm="Resend")
+    console.sees("Resent 22 dead letters", within="#toast")
+    add_dead_letters(cluster, "bills", 2)
+    console.go("/queues/bills")
+    console.submit({"Message, a JSON object": '{"sum": 1.10}'})
+    console.sees("Sent message", within="#toast")
+    console.press("Purge dead letters", confirm="Purge")
+    console.sees("No dead letters")
+    assert [stats(cluster, queue)["depth"] for queue in ["mail", "bills"]] == [22, 1]
+    console.press("Purge the queue", confirm="Purge")
+    console.sees("Purged 1 message", within="#toast")
+
+    ask(cluster, "POST", "/lock/backup?owner=alice&ttl=900")
+    held.enter_context(add_waiter(cluster, 1, "backup", "bob"))
+    console.go("/locks/backup")
+    console.press("Release the lock", confirm="Release")
+    console.sees("Nobody waits")
+    assert ask(cluster, "GET", "/lock/backup")["owners"] == ["bob"]
+
+    console.go("/cache")
+    console.submit({"Key": "a/b", "Value, as JSON or text": "hello", "Seconds to live": "900"})
+    expect(console.row("a/b")).to_contain_text("15 min")
+    page.get_by_role("link", name="a/b").click()
+    console.sees('"hello"', within="pre")
+    console.submit({"Value, as JSON or text": "[1, 2]"})
+    console.press("Replace")
+    console.sees("never")
+    assert ask(cluster, "GET", "/cache/a%2Fb")["data"] == [1, 2]
+    console.press("Delete the value", confirm="Delete")
+    console.sees("The cache is empty")
+
+    console.go("/chat")
+    console.submit({"Your name": "ann", "Room": "new room"})
+    console.sees("No messages yet")
+    console.go("/chat/other")
+    console.press("Create the room")
+    console.sees("joined as ann")
+    ben = speaker(cluster, 1, held)
+    for number in range(130):
+        ben.say(f"{number}")
+    console.go("/chat/tea")
+    expect(page.locator(".message p")).to_have_text([f"{number}" for number in range(30, 130)])
+    expect(page.locator(".message").last).to_be_in_viewport()
+    console.press("Show earlier messages")
+    console.submit({"Message": "130"})
+    expect(page.locator(".unsent")).to_have_count(0)
+    expect(page.locator(".message p")).to_have_text([f"{number}" for number in range(131)])
+
+
+def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None:
+    keys = [{"method": "POST", "path": f"/cache/k{n:02}", "body": {"data": n}} for n in range(60)]
+    ask(own_cluster, "POST", "/batch", {"operations": keys})
+    console = new_console(own_cluster)
+    page = console.page
+
+    def tab_to(target: Locator) -> None:
+        expect(target).to_be_visible()
+        for _ in range(80):
+            page.keyboard.press("Tab")
+            if target.evaluate("element => element === document.activeElement"):
+                return
+        pytest.fail(f"Tab does not reach {target}")
+
+    console.open()
+    tab_to(page.get_by_role("link", name="Cache"))
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("heading", name="Cache", exact=True)).to_be_focused()
+    tab_to(page.get_by_role("searchbox"))
+    page.keyboard.type("k5")
+    ask(own_cluster, "POST", "/cache/a", {"data": 0})
+    expect(console.row("a")).to_be_visible()
+    expect(page.get_by_role("searchbox")).to_be_focused()
+    expect(page.get_by_role("searchbox")).to_have_value("k5")
+
+    tab_to(page.get_by_role("link", name="k03"))
+    page.get_by_role("link", name="k03").select_text()
+    ask(own_cluster, "DELETE", "/cache/a")
+    ask(own_cluster, "POST", "/cache/b", {"data": 0})
+    expect(console.row("b")).to_be_visible()
+    expect(page.get_by_role("link", name="k03")).to_be_focused()
+    assert page.evaluate("String(getSelection())") == "k03"
+
+    tab_to(page.get_by_role("link", name="Next page"))
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("rowheader")).to_have_text([f"k{n}" for n in range(49, 60)])
+    tab_to(page.get_by_role("searchbox"))
+    page.keyboard.type("k1\n")
+    expect(page.get_by_role("rowheader")).to_have_text([f"k{n}" for n in range(10, 20)])
+    page.reload()
+    tab_to(page.get_by_role("link", name="k12"))
+    page.keyboard.press("Enter")
+    tab_to(page.get_by_role("button", name="Delete the value"))
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("button", name="Cancel")).to_be_focused()
+    page.keyboard.press("Tab")
+    page.keyboard.press("Enter")
+    console.sees("Deleted k12", within="#toast")
+
+
+def test_load_hidden_nodes_and_no_leader(own_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = own_cluster, new_console(own_cluster)
+    page = console.page
+    console.open("/locks")
+    console.ticks(5)
+    console.go("/cluster")
+    # The first figure covers the seconds in which the console polled the locks.
+    console.sees(re.compile(r"\d"), within="#throughput")
+    assert page.locator("#throughput").inner_text() == "0"
+    assert page.locator("#median").inner_text() == "\N{EN DASH}"
+
+    def shows_load() -> bool:
+        ask(cluster, "POST", "/queue/jobs", {})
+        figures = " ".join(page.locator("#throughput, #median").all_inner_texts())
+        return bool(re.fullmatch(r"[1-9][\d.]* [\d.]+ m?s", figures))
+
+    until(shows_load, "throughput and latency")
+
+    hidden = next(node for node in NODES[1:] if node != cluster.leader())
+    console.allow_failed_connections(hidden)
+    page.route(re.compile(console.hosts(hidden)), lambda route: route.abort())
+    expect(console.row(f"node{hidden}")).to_contain_text("up, not reachable from here")
+    expect(page.locator(".link.down")).to_have_count(0)
+
+    console.kill(2)
+    console.kill(3)
+    console.sees("There is no leader", "may be out of date", within=".notices")
+    expect(page.locator(".member.bad")).to_have_count(2)
+    console.inspect("no-leader")
+    console.go("/queues")
+    expect(console.row("jobs")).to_be_visible()
+    console.kill(1)
+    console.sees("No node answers", "jobs")
+
+
+def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
+    cluster, console = closed_cluster, new_console(closed_cluster)
+    page = console.page
+    answers: list[tuple[int, str]] = []
+    page.on("response", lambda answer: answers.append((answer.status, answer.url)))
+    console.allowed.append(r"^Failed to load resource: .* status of 401")
+    ask(cluster, "POST", "/queue/jobs", {})
+    console.open("/queues")
+    expect(page.get_by_label("Token")).to_be_focused()
+    console.inspect("closed")
+    console.submit({"Token": "not.a.token"})
+    expect(page.get_by_role("alert")).to_be_visible()
+    console.submit({"Token": cluster.access})
+    expect(console.row("jobs")).to_be_visible()
+    assert [status for status, _ in answers].count(401) == 2
+    page.reload()
+    expect(console.row("jobs")).to_be_visible()
+    assert page.evaluate("[localStorage.length, document.cookie]") == [0, ""]
+    console.press("Forget the token")
+    console.sees("This cluster is closed")
+    assert "jobs" not in page.locator("main").inner_text()
+    assert page.evaluate("sessionStorage.length") == 0
+
+    # A limited token: each refusal is asked for once, and the other views work.
+    console.allowed.append(r"^Failed to load resource: .* status of 403 .*/(cluster|locks\?.*)$")
+    rights = ["--read", "queue*:", "--write", "room:tea"]
+    console.go("token=" + cluster.token("--user", "zoë", *rights))
+    expect(console.row("jobs")).to_be_visible()
+    assert urlsplit(page.url).fragment == "/queues"
+    for view in ["cluster", "locks"]:
+        console.go(f"/{view}")
+        console.sees(view.title(), "Your token does not allow this view")
+    console.ticks(3)
+    forbidden = [url for status, url in answers if status == 403]
+    assert len(forbidden) == len(set(forbidden))
+    console.inspect("forbidden")
+    console.go("/chat")
+    expect(page.get_by_label("Your name")).to_have_value("zoë")
+    console.submit({"Room": "tea"})
+    console.submit({"Message": "before"})
+    console.sees("joined as zoë", "before")
+    expect(page.locator(".unsent")).to_have_count(0)
+
+    # A line that is typed while the token is revoked goes out with the next token.
+    page.goto("about:blank")
+    console.open(cluster.token("--user", "ann", "--write", "*"))
+    expect(page.locator(".link.feeds")).to_have_count(2)
+    assert urlsplit(page.url).fragment == ""
+    console.go("/chat/tea")
+    console.sees("joined as ann", "before")
+    caller = json.loads(page.evaluate("atob(sessionStorage.token.split('.')[1])"))["iss"]
+    ask(cluster, "POST", f"/access/revoked/{caller}%2Fann")
+    console.sees("Enter a token", "before")
+    console.submit({"Message": "after"})
+    console.sees("not confirmed")
+    ask(cluster, "DELETE", f"/access/revoked/{caller}%2Fann")
+    console.submit({"Token": cluster.token("--user", "ann", "--write", "*", "--for", "1h")})
+    expect(page.locator(".unsent")).to_have_count(0)
+    expect(page.locator(".message p")).to_have_text(["before", "after"])
+    console.kill(1)
+    console.go("/queues")
+    console.sees(re.compile("Connected to node[23]"), "jobs", within="body")
