@@ -80,7 +80,9 @@ class Tries:
         if pause:
             await asyncio.sleep(min(pause, self.left))
         now = time.monotonic()
-        if self.left <= 0 or now - (self.doubt_since or now) > _LONGEST_DOUBT:
+        # A try at the last moment would only turn "nothing was done" into "unknown".
+        is_late = self.left <= min(0.2, self.timeout / 10)
+        if is_late or now - (self.doubt_since or now) > _LONGEST_DOUBT:
             raise self.error()
 
     def error(self, cause: str = "") -> ParleyError:
@@ -125,14 +127,15 @@ class Cluster:
             raise ParleyError("Locks, jobs and rooms stay with the parent of a forked process.")
 
         async def tracked() -> T:
+            if self.is_closed:
+                raise ParleyError("The client is closed.")
+            self._track(asyncio.current_task())
             try:
-                if not self.is_closed:
-                    self._track(asyncio.current_task())
-                    return await function(*args, **kwargs)
+                return await function(*args, **kwargs)
             except asyncio.CancelledError:
-                if not self.is_closed:
-                    raise
-            raise ParleyError("The client is closed.")
+                if self.is_closed:
+                    raise OutcomeUnknown("The client was closed before the answer came.") from None
+                raise
 
         return asyncio.run_coroutine_threadsafe(tracked(), self.loop)
 
@@ -241,8 +244,10 @@ class Cluster:
         while True:
             await tries.pace()
             node, began, wait = self.node, time.monotonic(), request.wait
+            # A connection can die silently while its node is well. Leave time for another one.
+            seconds = wait + min(tries.left, tries.timeout * 2 / 3)
             try:
-                answer = await self.ask_node(node, request, wait + tries.left, tries.patience)
+                answer = await self.ask_node(node, request, seconds, tries.patience)
             except Miss as miss:
                 tries.note(node, miss, request.is_change)
                 if miss.status != 429:

@@ -1,0 +1,514 @@
+"""The Python library against real nodes."""
+
+import asyncio
+import base64
+import contextlib
+import hmac
+import inspect
+import itertools
+import json
+import os
+import signal
+import subprocess
+import sys
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy, free_ports, until
+
+LIBRARY = str(ROOT / "clients/python")
+sys.path.insert(0, LIBRARY)
+
+import parley as library  # noqa: E402
+from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, _rooms  # noqa: E402
+
+PATIENCE = 60
+
+
+@pytest.fixture
+def parley(cluster: Cluster) -> Iterator[Parley]:
+    with Parley(cluster.nodes) as client:
+        yield client
+
+
+@pytest.fixture
+def proxy(cluster: Cluster) -> Iterator[Proxy]:
+    with Proxy(cluster.url(1)) as proxy:
+        yield proxy
+
+
+@pytest.fixture
+def unlucky(proxy: Proxy) -> Iterator[Parley]:
+    """A client behind the proxy."""
+    with Parley(proxy.url) as client:
+        yield client
+
+
+def stats(parley: Parley, queue: str) -> tuple[int, int]:
+    """How many jobs wait, and how many are taken."""
+    answer = parley.call("queue.stats", queue)
+    return answer["depth"] + answer["delayed"], answer["in_flight"]
+
+
+def holders(parley: Parley, lock: str) -> tuple[int, int]:
+    """How many hold the lock, and how many wait."""
+    answer = parley.call("lock.get", lock)
+    return answer["owner_count"], answer["waiter_count"]
+
+
+def outlast(cluster: Cluster, seconds: float) -> None:
+    """Blocks until a lease of so many seconds, which nobody renews, has ended."""
+    for _ in range(2):
+        path = f"/lock/py-clock-{seconds}?ttl={seconds}&wait={PATIENCE}"
+        assert cluster.ask("POST", path, timeout=PATIENCE)[0] == 200
+
+
+def brief_token(cluster: Cluster) -> str:
+    """A token for two seconds, as a backend signs it."""
+
+    def text(data: bytes) -> bytes:
+        return base64.urlsafe_b64encode(data).rstrip(b"=")
+
+    command = [str(PROGRAMS / "parley"), "access", "key", "web"]
+    key = subprocess.check_output(command, env=cluster.settings).strip()
+    claims = {"iss": "web", "sub": "test", "exp": int(time.time()) + 2, "write": ["*"]}
+    signed = text(b'{"alg":"HS256"}') + b"." + text(json.dumps(claims).encode())
+    return (signed + b"." + text(hmac.digest(key, signed, "sha256"))).decode()
+
+
+@contextlib.contextmanager
+def program(cluster: Cluster, code: str) -> Iterator[subprocess.Popen[str]]:
+    start = "import os, signal, sys, parley; p = parley.Parley()\n"
+    start += "signal.signal(signal.SIGINT, signal.default_int_handler)\n"
+    command = [sys.executable, "-u", "-c", start + inspect.cleandoc(code)]
+    variables = cluster.environment | {"PYTHONPATH": LIBRARY}
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, env=variables, stdin=pipe, stdout=pipe, text=True) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+# Values and calls
+
+
+@pytest.mark.parametrize("kind", ["Parley", "Cache", "Registers", "Lock", "Job", "Room"])
+def test_both_faces_have_the_same_methods(kind: str) -> None:
+    def methods(of: type) -> dict[str, object]:
+        return {
+            name: [(p.name, p.kind, p.default) for p in inspect.signature(f).parameters.values()]
+            for name, f in inspect.getmembers(of, inspect.isfunction)
+            if not name.startswith("_")
+        }
+
+    assert methods(getattr(library, kind)) == methods(getattr(library, f"Async{kind}")) != {}
+
+
+@pytest.mark.parametrize("key", ["py a/b", "py%2F?#&+", ".", "..", "py-größe-猫", "invalidate"])
+def test_values_have_versions_under_any_name(parley: Parley, key: str) -> None:
+    assert parley.cache.get(key) is None
+    version = parley.cache.set(key, {"a": [1]}, version=0)
+    assert parley.cache.entry(key) == ({"a": [1]}, version)
+    assert parley.call("cache.get", key)["key"] == key
+    with pytest.raises(library.Conflict, match=r"has version .*412 from http://127"):
+        parley.cache.set(key, 2, version=0)
+    with pytest.raises(library.Conflict):
+        parley.cache.delete(key, version=version + 1)
+    parley.cache.delete(key, version=version)
+    parley.cache.delete(key)
+    assert parley.cache.entry(key) is None
+
+
+def test_load_runs_one_loader_and_keeps_what_another_wrote(
+    cluster: Cluster, parley: Parley
+) -> None:
+    runs = []
+
+    def loader() -> None:
+        runs.append(1)
+        outlast(cluster, 0.1)
+
+    with ThreadPoolExecutor(8) as pool:
+        values = pool.map(lambda _: parley.cache.load("py-null", loader), range(8))
+    assert (list(values), runs) == ([None] * 8, [1])
+    assert parley.cache.load("py-race", lambda: parley.cache.set("py-race", -1)) == -1
+    assert parley.cache.load("py-brief", lambda: 7, ttl=0.1) == 7
+    until(lambda: parley.cache.entry("py-brief") is None, "the value to end")
+
+
+def test_a_batch_is_done_whole_or_not_at_all(parley: Parley) -> None:
+    send = parley.operation("queue.send", "py-batch", {"n": 1}, limit=2)
+    write = parley.operation("register.set", "py-batch", {"value": "a"}, version=0)
+    assert parley.registers.get("py-batch") is None
+    assert parley.batch([send, write])[1] == {"key": "py-batch", "version": 1}
+    with pytest.raises(library.Conflict, match="has version 1") as caught:
+        parley.batch([send, write])
+    assert (caught.value.answer["operation"], stats(parley, "py-batch")) == (1, (1, 0))
+    with pytest.raises(library.Full):
+        parley.batch([send, send])
+
+
+def test_mistakes_get_clear_errors(cluster: Cluster, parley: Parley) -> None:
+    for address in ["", "ftp://a", "a:port", "http://a:1/path", "::1", "me@a:1"]:
+        with pytest.raises(ValueError, match=r"address|at least one"):
+            Parley(address)
+    with Parley([f" {cluster.url(1).removeprefix('http://')}/ ;"]) as typed:
+        assert b"openapi" in typed.call("node.openapi")
+    with pytest.raises(TypeError, match="no parameter 'tll'"):
+        parley.call("cache.set", "py", {"data": 1}, tll=1)
+    with pytest.raises(ValueError, match="needs a name"):
+        parley.cache.get("")
+    with pytest.raises(ParleyError, match="413 from"):
+        parley.cache.set("py-large", "x" * 3_000_000)
+    with pytest.raises(ParleyError, match="visibility must be"):
+        parley.work("py-wrong", print, lease=0)
+
+
+def test_a_wrong_address_does_not_hang() -> None:
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    with Parley(address, timeout=0.3) as parley:
+        uses: list[Any] = [
+            lambda: parley.send("q", {}),
+            lambda: parley.lock("l").__enter__(),
+            lambda: parley.work("q", print),
+            lambda: parley.room("r", "ann"),
+        ]
+        for use in uses:
+            with pytest.raises(library.Unavailable, match=address):
+                use()
+
+
+def test_a_lost_answer_does_nothing_twice(proxy: Proxy, unlucky: Parley) -> None:
+    for mark in [b"produced", b'"version":1', b"all done", b"produced", b"acquired", b"released"]:
+        proxy.lose(mark)
+    unlucky.send("py-lost", {})
+    assert unlucky.registers.set("py-lost", "a", version=0) == 1
+    unlucky.batch([unlucky.operation("queue.send", "py-lost", {})])
+    unlucky.call("queue.send", "py-lost", {})
+    with unlucky.lock("py-lost", wait=0) as lock:
+        assert unlucky.call("lock.get", "py-lost")["fence"] == lock.fence
+    assert (proxy.lost, stats(unlucky, "py-lost")) == (6, (3, 0))
+    assert unlucky.registers.get("py-lost") == ("a", 1)
+    proxy.lose(b"consumed")
+    with pytest.raises(library.OutcomeUnknown):
+        unlucky.call("queue.receive", "py-lost", wait=1)
+    proxy.lose(b"produced", hang=True)
+    with Parley(proxy.url, timeout=6) as hasty:
+        hasty.send("py-silent", {})
+    assert (proxy.lost, stats(unlucky, "py-silent")) == (8, (1, 0))
+
+
+# Locks
+
+
+def test_a_lock_excludes_others_and_guards_its_commits(parley: Parley) -> None:
+    write = parley.operation("cache.set", "py-guarded", {"data": 1}, version=0)
+    with parley.lock("py-lock") as first:
+        with pytest.raises(library.Locked, match=str(os.getpid())), parley.lock("py-lock", wait=0):
+            pass
+        assert first.commit([write])[0]["new_data"] == 1
+        with pytest.raises(library.Conflict) as caught:
+            first.commit([write])
+        assert caught.value.answer["operation"] == 0
+    with pytest.raises(library.LeaseLost), parley.lock("py-lock", wait=0) as second:
+        parley.call("lock.release", "py-lock", token=second.fence)
+        with pytest.raises(library.LeaseLost):
+            second.commit([parley.operation("cache.delete", "py-guarded")])
+    assert (second.fence > first.fence, parley.cache.get("py-guarded")) == (True, 1)
+    with parley.lock("py-lock", shared=True), parley.lock("py-lock", shared=True, keep=600):
+        assert holders(parley, "py-lock") == (2, 0)
+    assert parley.call("lock.get", "py-lock")["expires_in"] > 30
+
+
+def test_the_clock_ends_a_lease_that_cannot_be_renewed(cluster: Cluster) -> None:
+    with contextlib.ExitStack() as stack:
+        parley = stack.enter_context(Parley((proxy := Proxy(cluster.url(1))).url))
+        with (
+            pytest.raises(library.LeaseLost, match="renewed"),
+            parley.lock("py-cut", ttl=1) as lock,
+        ):
+            proxy.__exit__()
+            assert lock.lost.wait(PATIENCE)
+
+
+def test_a_blocked_loop_keeps_its_lock_and_a_lost_lock_cancels(cluster: Cluster) -> None:
+    async def main() -> None:
+        async with AsyncParley(cluster.nodes) as parley:
+            with pytest.raises(library.LeaseLost, match="refused to renew"):
+                async with parley.lock("py-busy", ttl=1.5) as lock:
+                    outlast(cluster, 2)
+                    await lock.commit([parley.operation("cache.set", "py-busy", {"data": 1})])
+                    await parley.call("lock.release", "py-busy", token=lock.fence)
+                    await asyncio.sleep(PATIENCE)
+                    pytest.fail("the block was not cancelled")
+            assert await parley.cache.get("py-busy") == 1
+
+    asyncio.run(main())
+
+
+def test_cancelled_waits_leave_nothing_behind(proxy: Proxy, parley: Parley) -> None:
+    async def wait(client: AsyncParley) -> None:
+        async with client.lock("py-cancel"):
+            pytest.fail("two hold the lock")
+
+    async def main() -> None:
+        async with AsyncParley(proxy.url) as client:
+            tasks = [asyncio.create_task(wait(client)) for _ in range(20)]
+            await asyncio.to_thread(until, lambda: holders(parley, "py-cancel") == (1, 20), "all")
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+            until(lambda: holders(parley, "py-cancel") == (1, 0), "the waiters to leave")
+        until(lambda: proxy.connections == 0, "the connections to end")
+
+    with parley.lock("py-cancel"):
+        asyncio.run(main())
+
+
+def test_ctrl_c_cancels_the_request(cluster: Cluster, parley: Parley) -> None:
+    code = """
+        try:
+            with p.lock("py-ctrl-c"): pass
+        except KeyboardInterrupt:
+            print(input())
+    """
+    with parley.lock("py-ctrl-c"), program(cluster, code) as process:
+        until(lambda: holders(parley, "py-ctrl-c") == (1, 1), "the program to wait")
+        process.send_signal(signal.SIGINT)
+        until(lambda: holders(parley, "py-ctrl-c") == (1, 0), "the program to give up")
+        assert process.communicate("alive\n", PATIENCE)[0] == "alive\n"
+
+
+def test_a_forked_child_works_and_leaves_the_parents_lock_alone(cluster: Cluster) -> None:
+    code = """
+        room = p.room("py-fork", "parent")
+        with p.lock("py-fork") as lock:
+            if not os.fork():
+                with p.lock("py-fork-child"):
+                    p.room("py-fork", "child").send("hello")
+                sys.exit()
+            print(os.wait()[1], next(room).content, lock.commit([]))
+    """
+    with program(cluster, code) as process:
+        assert (process.communicate(timeout=PATIENCE)[0], process.returncode) == ("0 hello []\n", 0)
+
+
+# Workers
+
+
+def test_a_job_returns_after_a_failure_and_ends_with_its_commit(parley: Parley) -> None:
+    seen, stop = [], threading.Event()
+
+    def handle(job: Job) -> None:
+        seen.append((job.id, job.deliveries, stats(parley, "py-work")[1]))
+        if job.data["fails"] and job.deliveries == 1:
+            raise RuntimeError("as planned")
+        if job.data["fails"]:
+            job.commit([parley.operation("queue.send", "py-work-done", job.data)])
+            stop.set()
+
+    plain = parley.send("py-work", {"fails": False}, dedup="one")
+    assert parley.send("py-work", {"fails": False}, dedup="one") == plain
+    urgent = parley.send("py-work", {"fails": True}, priority=9, attempts=2)
+    parley.send("py-work", {"fails": False}, delay=3600)
+    parley.work("py-work", handle, stop=stop)
+    assert sorted(seen) == sorted([(urgent, 1, 1), (plain, 1, 1), (urgent, 2, 1)])
+    assert (stats(parley, "py-work"), stats(parley, "py-work-done")) == ((1, 0), (1, 0))
+
+
+def test_after_sigterm_a_job_is_kept_until_it_is_done(cluster: Cluster, parley: Parley) -> None:
+    code = 'p.work("py-term", lambda job: print(input(), job.lost.is_set()), lease=1.5, grace=60)'
+    parley.send("py-term", {})
+    parley.send("py-term", {})
+    with program(cluster, code) as process:
+        until(lambda: stats(parley, "py-term") == (1, 1), "the first job to be taken")
+        process.terminate()
+        outlast(cluster, 2)
+        assert process.communicate("done\n", PATIENCE)[0] == "done False\n"
+    assert (process.returncode, stats(parley, "py-term")) == (0, (1, 0))
+
+
+def test_after_the_grace_a_handler_is_cancelled_and_its_job_given_back(
+    cluster: Cluster, parley: Parley
+) -> None:
+    stop, ends = asyncio.Event(), []
+
+    async def handle(job: AsyncJob) -> None:
+        if job.data["ends"]:
+            await job.commit([])
+            return
+        stop.set()
+        try:
+            await asyncio.sleep(PATIENCE)
+        except asyncio.CancelledError:
+            ends.append(job.lost.is_set())
+            raise
+
+    async def main() -> None:
+        async with AsyncParley(cluster.nodes) as client:
+            await client.send("py-grace", {"ends": True})
+            await client.send("py-grace", {"ends": False})
+            await client.work("py-grace", handle, lease=600, grace=0.1, stop=stop)
+            until(lambda: stats(parley, "py-grace") == (1, 0), "the job to return")
+
+    asyncio.run(main())
+    assert ends == [True]
+
+
+def test_close_ends_whatever_waits(proxy: Proxy, unlucky: Parley, parley: Parley) -> None:
+    room = unlucky.room("py-close", "ann")
+    proxy.lose(b"py-hangs", hang=True)
+    with ThreadPoolExecutor() as pool:
+        worker = pool.submit(unlucky.work, "py-close", print)
+        reader = pool.submit(lambda: list(room))
+        call = pool.submit(unlucky.cache.get, "py-hangs")
+        until(lambda: parley.call("queue.stats", "py-close")["waiting_consumers"], "the worker")
+        until(lambda: proxy.lost, "the call to hang")
+        unlucky.close()
+        assert (worker.result(PATIENCE), reader.result(PATIENCE)) == (None, [])
+        assert isinstance(call.exception(PATIENCE), library.OutcomeUnknown)
+    until(lambda: proxy.connections == 0, "the connections to end")
+
+
+# Rooms and images
+
+
+def test_a_room_has_each_message_once_and_in_order(
+    proxy: Proxy, unlucky: Parley, parley: Parley, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_rooms, "_MOST_UNREAD", 4)
+    with unlucky.room("py room", "ann") as room:
+        proxy.lose(b"message_sent")
+        assert [room.send(f"m{n}") for n in range(1, 21)] == list(range(1, 21))
+        assert (proxy.lost, len(room._membership._unread)) == (1, 4)
+        heard = [(m.content, m.sequence, m.gap) for m in itertools.islice(room, 20)]
+        assert heard == [(f"m{n}", n, False) for n in range(1, 21)]
+        with pytest.raises(ParleyError, match="400 from"):
+            room.send(" ")
+        assert next(parley.room("py room", "bob", since=17)).sequence == 18
+        assert next(parley.room("py room", "bob", history=1)).sequence == 20
+        with parley.room("py room", "eve", history=0) as late:
+            until(lambda: room.members == ["ann", "eve"], "eve to come and bob to go")
+            assert (room.send("new"), next(late).content) == (21, "new")
+    assert list(room) == []
+    assert [each.creator for each in parley.rooms() if each.name == "py room"] == ["ann"]
+
+
+def test_an_upload_goes_on_where_it_stopped(proxy: Proxy, unlucky: Parley, tmp_path: Path) -> None:
+    (path := tmp_path / "käfer.png").write_bytes(content := os.urandom(2_500_000))
+    steps = []
+    for mark in [b"201", b"Upload-Offset: 1048576", b"Upload-Offset: 1048576", b"206"]:
+        proxy.lose(mark)
+    image = unlucky.upload(path, progress=lambda done, total: steps.append((done, total)))
+    assert steps == [(done, 2_500_000) for done in (1 << 20, 2 << 20, 2_500_000)]
+    assert (unlucky.download(image) == content, proxy.lost) == (True, 4)
+    assert unlucky.download(unlucky.upload(b"")) == b""
+    unlucky.delete_image(image)
+    with pytest.raises(ParleyError, match="404 from"):
+        unlucky.download(image)
+
+
+def test_the_other_methods_can_be_awaited(cluster: Cluster) -> None:
+    loads = itertools.count(1)
+
+    async def loader() -> int:
+        return next(loads)
+
+    async def main() -> None:
+        async with AsyncParley(cluster.nodes) as parley:
+            values = await asyncio.gather(*(parley.cache.load("py-aio", loader) for _ in range(5)))
+            assert (values, next(loads)) == ([1] * 5, 2)
+            await parley.cache.delete("py-aio", version=await parley.cache.set("py-aio", 2))
+            assert await parley.cache.entry("py-aio") is None
+            await parley.batch([parley.operation("register.set", "py-aio", {"value": "a"})])
+            assert await parley.registers.set("py-aio", "b", version=1) == 2
+            assert await parley.registers.get("py-aio") == ("b", 2)
+            image = await parley.upload(b"GIF89a", "small.gif")
+            assert await parley.download(image) == b"GIF89a"
+            await parley.delete_image(image)
+            async with parley.room("py-aio", "ann") as room:
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(anext(room), 0.01)
+                assert await room.send("hello") == (await anext(room)).sequence
+            assert "py-aio" in [room.name for room in await parley.rooms()]
+
+    asyncio.run(main())
+
+
+# Clusters of their own
+
+
+def test_everything_goes_on_when_its_node_is_paused(own_cluster: Cluster) -> None:
+    stop = threading.Event()
+    with Parley(own_cluster.nodes, timeout=10) as parley, ThreadPoolExecutor() as pool:
+        room = parley.room("paused", "ann")
+        worker = pool.submit(parley.work, "paused", lambda _: stop.set(), lease=1, stop=stop)
+        try:
+            until(lambda: parley.call("queue.stats", "paused")["waiting_consumers"], "the worker")
+            with parley.lock("paused", ttl=8) as lock:
+                node = own_cluster.urls.index(str(parley._cluster.node)) + 1
+                own_cluster.pause(node)
+                with Parley([own_cluster.url(n) for n in NODES if n != node]) as other:
+                    other.room("paused", "bob").send("still there?")
+                    other.send("paused", {})
+                    assert next(room).content == "still there?"
+                    worker.result(PATIENCE)
+                    with pytest.raises(library.Locked), other.lock("paused", wait=5):
+                        pass
+                lock.commit([])
+        finally:
+            stop.set()
+
+
+def test_closed_nodes_are_reached_over_tls_with_fresh_tokens(tmp_path: Path) -> None:
+    ca, key = str(tmp_path / "node.crt"), str(tmp_path / "node.key")
+    make = (
+        "openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -addext subjectAltName=IP:127.0.0.1"
+    )
+    subprocess.run([*make.split(), "-out", ca, "-keyout", key], check=True, capture_output=True)
+    with Cluster(tmp_path, ACCESS="closed", TLS_CERT=ca, TLS_KEY=key) as cluster:
+        nodes, calls = cluster.nodes.replace("http", "https"), []
+
+        async def token() -> str:
+            calls.append(1)
+            return "outdated" if len(calls) == 1 else brief_token(cluster)
+
+        async def main() -> None:
+            async with AsyncParley(nodes, token=token, ca=ca) as parley:
+                await parley.cache.set("a", 1)
+                room = await parley.room("closed", "test")
+                await room.send("hello")
+                connection = room._membership._chat
+                await asyncio.to_thread(until, lambda: len(calls) >= 4, "new tokens")
+                assert (await room.send("again"), room._membership._chat) == (2, connection)
+
+        asyncio.run(main())
+        with Parley(nodes, token=cluster.token("--read", "room:closed"), ca=ca) as reader:
+            room = reader.room("closed", "test")
+            assert next(room).content == "hello"
+            with pytest.raises(ParleyError, match="403 from"):
+                room.send("may I?")
+        with pytest.raises(ParleyError, match="401 from"):
+            Parley(nodes, token="", ca=ca).room("closed", "test")
+        with pytest.raises(library.Unavailable, match="certificate is refused"):
+            Parley(nodes).cache.get("a")
+
+
+def test_a_gap_in_the_history_is_told(tmp_path: Path) -> None:
+    def is_trimmed() -> bool:
+        for _ in range(20):
+            writer.send("x" * 5000)
+        return next(parley.room("short", "bob")).sequence > 2
+
+    with Cluster(tmp_path, HISTORY_COUNT="3") as cluster, Parley(cluster.nodes) as parley:
+        writer = parley.room("short", "ann")
+        until(is_trimmed, "the room to forget its first messages")
+        room = parley.room("short", "eve", since=1)
+        assert [next(room).gap, next(room).gap] == [True, False]
