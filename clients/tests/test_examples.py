@@ -1,0 +1,161 @@
+"""The programs in examples/ do what they say, also when a node dies on the way."""
+
+import contextlib
+import http.client
+import io
+import runpy
+import subprocess
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from PIL import Image
+
+from cluster import ROOT, Cluster, free_ports, until
+
+LIBRARY = str(ROOT / "clients/python")
+sys.path.insert(0, LIBRARY)
+
+from parley import Parley, Unavailable  # noqa: E402
+
+PATIENCE = 90
+Start = Callable[..., subprocess.Popen[bytes]]
+
+
+@pytest.fixture
+def start(own_cluster: Cluster, tmp_path: Path) -> Iterator[Start]:
+    """Starts an example, which is killed at the end of the test."""
+    with contextlib.ExitStack() as stack:
+
+        def start(example: str, *arguments: object) -> subprocess.Popen[bytes]:
+            process = subprocess.Popen(
+                [sys.executable, ROOT / "examples" / example, *map(str, arguments)],
+                cwd=tmp_path,
+                env=own_cluster.environment | {"PYTHONPATH": LIBRARY},
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+            )
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            return process
+
+        yield start
+
+
+def test_each_photo_gets_a_thumbnail(own_cluster: Cluster, start: Start, tmp_path: Path) -> None:
+    photos = [f"{number}.png" for number in range(8)]
+    for number, name in enumerate(photos):
+        Image.new("RGB", (1000, 100 * (number + 1)), "teal").save(tmp_path / name)
+    (tmp_path / "notes.txt").write_text("not a photo")
+    workers = [start("photos.py", "work") for _ in range(2)]
+    watcher = start("photos.py", "watch")
+    assert start("photos.py", "add", photos[0]).wait(PATIENCE) == 0
+    until(lambda: own_cluster.ask("GET", "/cache/thumbnail:0.png")[0] == 200, "a thumbnail")
+
+    uploader = start("photos.py", "add", *photos[1:], "notes.txt")
+    own_cluster.kill(own_cluster.leader())
+    assert uploader.wait(PATIENCE) == 0
+    expected = {f"{name} has a thumbnail" for name in photos} | {"notes.txt is not a photo"}
+    # Killing the watcher ends its output, so a missing line cannot hang the test.
+    (limit := threading.Timer(PATIENCE, watcher.kill)).start()
+    assert watcher.stdout
+    while expected and (line := watcher.stdout.readline()):
+        expected.discard(line.decode().strip().partition(" ")[2])
+    limit.cancel()
+    assert expected == set()
+    small = start("photos.py", "get", photos[4]).communicate(timeout=PATIENCE)[0]
+    assert Image.open(io.BytesIO(small)).size == (200, 100)
+    for worker in workers:
+        worker.terminate()
+    assert [worker.wait(PATIENCE) for worker in workers] == [0, 0]
+
+
+def test_the_nightly_job_makes_one_report(
+    own_cluster: Cluster, start: Start, tmp_path: Path
+) -> None:
+    def host() -> subprocess.Popen[bytes]:
+        # The command runs until the test closes the host's standard input.
+        return start("nightly.py", "sh", "-c", "echo >>runs; cat; echo all is well")
+
+    doomed = host()
+    until((tmp_path / "runs").exists, "the first host to run the command")
+    others = [host(), host()]
+    until(lambda: own_cluster.ask("GET", "/lock/nightly")[1]["waiter_count"] == 2, "the others")
+    own_cluster.kill(own_cluster.leader())
+    doomed.kill()
+
+    said = []
+    for each in others:
+        assert each.stdin
+        each.stdin.close()
+    for each in others:
+        assert each.wait(PATIENCE) == 0 and each.stdout
+        said.append(each.stdout.read().split()[-1])
+    assert sorted(said) == [b"already.", b"here."]
+    assert host().communicate(timeout=PATIENCE)[0].endswith(b"already.\n")
+    reports = own_cluster.ask("POST", "/queue/reports/receive?max=10")[1]["messages"]
+    assert [report["message"]["text"] for report in reports] == ["all is well\n"]
+    assert (tmp_path / "runs").read_text() == "\n\n"
+
+
+def test_no_shop_shows_an_outdated_price(own_cluster: Cluster, start: Start) -> None:
+    def ask(port: int, method: str, path: str) -> tuple[int, str]:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, PATIENCE)) as shop:
+            try:
+                shop.request(method, path)
+            except ConnectionRefusedError:
+                return 0, "not started yet"
+            answer = shop.getresponse()
+            return answer.status, answer.read().decode()
+
+    def change(cents: int) -> None:
+        until(lambda: ask(ports[cents % 2], "PUT", f"/tea/{cents}")[0] == 200, "a change")
+        changes.append(cents)
+
+    def browse(port: int) -> None:
+        while not done.is_set():
+            newest = changes[-1]
+            assert int(ask(port, "GET", "/tea")[1]) >= newest
+
+    ports, done = free_ports(2), threading.Event()
+    changes: list[int] = []
+    for port in ports:
+        start("shop.py", "shop.db", port)
+    until(lambda: all(ask(port, "GET", "/tea")[0] == 404 for port in ports), "both shops")
+    change(0)
+    with ThreadPoolExecutor() as pool:
+        customers = [pool.submit(browse, port) for port in ports * 2]
+        try:
+            for cents in range(1, 31):
+                change(cents)
+                if cents == 15:
+                    own_cluster.kill(own_cluster.leader())
+        finally:
+            done.set()
+    assert [customer.exception() for customer in customers] == [None] * 4
+    assert ask(ports[0], "GET", "/tea") == (200, "30\n")
+    assert own_cluster.ask("GET", "/cache/price:tea")[1]["data"] == 30
+
+
+def test_a_slow_loader_cannot_store_an_outdated_price(
+    cluster: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def overtaken(item: str) -> object:
+        cents = other.stored_price(item)
+        other.change_price(item, 2)
+        return cents
+
+    make, database = runpy.run_path(str(ROOT / "examples/shop.py"))["Shop"], tmp_path / "shop.db"
+    with Parley(cluster.nodes) as parley:
+        slow, other = make(parley, database), make(parley, database)
+        other.change_price("milk", 1)
+        monkeypatch.setattr(slow, "stored_price", overtaken)
+        assert [slow.price("milk"), other.price("milk"), slow.price("milk")] == [1, 2, 2]
+        # A shop that cannot tell the cache must not change the database.
+        with Parley(f"127.0.0.1:{free_ports(1)[0]}", timeout=0.1) as away:
+            with pytest.raises(Unavailable):
+                make(away, database).change_price("milk", 3)
+            assert other.stored_price("milk") == 2
