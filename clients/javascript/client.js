@@ -185,7 +185,8 @@ export class Client {
         const pause = Math.max(backoff(round - 1), failure.retryAfter);
         const left = deadline - now();
         await sleep(Math.min(pause, left), signal, end);
-        if (pause >= left) break;
+        // A try in the last moment would only turn "nothing was done" into "unknown".
+        if (left - pause < Math.min(1, timeout / 10)) break;
       }
     }
     signal?.throwIfAborted();

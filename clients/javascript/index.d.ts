@@ -62,7 +62,7 @@ export class Parley {
   readonly cache: Cache;
   readonly registers: Registers;
 
-  /** Calls any route. Returns the answer's JSON, or a `Uint8Array` if it is not JSON. */
+  /** Calls any route. Returns the answer's JSON, or else a `Uint8Array` (empty for a 304). */
   call<T = Json>(id: string, name?: string, options?: RouteOptions): Promise<T>;
   call<T = Json>(id: string, options: RouteOptions): Promise<T>;
   /** Makes an operation for `batch` or `commit`. Nothing is sent. */

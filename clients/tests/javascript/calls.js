@@ -118,7 +118,7 @@ export async function errorsSayWhetherSomethingWasDone() {
   /** @param {number} status */
   const answering = async (status) => {
     const { url } = await impostor((_, response) => {
-      response.writeHead(status, { "Content-Type": "text/html" }).end();
+      response.writeHead(status, { "Content-Type": "text/html", "Retry-After": "60" }).end();
     });
     return connect(url, hasty);
   };

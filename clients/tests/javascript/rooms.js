@@ -81,11 +81,12 @@ export async function aListenerNoticesASilentConnection() {
 
 export async function aLateReaderMissesNothing() {
   const parley = connect();
-  const rooms = Array.from({ length: 11 }, (_, n) => parley.room(name, { user: `user${n}` }));
+  // Together they send more than a room keeps unread.
+  const rooms = Array.from({ length: 21 }, (_, n) => parley.room(name, { user: `user${n}` }));
   await Promise.all(rooms.map(async (room) => {
-    for (let n = 0; n < 100; n++) await room.send("hello");
+    for (let n = 0; n < 50; n++) await room.send("hello");
   }));
-  const heard = await hear(rooms[0], 1100);
+  const heard = await hear(rooms[0], 1050);
   assert.ok(heard.every(({ sequence, gap }, index) => sequence === index + 1 && !gap));
 }
 
