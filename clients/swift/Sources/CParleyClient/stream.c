@@ -1,0 +1,77 @@
+#include "CParleyClient.h"
+
+#include <curl/curl.h>
+#include <fcntl.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+_Static_assert(PARLEY_CAUSE_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors there");
+
+static void initialize(void) { curl_global_init(CURL_GLOBAL_DEFAULT); }
+
+// A child process that inherited the socket would keep our place in a line of waiters.
+static int close_on_exec(void *unused, curl_socket_t socket, curlsocktype purpose) {
+    (void)unused;
+    (void)purpose;
+    fcntl(socket, F_SETFD, FD_CLOEXEC);
+    return CURL_SOCKOPT_OK;
+}
+
+void *parley_connect(const char *url, const char *authority, long milliseconds, char *cause) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, initialize);
+    cause[0] = 0;
+    CURL *curl = curl_easy_init();
+    CURLcode code = CURLE_FAILED_INIT;
+    if (curl) {
+        curl_easy_setopt(curl, CURLOPT_URL, url);
+        curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
+        curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, milliseconds);
+        curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+        curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+        curl_easy_setopt(curl, CURLOPT_PROXY, "");
+        curl_easy_setopt(curl, CURLOPT_SOCKOPTFUNCTION, close_on_exec);
+        if (authority) {
+            curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
+            curl_easy_setopt(curl, CURLOPT_CAPATH, (char *)NULL);
+        }
+        curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, cause);
+        code = curl_easy_perform(curl);
+        curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, (char *)NULL);
+    }
+    if (code == CURLE_OK) return curl;
+    if (!cause[0] || code == CURLE_COULDNT_CONNECT) {
+        long number = 0;
+        if (curl) curl_easy_getinfo(curl, CURLINFO_OS_ERRNO, &number);
+        snprintf(cause, PARLEY_CAUSE_SIZE, "%s",
+                 number ? strerror((int)number) : curl_easy_strerror(code));
+    }
+    curl_easy_cleanup(curl);
+    return NULL;
+}
+
+int parley_socket(void *stream) {
+    curl_socket_t socket = CURL_SOCKET_BAD;
+    curl_easy_getinfo(stream, CURLINFO_ACTIVESOCKET, &socket);
+    return socket;
+}
+
+void parley_close(void *stream) { curl_easy_cleanup(stream); }
+
+static long outcome(CURLcode code, size_t count) {
+    if (code == CURLE_OK) return (long)count;
+    return code == CURLE_AGAIN ? PARLEY_AGAIN : PARLEY_BROKEN;
+}
+
+long parley_write(void *stream, const void *bytes, size_t count) {
+    size_t done = 0;
+    CURLcode code = curl_easy_send(stream, bytes, count, &done);
+    return outcome(code, done);
+}
+
+long parley_read(void *stream, void *bytes, size_t count) {
+    size_t done = 0;
+    CURLcode code = curl_easy_recv(stream, bytes, count, &done);
+    return outcome(code, done);
+}

@@ -1,0 +1,58 @@
+import Foundation
+
+/// A WebSocket message of a node, with the fields of all types that the client reads.
+struct ChatEvent: Decodable {
+    struct Fields: Decodable {
+        var roomId: String?
+        var rooms: [Parley.RoomSummary]?
+        var members: [String]?
+        var historyFrom: Int?
+        var historyComplete: Bool?
+        var messageId: String?
+        var clientMessageId: String?
+        var username: String?
+        var content: String?
+        var sequenceNumber: Int?
+        var epoch: Int?
+        var timestamp: String?
+        var expiresIn: Double?
+        var errorCode: String?
+        var error: String?
+        var message: String?
+    }
+
+    let type: String
+    let data: Fields
+
+    init(_ text: Data) throws {
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        guard let event = try? decoder.decode(Self.self, from: text) else {
+            throw Broken("a WebSocket message is not one of Parley")
+        }
+        self = event
+    }
+
+    var isRefusal: Bool { data.errorCode != nil || type == "error" }
+
+    /// The node is well, and wants the client to slow down.
+    var asksForPause: Bool { data.errorCode == "RATE_LIMITED" || data.errorCode == "OVERLOADED" }
+
+    func error(from node: Node) -> ParleyError {
+        let (kind, status): (ParleyError.Kind, Int) =
+            switch data.errorCode {
+            case "UNAVAILABLE", "ADMIN_NODE_UNAVAILABLE", "OVERLOADED": (.unavailable, 503)
+            case "RATE_LIMITED": (.unavailable, 429)
+            case "OUTCOME_UNKNOWN": (.outcomeUnknown, 504)
+            case "ROOM_LIMIT", "ROOM_FULL": (.full, 429)
+            case "STATE_FULL": (.full, 507)
+            case "UNAUTHENTICATED": (.other, 401)
+            case "UNAUTHORIZED": (.other, 403)
+            case "ROOM_NOT_FOUND": (.other, 404)
+            case "INVALID_STATE", "NOT_MEMBER", "ALREADY_ACKNOWLEDGED": (.conflict, 409)
+            default: (.other, 400)
+            }
+        let detail = data.error ?? data.message ?? data.errorCode ?? type
+        return ParleyError(detail, kind: kind, status: status, node: node.address.url)
+    }
+}

@@ -1,0 +1,132 @@
+/// An authenticated WebSocket to one node.
+@Loop
+final class ChatLink {
+    /// Seconds after which a request moves on, even if the node answers pings.
+    static let patience = 10.0
+
+    let node: Node
+    private let cluster: Cluster
+    private let socket: WebSocket
+    private var authentication: Task<Void, any Error>?
+    private var watch: Task<Void, any Error>?
+
+    /// Tries the nodes until `prepare` succeeds at one. The caller closes the link.
+    static func open<Value>(
+        _ cluster: Cluster, _ prepare: @Loop (ChatLink, _ deadline: Double) async throws -> Value
+    ) async throws -> (ChatLink, Value) {
+        var tries = Tries(cluster, until: now() + cluster.timeout)
+        while true {
+            let node = try tries.node()
+            let token = try await cluster.token(until: tries.deadline)
+            var link: ChatLink?
+            do {
+                let new = try await ChatLink(cluster, node, until: min(tries.deadline, now() + 5))
+                link = new
+                if !token.isEmpty {
+                    _ = try await new.ask(
+                        "authenticate", ["token": .string(token)], for: "authenticated",
+                        until: tries.deadline)
+                }
+                let value = try await prepare(new, tries.deadline)
+                node.trouble = nil
+                return (new, value)
+            } catch {
+                link?.close()
+                guard let cause = temporaryCause(of: error) else { throw error }
+                node.trouble = cause
+                tries.status = (error as? ParleyError)?.status
+            }
+            try await tries.failed(at: node, retryAfter: tries.status == 429 ? 1 : 0)
+        }
+    }
+
+    /// Nil if another try cannot help.
+    static func temporaryCause(of error: any Error) -> String? {
+        if let error = error as? ParleyError, error.isTemporary { return error.detail }
+        return (error as? Broken)?.cause
+    }
+
+    private init(_ cluster: Cluster, _ node: Node, until deadline: Double) async throws {
+        (self.cluster, self.node) = (cluster, node)
+        let connection = try await node.connect(until: deadline)
+        do {
+            socket = try await WebSocket(over: connection, to: node.address, until: deadline)
+        } catch {
+            node.discard(connection)
+            throw error
+        }
+    }
+
+    var isOpen: Bool { socket.connection.cause == nil }
+
+    /// With a cause, the node has failed, and the client moves on.
+    func close(because cause: String? = nil) {
+        if let cause {
+            node.trouble = cause
+            cluster.moveOn(from: node)
+            socket.connection.close(cause)
+        }
+        authentication?.cancel()
+        watch?.cancel()
+        node.discard(socket.connection)
+    }
+
+    /// A node that has lost the others still answers pings, but hears of no new messages.
+    func closeWhenNotReady() {
+        watch = Task {
+            let request = try Connection.request("GET", "/ready", to: node.address)
+            var misses = 0
+            while misses < 2 {
+                try await cluster.sleep(until: now() + 5)
+                guard isOpen else { return }
+                let answer = try? await node.ask(request, until: now() + 2, isWatched: false)
+                misses = answer?.status == 503 ? misses + 1 : 0
+            }
+            close(because: "it is not ready")
+        }
+    }
+
+    /// Fields that are `null` are left out.
+    func post(_ type: String, _ fields: [String: JSON]) throws {
+        let data = JSON.object(fields.filter { $0.value != .null })
+        socket.post(try JSON.encode(["type": .string(type), "data": data]))
+    }
+
+    /// The answer, which has the type `answer`. Only for a link that is in no room yet.
+    func ask(
+        _ type: String, _ fields: [String: JSON] = [:], for answer: String, until deadline: Double
+    ) async throws -> ChatEvent {
+        try post(type, fields)
+        let deadline = min(deadline, now() + Self.patience)
+        while true {
+            let event = try await next(until: deadline)
+            // The refusal of a name that is taken has the id of the room, and so is an answer.
+            let isTaken = event.data.errorCode == "NAME_TAKEN"
+            if event.isRefusal, !isTaken { throw event.error(from: node) }
+            if event.type == answer { return event }
+        }
+    }
+
+    func next(until deadline: Double = .infinity) async throws -> ChatEvent {
+        let event = try ChatEvent(await socket.receive(until: deadline))
+        if event.type == "authenticated", let rest = event.data.expiresIn {
+            authenticate(before: now() + rest)
+        }
+        return event
+    }
+
+    /// Shows a new token after half of the time, and again until the node has accepted one.
+    private func authenticate(before end: Double) {
+        guard case .function = cluster.token, isOpen else { return }
+        authentication?.cancel()
+        authentication = Task {
+            while true {
+                try await Signal().sleep(until: now() + max(1, (end - now()) / 2))
+                guard let token = try? await cluster.token(until: now() + cluster.timeout) else {
+                    continue
+                }
+                try post("authenticate", ["token": .string(token)])
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import Foundation
+
+/// The messages of a room that the program has not taken yet, and where the next join begins.
+///
+/// When it is full it skips all further messages. The room's history has them, so a join with
+/// `since` fetches them once the program has caught up.
+struct Inbox {
+    private static let capacity = 1_000
+
+    private var messages: ArraySlice<Parley.Message> = []
+    /// The number and the epoch of the last message that was put in.
+    private var since: Int?
+    private var epoch: Int?
+    /// Only for the first join.
+    private var history: Int?
+    private var hasGap = false
+    private(set) var isSkipping = false
+
+    init(since: Int?, epoch: Int?, history: Int?) {
+        (self.since, self.epoch, self.history) = (since, epoch, history)
+    }
+
+    var isEmpty: Bool { messages.isEmpty }
+    var isFull: Bool { messages.count >= Self.capacity }
+
+    /// The fields of `join_room` that say where to begin.
+    var position: [String: JSON] {
+        let fields = ["since": since, "epoch": since == nil ? nil : epoch, "limit": history]
+        return fields.compactMapValues { $0.map(JSON.int) }
+    }
+
+    mutating func onJoined(_ answer: ChatEvent.Fields) {
+        let (first, newEpoch) = (answer.historyFrom ?? 1, answer.epoch ?? 0)
+        if let since, first - 1 != since || newEpoch != epoch ?? newEpoch { hasGap = true }
+        if answer.historyComplete == false { hasGap = true }
+        (since, epoch, history, isSkipping) = (first - 1, newEpoch, nil, false)
+    }
+
+    mutating func onMessage(_ fields: ChatEvent.Fields) {
+        guard let sequence = fields.sequenceNumber, let since else { return }
+        let newEpoch = fields.epoch ?? 0
+        if newEpoch == epoch, sequence <= since { return }
+        if isFull { isSkipping = true }
+        if isSkipping { return }
+        messages.append(
+            Parley.Message(
+                id: fields.messageId ?? "", username: fields.username ?? "",
+                content: fields.content ?? "", sequence: sequence, epoch: newEpoch,
+                timestamp: Self.date(fields.timestamp ?? ""),
+                gap: hasGap || sequence - 1 != since || newEpoch != epoch))
+        (self.since, epoch, hasGap) = (sequence, newEpoch, false)
+    }
+
+    mutating func take() -> Parley.Message? { messages.popFirst() }
+
+    /// Legacy nodes of a federation may leave out the fraction of the second.
+    private static func date(_ text: String) -> Date {
+        let style = Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
+        return (try? style.parse(text)) ?? .distantPast
+    }
+}

@@ -1,0 +1,210 @@
+/// Keeps a user in a room: one task joins, reads, and joins again at another node.
+@Loop
+final class Membership {
+    private let cluster: Cluster
+    private let name: String
+    private let user: String
+    private var inbox: Inbox
+    private var roomID: String?
+    private var members: [String] = []
+    private let changed = Signal()
+    private var task: Task<Void, Never>?
+    /// The link on which the user is in the room.
+    private var link: ChatLink?
+    private var hasJoined = false
+    private var isJoiningAgain = false
+    /// Messages are sent one after the other, so that retries keep their order.
+    private let sending = Gate(places: 1)
+    private var pending: (id: String, answer: ChatEvent?)?
+    private var isClosed = false
+    /// Why the membership has ended.
+    private var failure: (any Error)?
+
+    nonisolated init(_ cluster: Cluster, name: String, user: String, inbox: Inbox) {
+        (self.cluster, self.name, self.user) = (cluster, name, user)
+        self.inbox = inbox
+    }
+
+    // MARK: - The program's side
+
+    func next() async throws -> Parley.Message? {
+        try Task.checkCancellation()
+        // A wrong address must not look like a quiet room.
+        if !hasJoined, !isClosed { _ = try await currentMembers() }
+        while !isClosed {
+            if let message = inbox.take() {
+                changed.notify()
+                return message
+            }
+            if let failure { throw failure }
+            if inbox.isSkipping { try joinAgain() }
+            try await changed.sleep(until: .infinity)
+        }
+        return nil
+    }
+
+    func currentMembers() async throws -> [String] {
+        _ = try await joinedLink(Tries(cluster, until: now() + cluster.timeout))
+        return members
+    }
+
+    func send(_ text: String) async throws -> Int {
+        // The node would close the connection instead of saying so.
+        guard text.utf8.count <= 100_000 else {
+            throw ParleyError("A message has at most 5,000 characters.")
+        }
+        var tries = Tries(cluster, until: now() + cluster.timeout)
+        guard try await sending.enter(until: tries.deadline) else { throw tries.failure }
+        defer { sending.leave() }
+        let id = uniqueName()
+        while true {
+            let link = try await joinedLink(tries)
+            let answer = try await submit(text, id: id, over: link, until: tries.deadline)
+            if let sequence = answer?.data.sequenceNumber { return sequence }
+            var error = answer?.error(from: link.node)
+            if let answer, answer.asksForPause {
+                link.node.trouble = error?.detail
+            } else if error?.isTemporary != false || answer?.data.errorCode == "NOT_MEMBER" {
+                if error == nil || error?.kind == .outcomeUnknown { tries.doubt() }
+                if link.isOpen { link.close(because: error?.detail ?? "no answer in time") }
+                changed.notify()
+            } else {
+                if tries.isInDoubt { error?.kind = .outcomeUnknown }
+                throw error ?? tries.failure
+            }
+            tries.status = error?.status
+            try await tries.failed(at: link.node, retryAfter: link.isOpen ? 1 : 0, stays: true)
+        }
+    }
+
+    func close() {
+        isClosed = true
+        end(ParleyError("The room \(name) is closed."))
+    }
+
+    private func joinedLink(_ tries: Tries) async throws -> ChatLink {
+        if task == nil, failure == nil { task = Task { await run() } }
+        try await changed.wait(until: tries.deadline) { link?.isOpen == true || failure != nil }
+        if let failure, !tries.isInDoubt { throw failure }
+        guard let link, link.isOpen else { throw tries.failure }
+        return link
+    }
+
+    /// Nil if no answer came.
+    private func submit(
+        _ text: String, id: String, over link: ChatLink, until deadline: Double
+    ) async throws -> ChatEvent? {
+        try Task.checkCancellation()
+        pending = (id, nil)
+        defer { pending = nil }
+        changed.notify()
+        try link.post("send_message", fields(["content": "\(text)", "client_message_id": "\(id)"]))
+        try await changed.wait(until: min(deadline, now() + ChatLink.patience)) {
+            pending?.answer != nil || !link.isOpen
+        }
+        return pending?.answer
+    }
+
+    // MARK: - The node's side
+
+    private func run() async {
+        var backoff = Backoff()
+        while failure == nil {
+            let start = now()
+            do {
+                let (link, answer) = try await ChatLink.open(cluster) {
+                    try await join(over: $0, until: $1)
+                }
+                self.link = link
+                link.closeWhenNotReady()
+                onJoined(answer)
+                while true { try await listen(to: link) }
+            } catch {
+                onFailure(error)
+            }
+            if now() - start > 5 { backoff = Backoff() }
+            try? await cluster.sleep(until: now() + backoff.next())
+        }
+    }
+
+    private func onFailure(_ error: any Error) {
+        let cause = ChatLink.temporaryCause(of: error)
+        let wasJoined = link != nil
+        link?.close(because: failure == nil ? cause : nil)
+        link = nil
+        changed.notify()
+        guard failure == nil else { return }
+        guard !cluster.isClosed else { return close() }
+        // The error of a token function that has worked before may pass.
+        guard cause != nil || hasJoined && !(error is ParleyError) else { return end(error) }
+        if hasJoined, !wasJoined { cluster.log("The room \(name) is joined again later. \(error)") }
+    }
+
+    private func join(over link: ChatLink, until deadline: Double) async throws -> ChatEvent {
+        // Looking comes first: a token may allow joining and not creating.
+        if roomID == nil {
+            let rooms = try await link.rooms(until: deadline)
+            roomID = rooms.first { $0.name.utf8.elementsEqual(name.utf8) }?.id
+        }
+        if roomID == nil {
+            let fields: [String: JSON] = ["room_name": "\(name)", "creator_id": "\(user)"]
+            roomID = try await link.ask("create_room", fields, for: "room_created", until: deadline)
+                .data.roomId
+        }
+        return try await link.ask(
+            "join_room", fields(inbox.position), for: "join_room_success", until: deadline)
+    }
+
+    /// Asks for the messages that the inbox has skipped.
+    private func joinAgain() throws {
+        guard let link, !isJoiningAgain else { return }
+        isJoiningAgain = true
+        try link.post("join_room", fields(inbox.position))
+    }
+
+    private func onJoined(_ answer: ChatEvent) {
+        (hasJoined, isJoiningAgain) = (true, false)
+        members = answer.data.members ?? []
+        inbox.onJoined(answer.data)
+        changed.notify()
+    }
+
+    private func listen(to link: ChatLink) async throws {
+        // A program that is reading a long history soon makes room, which is cheaper than skipping.
+        try await changed.wait(until: now() + 1) {
+            !inbox.isFull || inbox.isSkipping || pending != nil
+        }
+        let event = try await link.next()
+        let member = event.data.username ?? ""
+        switch event.type {
+        case "new_message": inbox.onMessage(event.data)
+        case "join_room_success": onJoined(event)
+        case "join_room_error": throw event.error(from: link.node)
+        case "member_joined": if !members.contains(member) { members.append(member) }
+        case "member_left" where member == user: throw Broken("the user was removed from the room")
+        case "member_left": members.removeAll { $0 == member }
+        case "room_deleted":
+            throw ParleyError(
+                "The room \(name) was deleted.", status: 404, node: link.node.address.url)
+        // It does not say which request it refuses, and nobody else would repeat the join.
+        case "error" where isJoiningAgain: throw event.error(from: link.node)
+        case "message_sent", "message_error", "error":
+            if let id = pending?.id, event.data.clientMessageId ?? id == id {
+                pending = (id, event)
+            }
+        default: break
+        }
+        changed.notify()
+    }
+
+    private func end(_ error: any Error) {
+        failure = failure ?? error
+        task?.cancel()
+        link?.close()
+        changed.notify()
+    }
+
+    private func fields(_ others: [String: JSON]) -> [String: JSON] {
+        others.merging(["room_id": "\(roomID ?? "")", "username": "\(user)"]) { $1 }
+    }
+}

@@ -1,0 +1,124 @@
+import Foundation
+
+extension Parley {
+    /// Uploads a file, and returns the id of the image. After a failure it resumes at any node.
+    ///
+    /// The client's `timeout` begins anew with every progress.
+    ///
+    /// - Parameters:
+    ///   - name: its extension decides the image's `Content-Type`. The default is the file's name.
+    ///   - pieceSize: how many bytes are read and sent at a time.
+    ///   - progress: gets the number of bytes that are safe, and the number of all.
+    @discardableResult
+    public func upload(
+        _ path: String, name: String? = nil, pieceSize: Int = 4 << 20,
+        progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
+    ) async throws -> String {
+        let url = URL(fileURLWithPath: path)
+        let file = try FileHandle(forReadingFrom: url)
+        defer { try? file.close() }
+        let total = Int(try file.seekToEnd())
+        return try await upload(total, name ?? url.lastPathComponent, pieceSize, progress) {
+            range in
+            try file.seek(toOffset: UInt64(range.lowerBound))
+            guard let piece = try file.read(upToCount: range.count), piece.count == range.count
+            else { throw ParleyError("\(path) became shorter during its upload.") }
+            return piece
+        }
+    }
+
+    /// The same, with bytes from memory.
+    @discardableResult
+    public func upload(
+        _ bytes: Data, name: String? = nil, pieceSize: Int = 4 << 20,
+        progress: (_ done: Int, _ total: Int) -> Void = { _, _ in }
+    ) async throws -> String {
+        try await upload(bytes.count, name, pieceSize, progress) {
+            bytes.dropFirst($0.lowerBound).prefix($0.count)
+        }
+    }
+
+    /// The bytes of an image. They come in pieces of 4 MiB, each within the client's `timeout`.
+    public func download(_ id: String) async throws -> Data {
+        var bytes = Data()
+        while true {
+            let range = "bytes=\(bytes.count)-\(bytes.count + (4 << 20) - 1)"
+            let answer = try await cluster.perform(Request("image.get", id, ["Range": range]))
+            // An empty image has no first byte.
+            if answer.status == 416, bytes.isEmpty { return bytes }
+            guard try answer.checked().status == 206 else { return answer.bytes }
+            let total = answer.headers["content-range"]?.split(separator: "/").last
+            bytes += try answer.required(answer.bytes.isEmpty ? nil : answer.bytes)
+            if try bytes.count >= answer.required(total.flatMap { Int($0) }) { return bytes }
+        }
+    }
+
+    /// Removes an image or an unfinished upload, if there is one.
+    public func deleteImage(_ id: String) async throws {
+        try await cluster.perform(Request("image.delete", id)).checked(allowing: 404)
+    }
+
+    private func upload(
+        _ total: Int, _ name: String?, _ pieceSize: Int, _ progress: (Int, Int) -> Void,
+        read: (Range<Int>) throws -> Data
+    ) async throws -> String {
+        guard pieceSize > 0 else { throw ParleyError("pieceSize must be more than 0.") }
+        let id = try await begin(total, name)
+        progress(0, total)
+        var (done, deadline, backoff) = (0, now() + cluster.timeout, Backoff())
+        while done < total {
+            let piece = try read(done..<done + min(pieceSize, total - done))
+            let (offset, failure) = try await append(piece, at: done, to: id, until: deadline)
+            if offset > done {
+                progress(offset, total)
+                (deadline, backoff) = (now() + cluster.timeout, Backoff())
+            } else {
+                try await cluster.sleep(until: min(deadline, now() + backoff.next()))
+                guard now() < deadline else {
+                    let cause = failure.map { ": \($0.detail)" } ?? "."
+                    throw ParleyError(
+                        "Upload \(id) makes no progress\(cause)", kind: .unavailable,
+                        status: failure?.status, node: failure?.node)
+                }
+            }
+            done = offset
+        }
+        return id
+    }
+
+    /// It may be repeated: the cluster removes an upload that nobody continues.
+    private func begin(_ total: Int, _ name: String?) async throws -> String {
+        let metadata = name.map { "filename " + Data($0.utf8).base64EncodedString() }
+        let request = try Request(
+            "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
+        let answer = try await cluster.perform(request).checked()
+        return String(try answer.required(answer.headers["location"]?.split(separator: "/").last))
+    }
+
+    /// How many bytes the cluster has afterwards, and why it did not take the piece.
+    private func append(
+        _ piece: Data, at offset: Int, to id: String, until deadline: Double
+    ) async throws -> (offset: Int, failure: ParleyError?) {
+        var request = try Request("image.append", id, ["Upload-Offset": offset])
+        try request.setBody(piece)
+        (request.isRepeatable, request.timeout) = (false, deadline - now())
+        request.patience = .infinity
+        var answer: Answer
+        var failure: ParleyError?
+        do {
+            answer = try await cluster.perform(request).checked()
+        } catch let error as ParleyError
+            where [.outcomeUnknown, .conflict, .locked].contains(error.kind)
+        {
+            // A part of the piece may be safe. Without Tus-Resumable, HEAD gets 503 and not 423.
+            failure = error
+            do {
+                answer = try await cluster.perform(Request("image.progress", id)).checked()
+            } catch let later as ParleyError where later.isTemporary {
+                throw error.kind == .outcomeUnknown ? error : later
+            }
+        }
+        let safe = answer.headers["upload-offset"].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
+        return (try answer.required(safe), failure)
+    }
+}

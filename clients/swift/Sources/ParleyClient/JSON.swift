@@ -1,0 +1,110 @@
+import Foundation
+
+/// Any JSON value, for data that has no type of its own. Write it as a literal:
+/// `["file": "cat.png", "width": 80] as JSON`.
+public enum JSON: Sendable, Hashable {
+    /// No value.
+    case null
+    /// True or false.
+    case bool(Bool)
+    /// A whole number that fits into `Int`.
+    case int(Int)
+    /// Any other number.
+    case double(Double)
+    /// A text.
+    case string(String)
+    /// A list.
+    case array([JSON])
+    /// Named fields.
+    case object([String: JSON])
+
+    /// The field of an object; `null` if there is none.
+    public subscript(key: String) -> JSON { object?[key] ?? .null }
+
+    /// The element of a list; `null` if there is none.
+    public subscript(index: Int) -> JSON {
+        if let array, array.indices.contains(index) { array[index] } else { .null }
+    }
+
+    /// The value if it is true or false.
+    public var bool: Bool? { if case .bool(let value) = self { value } else { nil } }
+    /// The value if it is a whole number.
+    public var int: Int? { if case .int(let value) = self { value } else { nil } }
+    /// The value if it is a number, whole or not.
+    public var double: Double? {
+        if case .double(let value) = self { value } else { int.map(Double.init) }
+    }
+    /// The value if it is a text.
+    public var string: String? { if case .string(let value) = self { value } else { nil } }
+    /// The value if it is a list.
+    public var array: [JSON]? { if case .array(let value) = self { value } else { nil } }
+    /// The value if it is an object.
+    public var object: [String: JSON]? { if case .object(let value) = self { value } else { nil } }
+
+    /// With sorted keys, so that the same value is the same request for an `Idempotency-Key`.
+    static func encode(_ value: some Encodable) throws -> Data {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return try encoder.encode(value)
+    }
+}
+
+extension JSON: Codable, CustomStringConvertible {
+    /// Reads any value.
+    public init(from decoder: any Decoder) throws {
+        let container = try decoder.singleValueContainer()
+        if container.decodeNil() {
+            self = .null
+        } else if let value = try? container.decode(String.self) {
+            self = .string(value)
+        } else if let value = try? container.decode(Int.self) {
+            self = .int(value)
+        } else if let value = try? container.decode(Double.self) {
+            self = .double(value)
+        } else if let value = try? container.decode(Bool.self) {
+            self = .bool(value)
+        } else if let value = try? container.decode([JSON].self) {
+            self = .array(value)
+        } else {
+            self = .object(try container.decode([String: JSON].self))
+        }
+    }
+
+    /// Writes the value itself, without the name of its case.
+    public func encode(to encoder: any Encoder) throws {
+        var container = encoder.singleValueContainer()
+        switch self {
+        case .null: try container.encodeNil()
+        case .bool(let value): try container.encode(value)
+        case .int(let value): try container.encode(value)
+        case .double(let value): try container.encode(value)
+        case .string(let value): try container.encode(value)
+        case .array(let value): try container.encode(value)
+        case .object(let value): try container.encode(value)
+        }
+    }
+
+    /// The value as JSON text.
+    public var description: String {
+        (try? Self.encode(self)).map { String(decoding: $0, as: UTF8.self) } ?? "not a number"
+    }
+}
+
+extension JSON: ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral, ExpressibleByFloatLiteral,
+    ExpressibleByStringInterpolation, ExpressibleByArrayLiteral, ExpressibleByDictionaryLiteral
+{
+    /// Makes `bool`.
+    public init(booleanLiteral value: Bool) { self = .bool(value) }
+    /// Makes `int`.
+    public init(integerLiteral value: Int) { self = .int(value) }
+    /// Makes `double`.
+    public init(floatLiteral value: Double) { self = .double(value) }
+    /// Makes `string`.
+    public init(stringLiteral value: String) { self = .string(value) }
+    /// Makes `array`.
+    public init(arrayLiteral elements: JSON...) { self = .array(elements) }
+    /// Makes `object`.
+    public init(dictionaryLiteral fields: (String, JSON)...) {
+        self = .object(Dictionary(fields) { $1 })
+    }
+}

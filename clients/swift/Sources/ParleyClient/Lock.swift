@@ -1,0 +1,169 @@
+import Foundation
+
+extension Parley {
+    /// A lock that you hold.
+    public struct Lock: Sendable {
+        /// The name of the lock.
+        public let name: String
+        /// Greater than the fence of every earlier holder. Send it with each write to the resource.
+        public let fence: Int
+        let lease: Lease
+        let renewal: Request
+
+        /// True once the lease is over. Code that blocks, and so misses its cancellation, asks
+        /// here.
+        public var lost: Bool { lease.isLost }
+
+        /// Does a batch only while the lock is held, and returns the answers. Else it throws
+        /// `leaseLost`.
+        @discardableResult
+        public func commit(_ operations: [Operation]) async throws -> [JSON] {
+            try await lease.commit(operations, proof: renewal, isFinal: false)
+        }
+    }
+
+    /// Runs `body` while it holds a lock, renews the lock meanwhile, and releases it.
+    ///
+    /// If the lock is lost, `body` is cancelled, and this throws `leaseLost` when it has ended.
+    ///
+    /// - Parameters:
+    ///   - ttl: the length of the lease: others get the lock so long after this process dies.
+    ///   - wait: how long to wait for other holders before throwing `locked`.
+    ///   - shared: hold it together with other shared holders.
+    ///   - keep: in the end, hold the lock for so long instead of releasing it, also if `body`
+    ///     throws. Then a host whose clock is late does not run the same job again.
+    @discardableResult
+    public func lock<Value: Sendable>(
+        _ name: String, ttl: Double = 30, wait: Double = .infinity, shared: Bool = false,
+        keep: Double? = nil, body: @escaping @Sendable (Lock) async throws -> Value
+    ) async throws -> Value {
+        guard (0.1...86_400).contains(keep ?? 1) else {
+            throw ParleyError("keep must be from 0.1 seconds to a day.")
+        }
+        let locker = Locker(cluster: cluster, name: name, ttl: ttl, isShared: shared)
+        return try await locker.run(wait: wait, keep: keep, body)
+    }
+}
+
+/// Takes one lock once, under an owner's name that nobody else has.
+@Loop
+private struct Locker {
+    let cluster: Cluster
+    let name: String
+    let ttl: Double
+    let isShared: Bool
+    /// The host and the process are for people who look at `/locks`.
+    private let owner: String
+
+    nonisolated init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
+        (self.cluster, self.name, self.ttl, self.isShared) = (cluster, name, ttl, isShared)
+        var host = [UInt8](repeating: 0, count: 65)
+        gethostname(&host, 64)
+        let text = String(decoding: host.prefix { $0 != 0 }, as: UTF8.self)
+        owner = "\(text)-\(getpid())-\(uniqueName())"
+    }
+
+    func run<Value: Sendable>(
+        wait: Double, keep: Double?, _ body: @escaping @Sendable (Parley.Lock) async throws -> Value
+    ) async throws -> Value {
+        let lock = try await acquire(until: now() + wait)
+        let holder = Task { try await body(lock) }
+        lock.lease.keep { holder.cancel() }
+        let result = await withTaskCancellationHandler {
+            await holder.result
+        } onCancel: {
+            holder.cancel()
+        }
+        // A task of its own, because the lock is released also when the caller is cancelled.
+        let release = await Task { try await finish(lock, keep: keep) }.result
+        if case .failure(let error) = result, !(error is CancellationError) { throw error }
+        try release.get()
+        return try result.get()
+    }
+
+    private func acquire(until end: Double) async throws -> Parley.Lock {
+        var backoff = Backoff()
+        var doubt: ParleyError?
+        let deadline = end + cluster.timeout
+        while true {
+            let failure: ParleyError
+            do {
+                let answer = try await cluster.perform(request(waiting: end - now())).checked()
+                let fence = try answer.required(answer.json["fence"].int)
+                if let lock = try await confirm(fence, grantedAfter: answer.sentAt) { return lock }
+                failure = ParleyError("The lock \(name) was lost at once.", kind: .leaseLost)
+            } catch let error as ParleyError where error.kind == .outcomeUnknown {
+                (doubt, failure) = (error, error)
+            } catch let error as ParleyError where error.kind == .locked || error.status == 409 {
+                // 409 is a deadlock, which a unique owner can have only with its own lost try.
+                failure = error
+            } catch is ParleyError where doubt != nil {
+                throw doubt!
+            }
+            if let doubt, let lock = try await recover(from: doubt, until: deadline) { return lock }
+            let isRefused = failure.kind == .locked
+            guard now() < (isRefused ? end : deadline) else { throw failure }
+            if !isRefused { try await cluster.sleep(until: now() + backoff.next()) }
+        }
+    }
+
+    private func request(waiting seconds: Double) throws -> Request {
+        let parameters: [String: Any?] = [
+            "owner": owner, "ttl": ttl, "lock_type": isShared ? "shared" : nil,
+            "wait": min(Request.longestWait, max(0, seconds)),
+        ]
+        var request = try Request("lock.acquire", name, parameters)
+        request.isRepeatable = false
+        request.timeout = cluster.timeout + min(0, seconds)
+        return request
+    }
+
+    /// The lock, if a try whose answer was lost has got it.
+    private func recover(from doubt: ParleyError, until deadline: Double) async throws -> Parley
+        .Lock?
+    {
+        do {
+            var request = try Request("lock.get", name)
+            request.timeout = min(cluster.timeout, deadline - now())
+            let state = try await cluster.perform(request).checked().json
+            // The node shows the fence of the last holder only. An earlier share of ours runs out.
+            guard state["owners"].array?.last?.string == owner, let fence = state["fence"].int
+            else { return nil }
+            return try await confirm(fence, grantedAfter: -.infinity)
+        } catch is ParleyError {
+            throw doubt
+        }
+    }
+
+    private func confirm(_ fence: Int, grantedAfter start: Double) async throws -> Parley.Lock? {
+        let renewal = try Request("lock.renew", name, ["token": fence, "ttl": ttl])
+        let lease = Lease(
+            cluster, of: "The lock \(name)", length: ttl, from: start, renewal: renewal)
+        let lock = Parley.Lock(name: name, fence: fence, lease: lease, renewal: renewal)
+        do {
+            return try await lease.confirm() ? lock : nil
+        } catch is CancellationError {
+            let release = try Request("lock.release", name, ["token": fence])
+            _ = await Task { try await lease.ask(release, within: 2) }.result
+            throw CancellationError()
+        }
+    }
+
+    private func finish(_ lock: Parley.Lock, keep: Double?) async throws {
+        let (lease, rest) = (lock.lease, lock.lease.rest)
+        lease.end()
+        guard !lease.isLost else { throw lease.loss }
+        if let keep {
+            let request = try Request("lock.renew", name, ["token": lock.fence, "ttl": keep])
+            let answer = try await lease.ask(request, within: cluster.timeout)
+            guard try answer.checked(allowing: 404, 409).status == 200 else { throw lease.loss }
+        } else {
+            // The work is done. If no node hears of that, the lease runs out.
+            let request = try Request("lock.release", name, ["token": lock.fence])
+            let answer = try? await lease.ask(request, within: min(rest, cluster.timeout))
+            if let answer, [404, 409].contains(answer.status), !answer.isRepeated {
+                throw lease.loss
+            }
+        }
+    }
+}

@@ -1,0 +1,35 @@
+import Dispatch
+
+/// Code of the program that runs outside the loop, while the loop waits for its result.
+@Loop
+final class Errand<Value: Sendable> {
+    private(set) var result: Result<Value, any Error>?
+    private var task: Task<Void, Never>?
+
+    /// Notifies `done` when there is a result. Without an executor the work runs in Swift's pool.
+    init(
+        on executor: (any TaskExecutor)? = nil, notifying done: Signal,
+        _ work: @escaping @Sendable () async throws -> Value
+    ) {
+        task = Task(executorPreference: executor) { await self.run(work, notifying: done) }
+    }
+
+    private func run(_ work: @Sendable () async throws -> Value, notifying done: Signal) async {
+        do { result = .success(try await work()) } catch { result = .failure(error) }
+        task = nil
+        done.notify()
+    }
+
+    func cancel() { task?.cancel() }
+}
+
+/// Runs token functions. A renewal needs a token also when Swift's pool is busy, and a serial
+/// queue gets a thread of its own.
+final class TokenExecutor: TaskExecutor {
+    private let queue = DispatchQueue(label: "parley.token")
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        queue.async { job.runSynchronously(on: self.asUnownedTaskExecutor()) }
+    }
+}

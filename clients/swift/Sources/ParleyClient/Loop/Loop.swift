@@ -1,0 +1,115 @@
+import Foundation
+import Synchronization
+
+/// The one thread on which all sockets, timers and leases of the library live.
+///
+/// Swift's own pool has one thread a core, and `Task.sleep` needs one of them to wake up. A few
+/// busy tasks of the program would stop all renewals there. So code that keeps a lease awaits only
+/// functions of this actor: no `Task.sleep`, no `Task.value`, no task group.
+@globalActor
+actor Loop {
+    static let shared = Loop()
+    static let thread = LoopThread()
+
+    nonisolated var unownedExecutor: UnownedSerialExecutor { Self.thread.asUnownedSerialExecutor() }
+}
+
+private let origin = ContinuousClock.now
+
+/// Seconds on a clock that never jumps, and that goes on while the machine sleeps.
+func now() -> Double { origin.duration(to: .now) / .seconds(1) }
+
+/// A suspended task. Only the loop's thread touches it.
+final class Sleeper: @unchecked Sendable {
+    let deadline: Double
+    let socket: pollfd?
+    var continuation: CheckedContinuation<Void, Never>?
+
+    init(deadline: Double, socket: pollfd?) {
+        self.deadline = deadline
+        self.socket = socket
+    }
+
+    func wake() {
+        continuation?.resume()
+        continuation = nil
+    }
+}
+
+/// A pipe whose ends never block: one thread or signal handler wakes another through it.
+struct Bell {
+    let reader: Int32
+    let writer: Int32
+
+    init() {
+        var ends: [Int32] = [0, 0]
+        guard pipe(&ends) == 0 else { fatalError("no pipe: \(String(cString: strerror(errno)))") }
+        for end in ends {
+            _ = fcntl(end, F_SETFL, O_NONBLOCK)
+            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
+        }
+        (reader, writer) = (ends[0], ends[1])
+    }
+
+    var ringing: pollfd { pollfd(fd: reader, events: Int16(POLLIN), revents: 0) }
+
+    func ring() { _ = write(writer, "!", 1) }
+
+    /// True if it has rung.
+    func silence() -> Bool {
+        var bytes = [UInt8](repeating: 0, count: 256)
+        return read(reader, &bytes, bytes.count) > 0
+    }
+}
+
+/// Runs the jobs of `Loop`, and wakes sleepers when their socket is ready or their time has come.
+final class LoopThread: SerialExecutor, @unchecked Sendable {
+    private let jobs = Mutex<[@Sendable () -> Void]>([])
+    private let bell = Bell()
+    /// Only the loop's thread touches it.
+    var sleepers: [Sleeper] = []
+
+    init() {
+        let thread = Thread { self.run() }
+        thread.name = "parley"
+        thread.start()
+    }
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let job = UnownedJob(job)
+        post { job.runSynchronously(on: self.asUnownedSerialExecutor()) }
+    }
+
+    func post(_ job: @escaping @Sendable () -> Void) {
+        let isFirst = jobs.withLock {
+            $0.append(job)
+            return $0.count == 1
+        }
+        if isFirst { bell.ring() }
+    }
+
+    private func run() {
+        // Older versions of libcurl write TLS records without MSG_NOSIGNAL.
+        var signals = sigset_t()
+        sigemptyset(&signals)
+        sigaddset(&signals, SIGPIPE)
+        pthread_sigmask(SIG_BLOCK, &signals, nil)
+        while true {
+            wakeSleepers()
+            _ = bell.silence()
+            for job in jobs.withLock({ exchange(&$0, with: []) }) { job() }
+        }
+    }
+
+    private func wakeSleepers() {
+        sleepers.removeAll { $0.continuation == nil }
+        let watchers = sleepers.filter { $0.socket != nil }
+        var sockets = watchers.compactMap(\.socket) + [bell.ringing]
+        // The time of `poll` stands still while the machine sleeps, so look at the clock often.
+        let seconds = sleepers.map(\.deadline).min().map { min(1, max(0, $0 - now())) }
+        poll(&sockets, nfds_t(sockets.count), seconds.map { Int32(($0 * 1000).rounded(.up)) } ?? -1)
+        for (sleeper, socket) in zip(watchers, sockets) where socket.revents != 0 { sleeper.wake() }
+        let time = now()
+        for sleeper in sleepers where sleeper.deadline <= time { sleeper.wake() }
+    }
+}

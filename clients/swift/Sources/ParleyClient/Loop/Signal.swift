@@ -1,0 +1,69 @@
+import Foundation
+
+/// Lets tasks of the loop wait for a change. All waits throw when their task is cancelled.
+@Loop
+final class Signal {
+    private var sleepers: [ObjectIdentifier: Sleeper] = [:]
+
+    nonisolated init() {}
+
+    func notify() {
+        for sleeper in sleepers.values { sleeper.wake() }
+    }
+
+    /// Returns after `notify`, at the deadline, or when the socket is ready.
+    func sleep(until deadline: Double, orFor socket: pollfd? = nil) async throws {
+        try Task.checkCancellation()
+        let sleeper = Sleeper(deadline: deadline, socket: socket)
+        sleepers[ObjectIdentifier(sleeper)] = sleeper
+        await withTaskCancellationHandler {
+            await withCheckedContinuation {
+                sleeper.continuation = $0
+                Loop.thread.sleepers.append(sleeper)
+            }
+        } onCancel: {
+            Loop.thread.post { sleeper.wake() }
+        }
+        sleepers[ObjectIdentifier(sleeper)] = nil
+        try Task.checkCancellation()
+    }
+
+    /// False if the deadline came before the condition was true.
+    @discardableResult
+    func wait(until deadline: Double = .infinity, for condition: () -> Bool) async throws -> Bool {
+        while !condition() {
+            guard now() < deadline else { return false }
+            try await sleep(until: deadline)
+        }
+        return true
+    }
+}
+
+/// Lets a limited number of tasks in, in the order in which they came.
+@Loop
+final class Gate {
+    private var free: Int
+    private var line: [Signal] = []
+
+    nonisolated init(places: Int) { free = places }
+
+    /// False if the deadline came first. After true, call `leave`.
+    func enter(until deadline: Double) async throws -> Bool {
+        let turn = Signal()
+        line.append(turn)
+        defer {
+            if let place = line.firstIndex(where: { $0 === turn }) { line.remove(at: place) }
+            if free > 0 { line.first?.notify() }
+        }
+        guard try await turn.wait(until: deadline, for: { free > 0 && line.first === turn }) else {
+            return false
+        }
+        free -= 1
+        return true
+    }
+
+    func leave() {
+        free += 1
+        line.first?.notify()
+    }
+}

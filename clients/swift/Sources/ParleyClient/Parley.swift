@@ -1,0 +1,84 @@
+import Foundation
+
+/// A client of one Parley cluster. Make one, and share it among all tasks.
+///
+/// ```swift
+/// let parley = Parley("http://a:8000,http://b:8000,http://c:8000")
+/// try await parley.lock("report") { try await write(report, fence: $0.fence) }
+/// ```
+///
+/// All times are seconds. Cancelling a task closes the socket of its request.
+public struct Parley: Sendable {
+    /// The version of this library.
+    public static let version = Route.version
+
+    let cluster: Cluster
+
+    /// Connects to nothing yet, so a malformed address is thrown by the first request.
+    ///
+    /// - Parameters:
+    ///   - nodes: addresses with commas or spaces between them. A bare host means port 8000. The
+    ///     default is `PARLEY_HTTP_NODES`, or ports 8001 to 8003 of this machine.
+    ///   - token: for closed nodes. The default is `PARLEY_ACCESS`.
+    ///   - timeout: the time for all tries of a request. A `wait` comes on top.
+    ///   - ca: the path of a PEM file with the certificates to trust for https. The default is
+    ///     `PARLEY_CA`, or those of the system.
+    ///   - log: gets the failures that no call can throw, such as that of a job. It must not
+    ///     block. The default writes to standard error.
+    public init(
+        _ nodes: String? = nil, token: String? = nil, timeout: Double = 30,
+        ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
+    ) {
+        let token = token ?? Self.variable("PARLEY_ACCESS") ?? ""
+        self.init(nodes, .text(token), timeout, ca, log)
+    }
+
+    /// The same, with a function for tokens that expire. It is called before every try of a
+    /// request, so it should remember its token.
+    public init(
+        _ nodes: String? = nil, token: @escaping @Sendable () async throws -> String,
+        timeout: Double = 30, ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
+    ) {
+        self.init(nodes, .function(token), timeout, ca, log)
+    }
+
+    /// The same, with a list of addresses.
+    public init(
+        _ nodes: [String], token: String? = nil, timeout: Double = 30, ca: String? = nil,
+        log: (@Sendable (String) -> Void)? = nil
+    ) {
+        let nodes = nodes.joined(separator: ",")
+        self.init(nodes, token: token, timeout: timeout, ca: ca, log: log)
+    }
+
+    /// The same, with a list of addresses and a function for tokens.
+    public init(
+        _ nodes: [String], token: @escaping @Sendable () async throws -> String,
+        timeout: Double = 30, ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
+    ) {
+        self.init(nodes.joined(separator: ","), .function(token), timeout, ca, log)
+    }
+
+    private init(
+        _ nodes: String?, _ token: Cluster.Token, _ timeout: Double, _ ca: String?,
+        _ log: (@Sendable (String) -> Void)?
+    ) {
+        let local = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003"
+        cluster = Cluster(
+            nodes: nodes ?? Self.variable("PARLEY_HTTP_NODES") ?? local, token: token,
+            timeout: timeout, authority: ca ?? Self.variable("PARLEY_CA"),
+            log: log ?? {
+                try? FileHandle.standardError.write(contentsOf: Data("parley: \($0)\n".utf8))
+            })
+    }
+
+    private static func variable(_ name: String) -> String? {
+        ProcessInfo.processInfo.environment[name].flatMap { $0.isEmpty ? nil : $0 }
+    }
+
+    /// Closes all connections at once, and waits for no node.
+    ///
+    /// Requests under way throw, rooms and workers end, and the holders of locks and jobs are
+    /// cancelled. Their leases run out by themselves.
+    public func close() async { await cluster.close() }
+}

@@ -1,0 +1,34 @@
+extension Parley {
+    /// Texts with versions, which are never removed.
+    public var registers: Registers { Registers(cluster: cluster) }
+
+    /// Reads and writes registers.
+    public struct Registers: Sendable {
+        /// The content of a register.
+        public struct Entry: Decodable, Sendable, Equatable {
+            /// The text.
+            public let value: String
+            /// Counts the writes.
+            public let version: Int
+        }
+
+        let cluster: Cluster
+
+        /// The text and its version; nil if the register was never written.
+        public func get(_ key: String) async throws -> Entry? {
+            let answer = try await cluster.perform(Request("register.get", key))
+            return answer.status == 404 ? nil : try answer.checked().decode(Entry.self)
+        }
+
+        /// Writes a text, and returns its new version. With `version`, throws `conflict` if the
+        /// register has another; 0 stands for never written.
+        @discardableResult
+        public func set(_ key: String, _ text: String, version: Int? = nil) async throws -> Int {
+            var request = try Request("register.set", key)
+            try request.setBody(["value": text])
+            request.expect(version: version)
+            let answer = try await cluster.perform(request).checked()
+            return try answer.required(answer.json["version"].int)
+        }
+    }
+}

@@ -1,0 +1,110 @@
+import CParleyClient
+import Foundation
+
+/// A connection has failed. Callers try another node; programs never see this error.
+struct Broken: Error {
+    let cause: String
+    init(_ cause: String) { self.cause = cause }
+}
+
+/// A stream of bytes to a node. libcurl finds the host and does TLS, and nothing else.
+///
+/// `URLSession` cannot serve. On Linux it has no WebSocket, and it sends a POST again by itself
+/// when a connection that was used before ends without an answer.
+@Loop
+final class Connection {
+    private final class Stream: @unchecked Sendable {
+        let handle: UnsafeMutableRawPointer
+        let socket: Int32
+
+        init(_ handle: UnsafeMutableRawPointer) {
+            self.handle = handle
+            socket = parley_socket(handle)
+        }
+
+        deinit { parley_close(handle) }
+    }
+
+    private static var scratch = [UInt8](repeating: 0, count: 65_536)
+
+    private var stream: Stream?
+    private let changed = Signal()
+    /// Why it is closed.
+    private(set) var cause: String?
+    /// Bytes that have arrived. Readers remove what they have used.
+    var input: ArraySlice<UInt8> = []
+
+    func open(_ address: Address, authority: String?, until deadline: Double) async throws {
+        // Looking up a name and loading certificates block, so they get a thread.
+        Thread.detachNewThread {
+            var cause = [UInt8](repeating: 0, count: PARLEY_CAUSE_SIZE)
+            let stream = parley_connect(address.url, authority, 5_000, &cause).map(Stream.init)
+            let text = String(decoding: cause.prefix { $0 != 0 }, as: UTF8.self)
+            Task { @Loop in
+                if stream == nil { self.close(text) }
+                if self.cause == nil { self.stream = stream }
+                self.changed.notify()
+            }
+        }
+        try await changed.wait(until: deadline) { stream != nil || cause != nil }
+        guard stream != nil else { throw Broken(cause ?? "no connection in time") }
+    }
+
+    /// Closes the socket at once. Reads and writes under way throw `Broken` with the cause.
+    func close(_ cause: String = "the connection was closed") {
+        self.cause = self.cause ?? cause
+        stream = nil
+        changed.notify()
+    }
+
+    /// False if the node has closed this idle connection, or has sent something.
+    var isUsable: Bool { input.isEmpty && (try? readOnce()) == false }
+
+    func write(_ bytes: [UInt8], until deadline: Double) async throws {
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            let count = try rest.withUnsafeBytes {
+                parley_write(try openStream().handle, $0.baseAddress, $0.count)
+            }
+            guard count != PARLEY_BROKEN else { throw Broken("the connection broke") }
+            if count > 0 {
+                rest = rest.dropFirst(count)
+            } else {
+                guard now() < deadline else { throw Broken("the node does not read") }
+                try await sleep(until: deadline, orFor: POLLOUT)
+            }
+        }
+    }
+
+    /// Appends to `input`. False if nothing came before the deadline.
+    func read(until deadline: Double) async throws -> Bool {
+        // A socket that always has bytes must leave time for the others.
+        try await changed.sleep(until: 0)
+        while try !readOnce() {
+            guard now() < deadline else { return false }
+            try await sleep(until: deadline, orFor: POLLIN)
+        }
+        return true
+    }
+
+    private func readOnce() throws -> Bool {
+        let count = parley_read(try openStream().handle, &Self.scratch, 65_536)
+        if count == PARLEY_AGAIN { return false }
+        guard count > 0 else { throw Broken(count == 0 ? Self.ended : "the connection broke") }
+        input += Self.scratch[..<count]
+        return true
+    }
+
+    /// The cause after an orderly end of the stream.
+    static let ended = "the node closed the connection"
+
+    private func sleep(until deadline: Double, orFor event: Int32) async throws {
+        let socket = pollfd(fd: try openStream().socket, events: Int16(event), revents: 0)
+        try await changed.sleep(until: deadline, orFor: socket)
+    }
+
+    private func openStream() throws -> Stream {
+        guard let stream else { throw Broken(cause ?? "not connected") }
+        return stream
+    }
+}

@@ -1,0 +1,123 @@
+import Foundation
+
+/// One node: its connections, and single tries of requests.
+@Loop
+final class Node {
+    /// A try that got no answer.
+    struct Unanswered: Error {
+        let cause: String
+        /// False if the node cannot have the request.
+        let wasSent: Bool
+        /// Until when the node may have been working on it.
+        let aliveUntil: Double
+    }
+
+    private static let silent = "no answer, and none from /health"
+
+    nonisolated let address: Address
+    private let authority: String?
+    private var idle: [(connection: Connection, since: Double)] = []
+    private var busy: [ObjectIdentifier: Connection] = [:]
+    private var lastHeard = -Double.infinity
+    /// Why the last try failed; nil if it did not.
+    var trouble: String?
+
+    nonisolated init(_ address: Address, authority: String?) {
+        self.address = address
+        self.authority = authority
+    }
+
+    /// A new connection. Give it to `discard` in the end.
+    func connect(until deadline: Double) async throws -> Connection {
+        let connection = Connection()
+        busy[ObjectIdentifier(connection)] = connection
+        do {
+            try await connection.open(address, authority: authority, until: deadline)
+        } catch {
+            discard(connection)
+            throw error
+        }
+        return connection
+    }
+
+    func discard(_ connection: Connection) {
+        connection.close()
+        busy[ObjectIdentifier(connection)] = nil
+    }
+
+    func close() {
+        for connection in idle.map(\.connection) + busy.values { discard(connection) }
+        idle = []
+    }
+
+    /// Sends a request once. If that fails or is cancelled, the socket is closed.
+    ///
+    /// - Parameters:
+    ///   - patience: seconds for the connection, and seconds until the answer begins.
+    ///   - wait: seconds that the node may keep the request, on top of `patience` and `deadline`.
+    func ask(
+        _ request: [UInt8], until deadline: Double, patience: Double = .infinity, wait: Double = 0,
+        isWatched: Bool = true
+    ) async throws -> Parley.Answer {
+        let connection: Connection
+        let start = now()
+        do {
+            connection = try await idleOrNewConnection(until: min(deadline, start + patience))
+        } catch let broken as Broken {
+            throw Unanswered(cause: broken.cause, wasSent: false, aliveUntil: start)
+        }
+        let watch = isWatched ? Task { try await self.watch(connection) } : nil
+        defer { watch?.cancel() }
+        do {
+            // A node that refuses a large body answers and closes before it has read all of it.
+            let isWritten = (try? await connection.write(request, until: deadline)) != nil
+            let limit = min(deadline, now() + patience) + wait
+            var answer = try await connection.readHead(from: address.url, until: limit)
+            if !request.starts(with: "HEAD ".utf8) {
+                answer.bytes = try await connection.readBody(after: answer, until: deadline + wait)
+            }
+            lastHeard = now()
+            let isLast = answer.headers["connection"]?.lowercased() == "close"
+            if isLast || !isWritten { discard(connection) } else { keep(connection) }
+            return answer
+        } catch {
+            discard(connection)
+            guard let cause = (error as? Broken)?.cause else { throw error }
+            let aliveUntil = cause == Self.silent ? max(start, lastHeard) : now()
+            throw Unanswered(cause: cause, wasSent: true, aliveUntil: aliveUntil)
+        }
+    }
+
+    private func idleOrNewConnection(until deadline: Double) async throws -> Connection {
+        try Task.checkCancellation()
+        while let (connection, since) = idle.popLast() {
+            // Nodes and firewalls drop idle connections, and a request that meets this is lost.
+            guard now() - since < 20, connection.isUsable else { continue }
+            busy[ObjectIdentifier(connection)] = connection
+            return connection
+        }
+        return try await connect(until: deadline)
+    }
+
+    private func keep(_ connection: Connection) {
+        busy[ObjectIdentifier(connection)] = nil
+        idle.append((connection, now()))
+        if idle.count > Cluster.mostRequests { idle.removeFirst() }
+    }
+
+    /// A paused node keeps its sockets open. Only `/health` tells it from one that lets us wait.
+    private func watch(_ connection: Connection) async throws {
+        let request = try Connection.request("GET", "/health", to: address)
+        var (due, misses) = (now() + 5, 0)
+        while misses < 2 {
+            try await Signal().sleep(until: due)
+            if now() - lastHeard >= 5 {
+                _ = try? await ask(request, until: now() + 2, isWatched: false)
+            }
+            misses = now() - lastHeard < 5 ? 0 : misses + 1
+            due = lastHeard + 5
+        }
+        try Task.checkCancellation()
+        connection.close(Self.silent)
+    }
+}

@@ -1,0 +1,105 @@
+import Foundation
+
+/// A request, and how it may be repeated.
+struct Request: Sendable {
+    /// The longest wait of one request of the named methods. Proxies end longer ones.
+    static let longestWait = 240.0
+
+    let route: Route
+    private let path: String
+    private var query: [String] = []
+    var headers: [String: String] = [:]
+    var body: Data?
+    let isRead: Bool
+    /// Whether it is sent again after a lost answer.
+    var isRepeatable = true
+    /// Seconds that the node may keep the request. Each try asks for the rest of them.
+    var wait = 0.0
+    /// Seconds for all tries, if not those of the client.
+    var timeout: Double?
+    /// Seconds after which a request moves on, even if the node is healthy.
+    var patience = 10.0
+    /// It keeps a lease, so it must not stand in line behind others.
+    var isUrgent = false
+
+    /// Parameters go where the table of routes says; nil leaves one out.
+    init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
+        guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
+        self.route = route
+        isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
+        if let place = route.path.firstRange(of: #/\{\w+\}/#) {
+            guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
+            // The name of a file has the slashes of its folders.
+            let parts = id == "node.file" ? name.components(separatedBy: "/") : [name]
+            let text = parts.map(Self.escaped).joined(separator: "/")
+            path = route.path.replacingCharacters(in: place, with: text)
+        } else {
+            guard name == nil else { throw ParleyError("\(id) takes no name.") }
+            path = route.path
+        }
+        for (key, value) in parameters.sorted(by: { $0.key < $1.key }) {
+            if let value { set(key, to: value) }
+        }
+    }
+
+    var target: String { target(waiting: wait) }
+
+    func target(waiting seconds: Double) -> String {
+        let query = query + (wait > 0 ? ["wait=\(Self.text(seconds))"] : [])
+        return query.isEmpty ? path : path + "?" + query.joined(separator: "&")
+    }
+
+    /// `Data` is sent as it is, all else as JSON.
+    mutating func setBody(_ value: some Encodable) throws {
+        guard route.method != "GET", route.method != "HEAD" else {
+            throw ParleyError("\(route.method) \(route.path) takes no body.")
+        }
+        body = try value as? Data ?? JSON.encode(value)
+        let isImage = route.path.hasPrefix("/images")
+        headers["Content-Type"] = isImage ? "application/offset+octet-stream" : "application/json"
+    }
+
+    /// Lets the cluster recognise a repeated request.
+    mutating func addKey() {
+        if headers["Idempotency-Key"] == nil { headers["Idempotency-Key"] = uniqueName() }
+    }
+
+    /// Makes a write depend on the version of the value; 0 stands for no value.
+    mutating func expect(version: Int?) {
+        guard let version else { return }
+        set(version == 0 ? "If-None-Match" : "If-Match", to: version == 0 ? "*" : "\(version)")
+        addKey()
+    }
+
+    private mutating func set(_ key: String, to value: Any) {
+        func plain(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
+        let text = (value as? Double).map(Self.text) ?? "\(value)"
+        if let header = route.headers.first(where: { plain($0) == plain(key) }) {
+            let isVersion = header.hasPrefix("If-") && UInt64(text) != nil
+            headers[header] = isVersion ? "\"\(text)\"" : text
+        } else if ["wait", "timeout"].contains(key), let seconds = Double(text), seconds > 0 {
+            wait = seconds
+        } else {
+            // The node knows the synonyms, and names what it does not understand.
+            query.append(Self.escaped(key) + "=" + Self.escaped(text))
+        }
+    }
+
+    /// Without an exponent, and whole numbers without a point.
+    private static func text(_ number: Double) -> String {
+        Int(exactly: number).map(String.init) ?? String(format: "%.3f", number)
+    }
+
+    /// Dots are escaped where they would mean a folder (RFC 3986, 5.2.4).
+    private static func escaped(_ text: String) -> String {
+        let marks = text == "." || text == ".." ? "" : "-._~"
+        return text.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            let isPlain = character.isLetter || character.isNumber || marks.contains(character)
+            return byte < 0x80 && isPlain ? String(character) : String(format: "%%%02X", byte)
+        }.joined()
+    }
+}
+
+/// A text that no other request, message or owner has.
+func uniqueName() -> String { UUID().uuidString.lowercased() }

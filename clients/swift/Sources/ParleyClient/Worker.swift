@@ -1,0 +1,178 @@
+import Foundation
+
+/// Takes as many messages as it has free hands, and settles each when its handler has ended.
+@Loop
+final class Worker<Value: Decodable & Sendable> {
+    private let cluster: Cluster
+    private let queue: String
+    private let hands: Int
+    /// The length of a lease.
+    private let length: Double
+    private let handler: @Sendable (Parley.Job<Value>) async throws -> Void
+    private let changed = Signal()
+    private var jobs: [Int: Task<Void, Never>] = [:]
+    private var jobCount = 0
+
+    init(
+        _ cluster: Cluster, queue: String, hands: Int, length: Double,
+        handler: @escaping @Sendable (Parley.Job<Value>) async throws -> Void
+    ) {
+        (self.cluster, self.queue, self.hands, self.length) = (cluster, queue, hands, length)
+        self.handler = handler
+    }
+
+    func run(grace: Double, stopsOnSIGTERM: Bool) async throws {
+        guard !cluster.isClosed else { throw ParleyError.closed }
+        try Task.checkCancellation()
+        // Stopping cancels only the receiver. Jobs have their own tasks, and keep their leases.
+        let receiver = Task { try await receive() }
+        if stopsOnSIGTERM { Termination.add(self) { receiver.cancel() } }
+        defer { Termination.remove(self) }
+        let closing = Task {
+            try await cluster.sleep(until: .infinity)
+            receiver.cancel()
+            for job in jobs.values { job.cancel() }
+        }
+        defer { closing.cancel() }
+        let ending = Task {
+            let result = await receiver.result
+            try await changed.wait(until: now() + grace) { jobs.isEmpty }
+            for job in jobs.values { job.cancel() }
+            // Each job is given back now. That must not hold up the end if the cluster is away.
+            try await changed.wait(until: now() + 4) { jobs.isEmpty }
+            if !receiver.isCancelled, !cluster.isClosed { try result.get() }
+        }
+        try await withTaskCancellationHandler {
+            try await ending.value
+        } onCancel: {
+            receiver.cancel()
+        }
+    }
+
+    private func receive() async throws {
+        var backoff = Backoff()
+        // The first request does not wait and may fail: a wrong address must not look like no work.
+        var hasBegun = false
+        while true {
+            try await changed.wait { jobs.count < hands }
+            let parameters: [String: Any?] = [
+                "max": min(100, hands - jobs.count), "visibility": length,
+                "wait": hasBegun ? Request.longestWait : 0,
+            ]
+            // It may be repeated: messages whose answer was lost return to the queue.
+            let request = try Request("queue.receive", queue, parameters)
+            do {
+                let answer = try await cluster.perform(request)
+                hasBegun = true
+                guard answer.status != 404 || answer.problem.title != "Nothing to take" else {
+                    continue
+                }
+                for delivery in try answer.checked().decode(Deliveries<Value>.self).all {
+                    start(delivery, takenAfter: answer.sentAt)
+                }
+                backoff = Backoff()
+            } catch {
+                let isRefused = (error as? ParleyError)?.kind == .other
+                guard hasBegun, !isRefused, !Task.isCancelled else { throw error }
+                cluster.log("The worker of \(queue) gets no jobs, and tries again. \(error)")
+                try await cluster.sleep(until: now() + backoff.next())
+            }
+        }
+    }
+
+    private func start(_ delivery: Delivery<Value>, takenAfter start: Double) {
+        jobCount += 1
+        let number = jobCount
+        jobs[number] = Task {
+            do {
+                try await process(delivery, takenAfter: start)
+            } catch {
+                cluster.log("Job \(delivery.id) of \(queue) may be delivered again. \(error)")
+            }
+            jobs[number] = nil
+            changed.notify()
+        }
+    }
+
+    private func process(_ delivery: Delivery<Value>, takenAfter start: Double) async throws {
+        func request(_ id: String, _ parameters: [String: Any?] = [:]) throws -> Request {
+            var request = try Request(id, queue, parameters)
+            try request.setBody(["receipt": delivery.receipt])
+            return request
+        }
+        let acknowledgement = try request("queue.ack")
+        let lease = Lease(
+            cluster, of: "Job \(delivery.id) of \(queue)", length: length, from: start,
+            renewal: try request("queue.extend", ["visibility": length]))
+        var settlement = acknowledgement
+        do {
+            guard try await lease.confirm() else { throw lease.loss }
+            try await handle(
+                Parley.Job(
+                    id: delivery.id, data: delivery.message.get(), deliveries: delivery.count,
+                    lease: lease, acknowledgement: acknowledgement))
+        } catch {
+            let cause = error is CancellationError && lease.isLost ? lease.loss : error
+            let what = Task.isCancelled ? "is given back: the worker stops." : "failed: \(cause)"
+            cluster.log("Job \(delivery.id) of \(queue) \(what)")
+            let delay = Task.isCancelled ? 0 : min(60, pow(2, Double(delivery.count - 1)))
+            settlement = try request("queue.nack", ["delay": delay])
+        }
+        guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
+        lease.end()
+        // Even after a loss by our clock, the cluster may still take it.
+        let answer = try await Task { [settlement] in
+            try await lease.ask(settlement, within: cluster.timeout)
+        }.value
+        let isAcknowledgement = settlement.target == acknowledgement.target
+        if answer.status == 409, isAcknowledgement, !answer.isRepeated { throw lease.loss }
+        try answer.checked(allowing: 409)
+    }
+
+    /// If this is cancelled, it does not wait for the handler, which may never end.
+    private func handle(_ job: Parley.Job<Value>) async throws {
+        let done = Signal()
+        let errand = Errand(notifying: done) { [handler] in try await handler(job) }
+        job.lease.keep { errand.cancel() }
+        do {
+            try await done.wait { errand.result != nil }
+        } catch {
+            job.lease.lose()
+            errand.cancel()
+            throw error
+        }
+        try errand.result?.get()
+    }
+}
+
+/// One message as the node delivers it. If it is no `Value`, only this job fails.
+private struct Delivery<Value: Decodable & Sendable>: Decodable {
+    enum CodingKeys: CodingKey { case id, receipt, deliveries, message }
+
+    let id: String
+    let receipt: String
+    let count: Int
+    let message: Result<Value, any Error>
+
+    init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        id = try fields.decode(String.self, forKey: .id)
+        receipt = try fields.decode(String.self, forKey: .receipt)
+        count = try fields.decode(Int.self, forKey: .deliveries)
+        message = Result { try fields.decode(Value.self, forKey: .message) }
+    }
+}
+
+/// With `max=1` the answer is the delivery itself, and otherwise it has a list of them.
+private struct Deliveries<Value: Decodable & Sendable>: Decodable {
+    enum CodingKeys: CodingKey { case messages }
+
+    let all: [Delivery<Value>]
+
+    init(from decoder: any Decoder) throws {
+        let fields = try decoder.container(keyedBy: CodingKeys.self)
+        all =
+            try fields.decodeIfPresent([Delivery<Value>].self, forKey: .messages)
+            ?? [Delivery(from: decoder)]
+    }
+}
