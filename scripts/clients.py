@@ -29,10 +29,9 @@ class Route(NamedTuple):
 
 
 def routes() -> list[Route]:
+    description = yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())
     found = []
-    for path, methods in yaml.safe_load((ROOT / "clients/openapi.yaml").read_text())[
-        "paths"
-    ].items():
+    for path, methods in description["paths"].items():
         for method, call in methods.items():
             names = [(each["in"], each["name"]) for each in call.get("parameters", [])]
             query = [name for place, name in names if place == "query"]
@@ -82,7 +81,9 @@ def javascript(table: list[Route]) -> str:
 export const version = "{VERSION}";
 
 /**
- * @typedef {{{{method: string, path: string, query: string[], headers: string[], takesKey: boolean}}}} Route
+ * @typedef {{{{
+ *   method: string, path: string, query: string[], headers: string[], takesKey: boolean
+ * }}}} Route
  * @type {{Record<string, Route>}}
  */
 export const routes = {{
@@ -129,14 +130,14 @@ def embedded() -> str:
 
 def main() -> int:
     table = routes()
-    package = (ROOT / "package.json").read_text() if (ROOT / "package.json").exists() else None
+    package = (ROOT / "package.json").read_text()
     files = {
         "clients/python/parley/_routes.py": python(table),
         "clients/javascript/routes.js": javascript(table),
         "clients/swift/Sources/ParleyClient/Routes.swift": swift(table),
         "Sources/LiveNet/CPage/files.h": embedded(),
+        "package.json": re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1),
     }
-    if package: files["package.json"] = re.sub(r'(?<="version": ")[^"]*', VERSION, package, count=1)
     code = 0
     for name, text in files.items():
         path = ROOT / name

@@ -47,6 +47,7 @@ class Client(FastHttpUser):
             self.call("GET", queue + "/stats", (200,), "/queue/{name}/stats")
             self.call("GET", queue + "/dead", (200,), "/queue/{name}/dead")
             self.call("POST", queue + "/dead/requeue", (200,), "/queue/{name}/dead/requeue")
+            self.call("DELETE", queue + "/dead", (200,), "/queue/{name}/dead")
             self.call("GET", "/queues", (200,))
 
     @task(3)
@@ -71,5 +72,5 @@ class Client(FastHttpUser):
 
     @task(1)
     def status(self):
-        for path in ("/metrics", "/health", "/ready", "/cluster", "/", "/openapi.yaml"):
+        for path in ("/metrics", "/health", "/ready", "/cluster", "/", "/openapi.yaml", "/cache"):
             self.call("GET", path, (200,))

@@ -138,24 +138,24 @@ export class Channel {
   /** @param {string} text */
   #hear(text) {
     if (this.signal.aborted) return;
-    this.#hasHeard = true;
     let type, data;
     try {
       ({ type, data = {} } = JSON.parse(text));
     } catch {
       return this.close(new Miss("a message is not valid JSON"));
     }
+    if (data.has_leader !== false) this.#hasHeard = true;
     for (const { types, id, answer } of this.#asked) {
       const isAnswer = types.includes(type) && (data.client_message_id ?? id) === id;
-      // An `error` does not say which request it refuses. One without a code answers a ping.
+      // An `error` does not say which request it refuses. Older nodes answer a ping with one that
+      // has no code.
       if (isAnswer || (type === "error" && data.error_code)) answer(data);
     }
     this.#listener?.(type, data);
   }
 
   /**
-   * Ends the connection if the node is paused or the way to it is broken. A page cannot send a
-   * ping frame, so this is a request of an unknown type: the refusal is the sign of life.
+   * Ends the connection if the node is paused, or cut off from us or from its leader.
    * @param {number} seconds
    */
   async #watch(seconds) {
@@ -164,7 +164,7 @@ export class Channel {
       if (silences > 0) this.#socket?.send('{"type":"ping"}');
       await sleep(silences > 0 ? Math.min(2, seconds) : seconds, this.signal);
       silences = this.#hasHeard ? 0 : silences + 1;
-      if (silences > 2) this.close(new Miss("no answer, also not to a ping"));
+      if (silences > 2) this.close(new Miss("it answers no ping, or has no leader"));
     }
   }
 

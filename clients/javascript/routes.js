@@ -3,7 +3,9 @@
 export const version = "1.0.0";
 
 /**
- * @typedef {{method: string, path: string, query: string[], headers: string[], takesKey: boolean}} Route
+ * @typedef {{
+ *   method: string, path: string, query: string[], headers: string[], takesKey: boolean
+ * }} Route
  * @type {Record<string, Route>}
  */
 export const routes = {

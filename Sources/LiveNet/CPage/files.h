@@ -1,4 +1,124 @@
 // Written by scripts/clients.py from the files in clients/. Do not edit.
+BEGIN("/clients/console/access.js")
+#embed "../../../clients/console/access.js"
+END
+BEGIN("/clients/console/cache.js")
+#embed "../../../clients/console/cache.js"
+END
+BEGIN("/clients/console/chart.js")
+#embed "../../../clients/console/chart.js"
+END
+BEGIN("/clients/console/chat.js")
+#embed "../../../clients/console/chat.js"
+END
+BEGIN("/clients/console/cluster.js")
+#embed "../../../clients/console/cluster.js"
+END
+BEGIN("/clients/console/console.css")
+#embed "../../../clients/console/console.css"
+END
+BEGIN("/clients/console/conversation.js")
+#embed "../../../clients/console/conversation.js"
+END
+BEGIN("/clients/console/dom.js")
+#embed "../../../clients/console/dom.js"
+END
+BEGIN("/clients/console/format.js")
+#embed "../../../clients/console/format.js"
+END
+BEGIN("/clients/console/icon.svg")
+#embed "../../../clients/console/icon.svg"
+END
+BEGIN("/clients/console/images.js")
+#embed "../../../clients/console/images.js"
+END
+BEGIN("/clients/console/index.html")
+#embed "../../../clients/console/index.html"
+END
+BEGIN("/clients/console/locks.js")
+#embed "../../../clients/console/locks.js"
+END
+BEGIN("/clients/console/main.js")
+#embed "../../../clients/console/main.js"
+END
+BEGIN("/clients/console/metrics.js")
+#embed "../../../clients/console/metrics.js"
+END
+BEGIN("/clients/console/nodes.js")
+#embed "../../../clients/console/nodes.js"
+END
+BEGIN("/clients/console/page.js")
+#embed "../../../clients/console/page.js"
+END
+BEGIN("/clients/console/parts.js")
+#embed "../../../clients/console/parts.js"
+END
+BEGIN("/clients/console/previews.js")
+#embed "../../../clients/console/previews.js"
+END
+BEGIN("/clients/console/queues.js")
+#embed "../../../clients/console/queues.js"
+END
+BEGIN("/clients/console/topology.js")
+#embed "../../../clients/console/topology.js"
+END
+BEGIN("/clients/javascript/browser.js")
+#embed "../../../clients/javascript/browser.js"
+END
+BEGIN("/clients/javascript/call.js")
+#embed "../../../clients/javascript/call.js"
+END
+BEGIN("/clients/javascript/channel.js")
+#embed "../../../clients/javascript/channel.js"
+END
+BEGIN("/clients/javascript/client.js")
+#embed "../../../clients/javascript/client.js"
+END
+BEGIN("/clients/javascript/errors.js")
+#embed "../../../clients/javascript/errors.js"
+END
+BEGIN("/clients/javascript/images.js")
+#embed "../../../clients/javascript/images.js"
+END
+BEGIN("/clients/javascript/index.js")
+#embed "../../../clients/javascript/index.js"
+END
+BEGIN("/clients/javascript/lease.js")
+#embed "../../../clients/javascript/lease.js"
+END
+BEGIN("/clients/javascript/lock.js")
+#embed "../../../clients/javascript/lock.js"
+END
+BEGIN("/clients/javascript/node-socket.js")
+#embed "../../../clients/javascript/node-socket.js"
+END
+BEGIN("/clients/javascript/node.js")
+#embed "../../../clients/javascript/node.js"
+END
+BEGIN("/clients/javascript/nodes.js")
+#embed "../../../clients/javascript/nodes.js"
+END
+BEGIN("/clients/javascript/parley.js")
+#embed "../../../clients/javascript/parley.js"
+END
+BEGIN("/clients/javascript/platform.js")
+#embed "../../../clients/javascript/platform.js"
+END
+BEGIN("/clients/javascript/request.js")
+#embed "../../../clients/javascript/request.js"
+END
+BEGIN("/clients/javascript/room.js")
+#embed "../../../clients/javascript/room.js"
+END
 BEGIN("/clients/javascript/routes.js")
 #embed "../../../clients/javascript/routes.js"
+END
+BEGIN("/clients/javascript/time.js")
+#embed "../../../clients/javascript/time.js"
+END
+BEGIN("/clients/javascript/values.js")
+#embed "../../../clients/javascript/values.js"
+END
+BEGIN("/clients/javascript/worker.js")
+#embed "../../../clients/javascript/worker.js"
 END

@@ -43,6 +43,13 @@ extension ChatJSON {
         }
     }
 
+    /// The answer to the message that was parsed last, if that is `ping`. Web pages cannot send ping frames. A node
+    /// without a leader hears of no new messages, so a client that only listens should go elsewhere.
+    public static func pong(to reader: JSONReader, hasLeader: Bool) -> [UInt8]? {
+        guard reader.string("type") == "ping" else { return nil }
+        return Array(#"{"type":"pong","data":{"has_leader":\#(hasLeader)}}"#.utf8)
+    }
+
     /// Why a node does not accept a request over WebSocket; nil if it does. Clients may chat and use the
     /// services, but not change members; a page of another site (`isForeign`) may only chat. The
     /// simulator does not call this, so that its operators can change members.

@@ -299,6 +299,9 @@ final class ClientConnection: Caller, StreamHandler {
             ask(read.request)
         case .failure(let refusal):
             if let token = ChatJSON.token(in: server.reader) { return authenticate(token) }
+            if let pong = ChatJSON.pong(to: server.reader, hasLeader: hasLeader) {
+                return send(own: pong)
+            }
             send(refusal)
         }
     }

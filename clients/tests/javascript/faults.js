@@ -107,3 +107,15 @@ export async function httpsTrustsTheNamedAuthority() {
   await parley.send(name, {});
   assert.equal(await parley.room(name, { user: "ann" }).send("one"), 1);
 }
+
+export async function aListenerLeavesANodeThatHasLostItsLeader() {
+  const parley = connect(undefined, { timeout: 3 });
+  const room = parley.room(name, { user: "test" });
+  await room.joined();
+  await order("kill", 2);
+  await order("kill", 3);
+  await until(() => room.state !== "joined");
+  await order("start", 2);
+  await connect(urls[1]).room(name, { user: "ann" }).send("one");
+  assert.equal((await hear(room, 1))[0].content, "one");
+}
