@@ -23,6 +23,7 @@ x-settings: &settings
   INSECURE: "1"
   # closed needs that key, so it works only with deploy.sh.
   ACCESS: ${ACCESS:-open}
+  PUBLIC_URLS: ${PUBLIC_URLS:-}
   LOG_LEVEL: ${LOG_LEVEL:-info}
   LOG_FORMAT: ${LOG_FORMAT:-text}
   STATE_LIMIT: ${STATE_LIMIT:-256M}

@@ -18,6 +18,7 @@ x-settings: &settings
   # The members' links stay on a network of their own within this machine. Clients need no tokens, because only this
   # machine reaches the ports.
   INSECURE: "1"
+  PUBLIC_URLS: 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003
   LOG_LEVEL: ${LOG_LEVEL:-info}
   REDIS_HOST: ${REDIS_HOST:-}
 

@@ -119,3 +119,22 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations: {summary: The copy of the queues in Redis is 10m 0s old.}
+
+  - name: dead letters in a queue that is shown, later in one that is not, then none
+    interval: 1m
+    input_series:
+      - {series: 'parley_queue_dead_letters{instance="a", queue="jobs"}', values: "3x4 0x10"}
+      - {series: 'parley_queue_dead_letters{instance="b", queue="jobs"}', values: "3x4 0x10"}
+      - {series: 'parley_dead_letters{instance="a"}', values: "3x4 2x4 0x5"}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ParleyDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: ticket, queue: jobs}
+            exp_annotations: {summary: Workers gave up on 3 messages of jobs.}
+      - eval_time: 8m
+        alertname: ParleyDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: Workers gave up on 2 messages of some queues.}
+      - {eval_time: 12m, alertname: ParleyDeadLetters}

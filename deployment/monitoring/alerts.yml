@@ -69,3 +69,13 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The copy of the queues in Redis is {{ $value | humanizeDuration }} old."
+
+      # Each node counts the same letters. If there are too many queues to show all, the second part tells of the rest.
+      - alert: ParleyDeadLetters
+        expr: >-
+          max by (queue) (parley_queue_dead_letters) > 0
+          or (max(parley_dead_letters) > 0 unless on () max(parley_queue_dead_letters) > 0)
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: 'Workers gave up on {{ $value }} messages of {{ or $labels.queue "some queues" }}.'
