@@ -3,7 +3,7 @@
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-.PHONY: help up down status logs build test try demo-bug sim replay soak coverage kill-matrix bench bench-peers bench-node bench-services bench-images load-test rolling-restart partition live-check test-docker dist lint format recording docs clean
+.PHONY: help up down status logs build test try demo-bug sim replay soak coverage kill-matrix bench bench-peers bench-node bench-services bench-images load-test rolling-restart partition live-check test-docker test-deb trial dist deb libraries lint format recording docs clean
 
 help: ## list these commands
 	@scripts/help $(firstword $(MAKEFILE_LIST))
@@ -73,6 +73,18 @@ live-check: ## run the simulator's clients and checkers on real nodes that are k
 
 test-docker: ## run the commands of docs/Deployment.md on three Docker engines; needs root
 	@scripts/test-docker || [ $$? = 77 ]
+
+test-deb: ## install, upgrade and purge the Debian package on a clean Debian; needs root
+	@scripts/test-deb
+
+trial: ## kill and pause nodes and programs that use the client libraries: MINUTES=10
+	@scripts/trial
+
+deb: ## make the Debian package parley-server
+	@scripts/deb
+
+libraries: ## make the archives of the client libraries for Python, JavaScript and Swift
+	@scripts/libraries
 
 dist: ## make an archive that runs on Debian without Swift
 	@scripts/dist

@@ -23,6 +23,7 @@ let package = Package(
     products: [
         .library(name: "Protocols", targets: ["Protocols"]),
         .library(name: "SimNet", targets: ["SimNet"]),
+        .library(name: "ParleyClient", targets: ["ParleyClient"]),
         .executable(name: "parley", targets: ["parley"]),
         .executable(name: "parley-node", targets: ["parley-node"]),
         .executable(name: "parley-sim", targets: ["parley-sim"]),
@@ -81,6 +82,14 @@ let package = Package(
             name: "TerminalClient", dependencies: ["Protocols", "EdgeCodecs"],
             path: "Sources/bins/parley/Terminal",
             swiftSettings: plain),
+
+        // The client library. clients/swift/Package.swift has the same, for its archive.
+        .target(
+            name: "CParleyClient", path: "clients/swift/Sources/CParleyClient",
+            linkerSettings: [.linkedLibrary("curl")]),
+        .target(
+            name: "ParleyClient", dependencies: ["CParleyClient"],
+            path: "clients/swift/Sources/ParleyClient"),
 
         // What --version says.
         .plugin(name: "WriteCommit", capability: .buildTool()),

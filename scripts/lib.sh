@@ -10,6 +10,12 @@ cd -P "$(dirname "${BASH_SOURCE[0]}")/.."
 root=$PWD
 state=$root/.parley
 nodes=(1 2 3)
+version=$(<VERSION)
+dist=$(realpath -m "${DIST:-.dist}")
+
+# What is formatted and linted.
+swift_sources=(Sources Tests Plugins Package.swift clients/swift/{Package.swift,Sources} clients/tests)
+python_sources=(clients examples scripts/clients.py)
 
 say() { printf '%s\n' "$*"; }
 warn() { printf '%s\n' "$*" >&2; }
@@ -23,7 +29,7 @@ die() {
 # What Parley needs of Debian, besides the Swift toolchain.
 packages=(
     libuv1-dev libssl-dev libsimdjson-dev zlib1g-dev libexpat1-dev libhiredis-dev libncurses-dev pkg-config
-    libstdc++-12-dev curl openssl
+    libstdc++-12-dev libcurl4-openssl-dev curl openssl
 )
 
 has_package() {
@@ -34,7 +40,9 @@ has_package() {
 satisfied() {
     case $1 in
         libstdc++-12-dev) compgen -G '/usr/lib/gcc/*/*/libstdc++.so' >/dev/null ;;
-        pkg-config | curl | openssl | python3) command -v "$1" >/dev/null ;;
+        pkg-config | curl | openssl | python3 | npm) command -v "$1" >/dev/null ;;
+        nodejs) command -v node >/dev/null ;;
+        python3-venv) python3 -c 'import ensurepip' 2>/dev/null ;;
         *) has_package "$1" ;;
     esac
 }
@@ -43,12 +51,16 @@ satisfied() {
 install_missing() {
     command -v swift >/dev/null ||
         die "swift is not on the PATH: install Swift 6.2 or later from https://www.swift.org/install"
+    install_packages "${packages[@]}" "$@"
+}
+
+install_packages() {
     command -v dpkg-query >/dev/null || {
-        warn "this is no Debian: make sure that these are there: ${packages[*]} $*"
+        warn "this is no Debian: make sure that these are there: $*"
         return
     }
     local missing=() package
-    for package in "${packages[@]}" "$@"; do
+    for package in "$@"; do
         satisfied "$package" || missing+=("$package")
     done
     ((${#missing[@]})) || return 0
@@ -64,9 +76,24 @@ install_missing() {
         apt-get install -y -qq --no-install-recommends "${missing[@]}" </dev/null
 }
 
+# Puts the Python tools of the client libraries on the PATH. Installs them, and these packages, if they are missing.
+use_tools() {
+    local tools=$root/.tools list=clients/tests/requirements.txt
+    install_missing python3 python3-venv "$@"
+    if ! cmp --silent "$list" "$tools/installed"; then
+        say "Installing with pip, into .tools: $list"
+        python3 -m venv "$tools"
+        "$tools/bin/pip" install --quiet --disable-pip-version-check --requirement "$list" </dev/null
+        cp "$list" "$tools/installed"
+    fi
+    PATH=$tools/bin:$PATH
+}
+
 build_release() {
     local product
     for product in "$@"; do
+        # A link stands for a program of build_quickly.
+        [[ ! -L $release/$product ]] || rm "$release/$product"
         if [[ -x $release/$product ]]; then
             say "Building $product (optimised)"
         else
@@ -74,6 +101,24 @@ build_release() {
         fi
         # With the Swift runtime inside, so that they run where no Swift is.
         swift build -c release --static-swift-stdlib --product "$product" </dev/null
+    done
+}
+
+is_optimised() { [[ -x $release/$1 && ! -L $release/$1 ]]; }
+
+# For the first start: without the optimiser, which takes most of the time and keeps one core busy only. Links
+# among the optimised programs lead to these, so that each program has one path.
+build_quickly() {
+    local product directory
+    directory=$(swift build -c release --show-bin-path)
+    mkdir -p "$directory"
+    [[ -e $release ]] || ln -sfrn "$directory" "$release"
+    for product in "$@"; do
+        is_optimised "$product" && continue
+        say "Building $product (not optimised; the first time takes a minute or two)"
+        PARLEY_TRY=1 swift build --scratch-path .build-quick -debug-info-format none \
+            --disable-index-store --product "$product" </dev/null
+        ln -sfr ".build-quick/debug/$product" "$directory"
     done
 }
 
@@ -99,14 +144,21 @@ node_pid() {
     read -r pid <"$dir/pid" || true
     [[ $pid =~ ^[0-9]+$ ]] || return 0
     program=$(readlink "/proc/$pid/exe" 2>/dev/null) || return 0
-    [[ ${program% (deleted)} == "$root"/.build/*/parley-node ]] || return 0
+    [[ ${program% (deleted)} == */parley-node ]] || return 0
     grep -zqxF "DATA_DIR=$dir/data" "/proc/$pid/environ" 2>/dev/null || return 0
     # A process that ended and was not waited for has no program any more, so it is not here.
     printf '%s' "$pid"
 }
 
-# True when the node's program was built anew since it was started.
-is_outdated() { [[ $(readlink "/proc/$1/exe" 2>/dev/null) == *' (deleted)' ]]; }
+# True when a node's process is of build_quickly, so that it is no use to measure it.
+is_slow() { [[ $(readlink "/proc/$1/exe" 2>/dev/null) == "$root"/.build-quick/* ]]; }
+
+require_fast_nodes() {
+    local node
+    for node in "${nodes[@]}"; do
+        ! is_slow "$(node_pid "$node")" || die "node$node is not optimised: make build down up first"
+    done
+}
 
 # The body of an HTTP answer with status 200, else an error.
 http_get() { curl --silent --fail --max-time 2 "http://127.0.0.1:$(http_port "$1")$2"; }

@@ -12,8 +12,8 @@ extension Live {
             var output: String?
         }
 
-        /// The code blocks of a page in a language. A text block after one is its expected output.
-        private func examples(_ page: String, in language: String = "sh") -> [Example] {
+        /// The shell scripts of a page. A text block after one is its expected output.
+        private func examples(_ page: String) -> [Example] {
             let text = String(decoding: contents(of: "\(package)/\(page)"), as: UTF8.self)
             var examples: [Example] = []
             var isNext = false
@@ -22,8 +22,8 @@ extension Live {
                     if !part.allSatisfy(\.isWhitespace) { isNext = false }
                     continue
                 }
-                if part.hasPrefix(language + "\n") {
-                    examples.append(Example(script: String(part.dropFirst(language.count + 1))))
+                if part.hasPrefix("sh\n") {
+                    examples.append(Example(script: String(part.dropFirst(3))))
                     isNext = true
                 } else if part.hasPrefix("text\n"), isNext {
                     examples[examples.count - 1].output = String(part.dropFirst(5))
@@ -59,14 +59,6 @@ extension Live {
                 #expect(end == .exited(0), "\(example.script)\n\(output)")
                 if let expected = example.output { #expect(output == expected) }
             }
-        }
-
-        @Test("the program in README.md works as it stands there")
-        func readme() throws {
-            let cluster = try Cluster()
-            let example = try #require(examples("README.md", in: "python").first)
-            let (end, output) = try run("python3 - <<'END'\n\(example.script)END", cluster)
-            #expect(end == .exited(0) && output == example.output, "\(output)")
         }
 
         @Test("a command runs while its lock is held, and is stopped when the lock is lost")

@@ -16,6 +16,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Self, TypeVar
 
+from websockets.sync.client import connect
+
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("PROGRAMS") or ROOT / ".build/debug").resolve()
 NODES = (1, 2, 3)
@@ -154,6 +156,26 @@ class Cluster:
             content = answer.read()
             is_json = content and "json" in answer.headers.get("Content-Type", "")
             return answer.status, json.loads(content) if is_json else content
+
+    def history(self, name: str) -> list[str]:
+        """The messages of a room, read without a library."""
+        with connect(self.url(min(self._processes)).replace("http", "ws"), proxy=None) as chat:
+
+            def ask(kind: str, answer: str, **data: object) -> Any:
+                chat.send(json.dumps({"type": kind, "data": data}))
+                while (message := json.loads(chat.recv(30)))["type"] != answer:
+                    if message["type"] == "new_message":
+                        texts.append(message["data"]["content"])
+                return message["data"]
+
+            texts: list[str] = []
+            ask("authenticate", "authenticated", token=self.access or "none")
+            rooms = ask("discover_rooms", "global_rooms_list")["rooms"]
+            [room] = [each["room_id"] for each in rooms if each["room_name"] == name]
+            ask("join_room", "join_room_success", room_id=room, username="test")
+            # The history comes before the answer to a later message.
+            ask("send_message", "message_sent", room_id=room, username="test", content="the end")
+            return [text for text in texts if text != "the end"]
 
 
 class Proxy:

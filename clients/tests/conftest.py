@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from cluster import Cluster
+from installing import Installations
 
 
 @pytest.fixture(scope="session")
@@ -27,3 +28,8 @@ def closed_cluster(tmp_path: Path) -> Iterator[Cluster]:
     """Nodes of one test that demand tokens."""
     with Cluster(tmp_path / "closed", ACCESS="closed") as nodes:
         yield nodes
+
+
+@pytest.fixture(scope="session")
+def installations(tmp_path_factory: pytest.TempPathFactory) -> Installations:
+    return Installations(tmp_path_factory.mktemp("installed"))

@@ -15,11 +15,9 @@ import pytest
 from PIL import Image
 
 from cluster import ROOT, Cluster, free_ports, until
+from parley import Parley, Unavailable
 
 LIBRARY = str(ROOT / "clients/python")
-sys.path.insert(0, LIBRARY)
-
-from parley import Parley, Unavailable  # noqa: E402
 
 PATIENCE = 90
 Start = Callable[..., subprocess.Popen[bytes]]

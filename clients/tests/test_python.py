@@ -20,13 +20,11 @@ from typing import Any
 
 import pytest
 
+import parley as library
 from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy, free_ports, until
+from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, _rooms
 
 LIBRARY = str(ROOT / "clients/python")
-sys.path.insert(0, LIBRARY)
-
-import parley as library  # noqa: E402
-from parley import AsyncJob, AsyncParley, Job, Parley, ParleyError, _rooms  # noqa: E402
 
 PATIENCE = 60
 

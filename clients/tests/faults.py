@@ -1,0 +1,176 @@
+"""Runs programs that use the libraries while they and the nodes are killed and paused.
+
+Each program (in trial/) sends jobs, works on them, counts under a lock, changes a value of its own
+by conditional writes, chats and uploads. It prints what was acknowledged, a line of JSON each.
+verdict.py compares that with what the cluster has at the end.
+"""
+
+import json
+import random
+import signal
+import subprocess
+import time
+from collections import Counter
+from pathlib import Path
+
+from cluster import NODES, Cluster, until
+from installing import Program
+from verdict import Event, Left
+
+
+class Trial:
+    #: What the parts of a program print.
+    PARTS = frozenset({"sent", "done", "locked", "swapped", "said", "heard", "uploaded"})
+
+    def __init__(self, cluster: Cluster, programs: dict[str, Program], seed: int) -> None:
+        self.cluster = cluster
+        self.programs = programs
+        self.random = random.Random(seed)
+        self.faults: Counter[str] = Counter()
+        self.logs: dict[str, Path] = {}
+        self._running: dict[str, subprocess.Popen[bytes]] = {}
+
+    def run(self, seconds: float) -> None:
+        """Disturbs the programs for so long, sees that they go on afterwards, and stops them."""
+        try:
+            for kind in self.programs:
+                self._start(kind)
+            self._wait_for_progress()
+            end = time.monotonic() + seconds
+            faults = [self._kill_node, self._pause_node, self._kill_worker, self._pause_worker]
+            faults += [self._kill_all_nodes]
+            while time.monotonic() < end:
+                # Each kind has its turn, also in a short run.
+                for fault in self.random.sample(faults, len(faults)):
+                    self.faults[fault.__name__.strip("_")] += 1
+                    fault()
+                    time.sleep(self.random.uniform(0, 3))
+                    self._check_alive()
+                    if time.monotonic() > end and len(self.faults) == len(faults):
+                        break
+            self._wait_for_progress()
+            for process in self._running.values():
+                process.terminate()
+            for kind, process in self._running.items():
+                assert process.wait(90) == 0, self._complaint(kind)
+        finally:
+            for process in self._running.values():
+                process.kill()
+                process.wait()
+
+    def events(self) -> dict[str, list[Event]]:
+        """What each process has printed, by its name."""
+        return {name: _lines(log) for name, log in self.logs.items()}
+
+    def left(self) -> Left:
+        """Reads what the cluster has, without any library."""
+        events = self.events()
+        images = [
+            each["uploaded"] for lines in events.values() for each in lines if "uploaded" in each
+        ]
+        return Left(
+            waiting=[job["id"] for job in self._drain("trial")],
+            done=[job["id"] for job in self._drain("trial-done")],
+            grants=[(grant["fence"], grant["count"]) for grant in self._drain("trial-fences")],
+            values={
+                name: self.cluster.ask("GET", f"/cache/trial-{name}")[1].get("data", 0)
+                for name in events
+            },
+            image={id: self.cluster.ask("GET", f"/images/{id}")[1] for id in images},
+            chat=self.cluster.history("trial"),
+        )
+
+    def _drain(self, queue: str) -> list[Event]:
+        def is_settled() -> bool:
+            stats = self.cluster.ask("GET", f"/queue/{queue}/stats")[1]
+            return bool(stats.get("in_flight") == stats.get("delayed") == 0)
+
+        until(is_settled, f"the jobs of {queue} to come back", 400)
+        messages: list[Event] = []
+        while True:
+            status, answer = self.cluster.ask("POST", f"/queue/{queue}/receive?max=100&ack=auto")
+            if status == 404:
+                return messages
+            messages += [each["message"] for each in answer["messages"]]
+
+    # Programs
+
+    def _start(self, kind: str) -> None:
+        name = f"{kind}{len(self.logs)}"
+        program = self.programs[kind]
+        self.logs[name] = self.cluster.directory / f"{name}.jsonl"
+        with self.logs[name].open("wb") as log, self._errors(kind).open("ab") as errors:
+            self._running[kind] = subprocess.Popen(
+                [*program.command, name],
+                cwd=program.directory,
+                env=self.cluster.environment,
+                stdout=log,
+                stderr=errors,
+            )
+
+    def _errors(self, kind: str) -> Path:
+        return self.cluster.directory / f"{kind}.errors"
+
+    def _complaint(self, kind: str) -> str:
+        code = self._running[kind].returncode
+        return f"{kind} ended with {code}: {self._errors(kind).read_text()[-2000:]}"
+
+    def _check_alive(self) -> None:
+        for kind, process in self._running.items():
+            assert process.poll() is None, self._complaint(kind)
+
+    def _wait_for_progress(self) -> None:
+        """Each part of each program must work again: none may hang after a fault."""
+        newest = {name.rstrip("0123456789"): log for name, log in self.logs.items()}
+        before = {kind: len(_lines(log)) for kind, log in newest.items()}
+        for kind, log in newest.items():
+
+            def missing(log: Path = log, start: int = before[kind]) -> frozenset[str]:
+                self._check_alive()
+                return self.PARTS - {key for each in _lines(log)[start:] for key in each}
+
+            try:
+                until(lambda: not missing(), "progress", 120)
+            except TimeoutError:
+                raise AssertionError(f"{kind} has stopped printing {missing()}") from None
+
+    # Faults. The programs' leases last 3 s, and a library asks /health after 5 s of silence.
+
+    def _some_node(self) -> int:
+        return self.cluster.leader() if self.random.random() < 0.5 else self.random.choice(NODES)
+
+    def _kill_node(self) -> None:
+        node = self._some_node()
+        self.cluster.kill(node)
+        time.sleep(self.random.uniform(0, 4))
+        self.cluster.start(node)
+
+    def _kill_all_nodes(self) -> None:
+        for node in NODES:
+            self.cluster.kill(node)
+        self.cluster.start(*NODES)
+
+    def _pause_node(self) -> None:
+        node = self._some_node()
+        self.cluster.pause(node)
+        time.sleep(self.random.uniform(1, 15))
+        self.cluster.resume(node)
+
+    def _kill_worker(self) -> None:
+        kind = self.random.choice(list(self.programs))
+        self._running[kind].kill()
+        self._running[kind].wait()
+        self._start(kind)
+
+    def _pause_worker(self) -> None:
+        paused = self.random.sample(list(self._running.values()), (len(self._running) + 1) // 2)
+        for process in paused:
+            process.send_signal(signal.SIGSTOP)
+        time.sleep(self.random.uniform(1, 7))
+        for process in paused:
+            process.send_signal(signal.SIGCONT)
+
+
+def _lines(log: Path) -> list[Event]:
+    # The last line may be unfinished.
+    return [json.loads(line) for line in log.read_text().split("\n")[:-1]]

@@ -1,0 +1,60 @@
+"""The files of deployment/nginx, with TLS, between a library and the nodes."""
+
+import http.client
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cluster import ROOT, Cluster, free_ports
+from installing import run
+from parley import Parley, ParleyError
+
+NGINX = Path("/usr/sbin/nginx")
+
+
+def write_settings(directory: Path, cluster: Cluster, plain: int, encrypted: int) -> None:
+    (directory / "conf.d").mkdir()
+    for name in ["parley.conf", "parley-tls.server"]:
+        text = (ROOT / "deployment/nginx" / name).read_text()
+        text = re.sub(r"192\.168\.1\.1(\d):\d+", lambda m: cluster.urls[int(m[1])][7:], text)
+        text = text.replace("listen 80", f"listen 127.0.0.1:{plain}")
+        text = text.replace("listen 443", f"listen 127.0.0.1:{encrypted}")
+        text = re.sub("/etc/nginx|/var/log/nginx", str(directory), text)
+        (directory / "conf.d" / name).write_text(text)
+    kinds = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+    folders = " ".join(f"{kind}_temp_path {directory}/{kind};" for kind in kinds)
+    (directory / "nginx.conf").write_text(
+        f"pid {directory}/pid; daemon off; master_process off; events {{}}\n"
+        f"http {{ access_log off; {folders} include conf.d/*.conf; }}\n"
+    )
+
+
+@pytest.mark.skipif(not NGINX.exists(), reason="nginx is not installed")
+def test_clients_get_through_with_tls_only(closed_cluster: Cluster, tmp_path: Path) -> None:
+    plain, encrypted = free_ports(2)
+    write_settings(tmp_path, closed_cluster, plain, encrypted)
+    certificate = "req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout parley.key"
+    names = ["-addext", "subjectAltName=IP:127.0.0.1", "-out", "parley.crt"]
+    run("openssl", *certificate.split(), *names, directory=tmp_path)
+    token, ca = closed_cluster.access, tmp_path / "parley.crt"
+    with (
+        subprocess.Popen([NGINX, "-c", tmp_path / "nginx.conf", "-e", tmp_path / "log"]) as nginx,
+        Parley(f"https://127.0.0.1:{encrypted}", token=token, ca=ca) as parley,
+    ):
+        try:
+            with parley.lock("report"):
+                assert parley.download(parley.upload(b"a picture")) == b"a picture"
+            closed_cluster.kill(closed_cluster.leader())
+            assert parley.room("tea", user="test").send("hello") == 1
+
+            with Parley(f"127.0.0.1:{plain}") as careless, pytest.raises(ParleyError) as refusal:
+                careless.cache.get("price")
+            assert refusal.value.status == 403
+            browser = http.client.HTTPConnection("127.0.0.1", plain, timeout=30)
+            browser.request("GET", "/")
+            assert browser.getresponse().getheader("Location") == "https://127.0.0.1/"
+            browser.close()
+        finally:
+            nginx.kill()

@@ -1,0 +1,92 @@
+"""What users install works outside the checkout, and all of it has one version."""
+
+import re
+import signal
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from cluster import PROGRAMS, ROOT, Cluster, until
+from installing import VERSION, Installations, run
+
+WAYS = pytest.mark.parametrize("way", ["archive", "git"])
+
+
+def example(page: str, language: str) -> tuple[str, str]:
+    """The first program of a page that is followed by what it prints."""
+    pattern = rf"```{language}\n((?:(?!```).)*)```\s*```text\n(.*?)```"
+    found = re.search(pattern, (ROOT / page).read_text(), re.DOTALL)
+    assert found, f"{page} has no program with its output"
+    return found[1], found[2]
+
+
+@WAYS
+@pytest.mark.parametrize(
+    ("language", "page", "mark"),
+    [
+        ("python", "README.md", "python"),
+        ("python", "clients/python/README.md", "python"),
+        ("javascript", "clients/javascript/README.md", "js"),
+        ("swift", "clients/swift/README.md", "swift"),
+    ],
+)
+def test_the_first_lines_work(
+    own_cluster: Cluster,
+    installations: Installations,
+    tmp_path: Path,
+    language: str,
+    page: str,
+    mark: str,
+    way: str,
+) -> None:
+    source, output = example(page, mark)
+    program = installations.program(language, way, source)
+    # The library must find the other two.
+    own_cluster.kill(1)
+    printed = tmp_path / "printed"
+    variables = {**own_cluster.environment, "PYTHONUNBUFFERED": "1"}
+    with (
+        printed.open("w") as file,
+        subprocess.Popen(program.command, cwd=program.directory, env=variables, stdout=file) as ran,
+    ):
+        try:
+            until(lambda: ran.poll() is not None or printed.read_text() == output, repr(output))
+            assert printed.read_text() == output
+            # A worker goes on until it is told to stop.
+            ran.terminate()
+            assert ran.wait(60) in (0, -signal.SIGTERM)
+        finally:
+            ran.kill()
+
+
+@WAYS
+@pytest.mark.parametrize(
+    ("language", "source"),
+    [
+        ("python", "import parley; print(parley.__version__)"),
+        ("javascript", 'import { version } from "parley-client"; console.log(version)'),
+        ("swift", "import ParleyClient\nprint(Parley.version)"),
+    ],
+)
+def test_a_library_has_the_version(
+    installations: Installations, language: str, source: str, way: str
+) -> None:
+    program = installations.program(language, way, source)
+    assert run(*program.command, directory=program.directory) == f"{VERSION}\n"
+
+
+def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
+    # The tests' programs need the Swift runtime, which belongs to no package. `make test-deb`
+    # installs the real package on a clean Debian.
+    options = {"PROGRAMS": str(PROGRAMS), "SHLIBDEPS_OPTIONS": "--ignore-missing-info"}
+    run("scripts/deb", directory=ROOT, DIST=str(tmp_path), **options)
+    [package] = tmp_path.glob("*.deb")
+    assert run("dpkg-deb", "--field", package, "Version").startswith(f"{VERSION}-")
+    assert "libuv1" in run("dpkg-deb", "--field", package, "Depends")
+    files = tmp_path / "files"
+    run("dpkg-deb", "--extract", package, files)
+    for name in ["parley", "parley-node"]:
+        assert run(files / "usr/bin" / name, "--version").startswith(f"{name} {VERSION},")
+    unit = (files / "lib/systemd/system/parley@.service").read_text()
+    assert "ExecStart=/usr/bin/parley-node" in unit

@@ -1,0 +1,44 @@
+"""Nothing that a library has acknowledged is lost or takes effect twice, whatever dies.
+
+`make trial` runs this for ten minutes.
+"""
+
+import os
+from collections import Counter
+
+from cluster import ROOT, Cluster
+from faults import Trial
+from installing import Installations
+from verdict import broken_promises
+
+PROGRAMS = {
+    "blocking": ("python", "archive", "blocking.py"),
+    "asyncio": ("python", "git", "concurrent_tasks.py"),
+    "javascript": ("javascript", "git", "trial.mjs"),
+    "swift": ("swift", "git", "main.swift"),
+}
+
+
+def test_trial(closed_cluster: Cluster, installations: Installations) -> None:
+    programs = {
+        kind: installations.program(
+            language, way, (ROOT / "clients/tests/trial" / file).read_text()
+        )
+        for kind, (language, way, file) in PROGRAMS.items()
+    }
+    seed = int(os.environ.get("SEED", 1))
+    print(f"\nseed {seed}; the logs are in {closed_cluster.directory}")
+    trial = Trial(closed_cluster, programs, seed)
+    trial.run(float(os.environ.get("TRIAL_SECONDS", 30)))
+
+    events = trial.events()
+    print("faults:", dict(trial.faults))
+    for kind in programs:
+        lines = [each for name in events if name.startswith(kind) for each in events[name]]
+        counts = Counter(
+            f"{each['failed']}:{each['error']}" if "failed" in each else word
+            for each in lines
+            for word in each.keys() & {"failed", *Trial.PARTS}
+        )
+        print(f"{kind}:", dict(sorted(counts.items())))
+    assert broken_promises(events, trial.left()) == []
