@@ -65,7 +65,7 @@ extension Parley {
                 if let value = try await get(key, as: Value.self) { return value }
             } while try await !claim(key)
             defer {
-                Task { @Loop in cluster.loading.removeValue(forKey: Data(key.utf8))?.notify() }
+                spawn { cluster.loading.removeValue(forKey: Data(key.utf8))?.notify() }
             }
             // A loader may have finished between our read and our claim.
             if let value = try await get(key, as: Value.self) { return value }
@@ -84,7 +84,7 @@ extension Parley {
                 cluster.loading[Data(key.utf8)] = Signal()
                 return true
             }
-            try await other.sleep(until: .infinity)
+            try await other.wait { cluster.loading[Data(key.utf8)] !== other }
             return false
         }
     }

@@ -19,7 +19,7 @@ final class Lease {
     private let length: Double
     private let renewal: Request
     private nonisolated let state: Mutex<State>
-    private var keeper: Task<Void, Never>?
+    private var keeper: Task<Void, any Error>?
     private var onLoss: (@Loop () -> Void)?
     /// How many commits are under way that end the lease, and so make renewals fail.
     private var finalCommits = 0
@@ -63,9 +63,10 @@ final class Lease {
     /// Renews the lease after each third of its length, until it is ended or lost.
     func keep(onLoss: @escaping @Loop () -> Void) {
         self.onLoss = onLoss
-        keeper = Task {
+        keeper = spawn { [self] in
             var due = now() + rest - length * 2 / 3
-            while (try? await cluster.sleep(until: due)) != nil {
+            while !isEnded {
+                try await cluster.sleep(until: due)
                 guard !cluster.isClosed, !isLost, await renew() else { return lose() }
                 due = now() + max(rest - length * 2 / 3, min(rest, length / 20))
             }
@@ -113,7 +114,7 @@ final class Lease {
         if isFinal { finalCommits += 1 }
         defer { if isFinal { finalCommits -= 1 } }
         // The loss of the lease cancels the holder, which must still learn what its commit did.
-        let task = Task { try await cluster.perform(request) }
+        let task = spawn { try await self.cluster.perform(request) }
         let answer = try await withTaskCancellationHandler {
             try await task.value
         } onCancel: {

@@ -75,7 +75,7 @@ private struct Locker {
             holder.cancel()
         }
         // A task of its own, because the lock is released also when the caller is cancelled.
-        let release = await Task { try await finish(lock, keep: keep) }.result
+        let release = await spawn { try await finish(lock, keep: keep) }.result
         if case .failure(let error) = result, !(error is CancellationError) { throw error }
         try release.get()
         return try result.get()
@@ -144,7 +144,7 @@ private struct Locker {
             return try await lease.confirm() ? lock : nil
         } catch is CancellationError {
             let release = try Request("lock.release", name, ["token": fence])
-            _ = await Task { try await lease.ask(release, within: 2) }.result
+            _ = await spawn { try await lease.ask(release, within: 2) }.result
             throw CancellationError()
         }
     }

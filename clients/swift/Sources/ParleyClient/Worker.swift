@@ -10,7 +10,7 @@ final class Worker<Value: Decodable & Sendable> {
     private let length: Double
     private let handler: @Sendable (Parley.Job<Value>) async throws -> Void
     private let changed = Signal()
-    private var jobs: [Int: Task<Void, Never>] = [:]
+    private var jobs: [Int: Task<Void, any Error>] = [:]
     private var jobCount = 0
 
     init(
@@ -25,16 +25,16 @@ final class Worker<Value: Decodable & Sendable> {
         guard !cluster.isClosed else { throw ParleyError.closed }
         try Task.checkCancellation()
         // Stopping cancels only the receiver. Jobs have their own tasks, and keep their leases.
-        let receiver = Task { try await receive() }
+        let receiver = spawn { try await self.receive() }
         if stopsOnSIGTERM { Termination.add(self) { receiver.cancel() } }
         defer { Termination.remove(self) }
-        let closing = Task {
+        let closing = spawn { [self] in
             try await cluster.sleep(until: .infinity)
             receiver.cancel()
             for job in jobs.values { job.cancel() }
         }
         defer { closing.cancel() }
-        let ending = Task {
+        let ending = spawn { [self] in
             let result = await receiver.result
             try await changed.wait(until: now() + grace) { jobs.isEmpty }
             for job in jobs.values { job.cancel() }
@@ -83,7 +83,7 @@ final class Worker<Value: Decodable & Sendable> {
     private func start(_ delivery: Delivery<Value>, takenAfter start: Double) {
         jobCount += 1
         let number = jobCount
-        jobs[number] = Task {
+        jobs[number] = spawn { [self] in
             do {
                 try await process(delivery, takenAfter: start)
             } catch {
@@ -121,7 +121,7 @@ final class Worker<Value: Decodable & Sendable> {
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
         lease.end()
         // Even after a loss by our clock, the cluster may still take it.
-        let answer = try await Task { [settlement] in
+        let answer = try await spawn { [settlement, cluster] in
             try await lease.ask(settlement, within: cluster.timeout)
         }.value
         let isAcknowledgement = settlement.target == acknowledgement.target

@@ -73,7 +73,7 @@ final class ChatLink {
 
     /// A node that has lost the others still answers pings, but hears of no new messages.
     func closeWhenNotReady() {
-        watch = Task {
+        watch = spawn { [self] in
             let request = try Connection.request("GET", "/ready", to: node.address)
             var misses = 0
             while misses < 2 {
@@ -119,7 +119,7 @@ final class ChatLink {
     private func authenticate(before end: Double) {
         guard case .function = cluster.token, isOpen else { return }
         authentication?.cancel()
-        authentication = Task {
+        authentication = spawn { [self] in
             while true {
                 try await Signal().sleep(until: now() + max(1, (end - now()) / 2))
                 guard let token = try? await cluster.token(until: now() + cluster.timeout) else {

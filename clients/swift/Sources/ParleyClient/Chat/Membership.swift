@@ -8,7 +8,7 @@ final class Membership {
     private var roomID: String?
     private var members: [String] = []
     private let changed = Signal()
-    private var task: Task<Void, Never>?
+    private var task: Task<Void, any Error>?
     /// The link on which the user is in the room.
     private var link: ChatLink?
     private var hasJoined = false
@@ -38,7 +38,7 @@ final class Membership {
             }
             if let failure { throw failure }
             if inbox.isSkipping { try joinAgain() }
-            try await changed.sleep(until: .infinity)
+            try await changed.wait { !inbox.isEmpty || failure != nil }
         }
         return nil
     }
@@ -83,7 +83,7 @@ final class Membership {
     }
 
     private func joinedLink(_ tries: Tries) async throws -> ChatLink {
-        if task == nil, failure == nil { task = Task { await run() } }
+        if task == nil, failure == nil { task = spawn { await self.run() } }
         try await changed.wait(until: tries.deadline) { link?.isOpen == true || failure != nil }
         if let failure, !tries.isInDoubt { throw failure }
         guard let link, link.isOpen else { throw tries.failure }

@@ -61,7 +61,7 @@ extension Parley {
 
         init(_ membership: Membership) { self.membership = membership }
 
-        deinit { Task { @Loop [membership] in membership.close() } }
+        deinit { spawn { [membership] in membership.close() } }
 
         /// Begins with the first message that no iterator has taken.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(room: self) }

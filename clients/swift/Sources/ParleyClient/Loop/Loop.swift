@@ -4,14 +4,34 @@ import Synchronization
 /// The one thread on which all sockets, timers and leases of the library live.
 ///
 /// Swift's own pool has one thread a core, and `Task.sleep` needs one of them to wake up. A few
-/// busy tasks of the program would stop all renewals there. So code that keeps a lease awaits only
-/// functions of this actor: no `Task.sleep`, no `Task.value`, no task group.
+/// busy tasks of the program would stop all renewals there. So the library has its own timers, and
+/// starts its tasks with `spawn`.
 @globalActor
 actor Loop {
     static let shared = Loop()
     static let thread = LoopThread()
 
     nonisolated var unownedExecutor: UnownedSerialExecutor { Self.thread.asUnownedSerialExecutor() }
+}
+
+/// Starts a task that never needs Swift's pool. A plain task of this actor would pass through the
+/// pool each time it is resumed.
+@discardableResult
+func spawn<Value: Sendable>(
+    _ work: @escaping @Loop () async throws -> Value
+) -> Task<Value, any Error> {
+    Task(executorPreference: SpawnExecutor.shared) { try await work() }
+}
+
+private final class SpawnExecutor: TaskExecutor {
+    static let shared = SpawnExecutor()
+
+    func enqueue(_ job: consuming ExecutorJob) {
+        let (job, loop) = (UnownedJob(job), Loop.thread.asUnownedSerialExecutor())
+        Loop.thread.post {
+            job.runSynchronously(isolatedTo: loop, taskExecutor: self.asUnownedTaskExecutor())
+        }
+    }
 }
 
 private let origin = ContinuousClock.now
@@ -69,11 +89,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
     /// Only the loop's thread touches it.
     var sleepers: [Sleeper] = []
 
-    init() {
-        let thread = Thread { self.run() }
-        thread.name = "parley"
-        thread.start()
-    }
+    init() { Thread.detachNewThread { self.run() } }
 
     func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)

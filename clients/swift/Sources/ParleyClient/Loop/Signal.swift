@@ -12,13 +12,18 @@ final class Signal {
     }
 
     /// Returns after `notify`, at the deadline, or when the socket is ready.
-    func sleep(until deadline: Double, orFor socket: pollfd? = nil) async throws {
-        try Task.checkCancellation()
+    ///
+    /// Other tasks may run at every `await`, also at the one that calls this. So a caller that
+    /// waits for `notify` says in `unless` how to see that it has come already.
+    func sleep(
+        until deadline: Double, orFor socket: pollfd? = nil, unless: () -> Bool = { false }
+    ) async throws {
         let sleeper = Sleeper(deadline: deadline, socket: socket)
-        sleepers[ObjectIdentifier(sleeper)] = sleeper
         await withTaskCancellationHandler {
             await withCheckedContinuation {
+                guard !Task.isCancelled, !unless() else { return $0.resume() }
                 sleeper.continuation = $0
+                sleepers[ObjectIdentifier(sleeper)] = sleeper
                 Loop.thread.sleepers.append(sleeper)
             }
         } onCancel: {
@@ -32,8 +37,9 @@ final class Signal {
     @discardableResult
     func wait(until deadline: Double = .infinity, for condition: () -> Bool) async throws -> Bool {
         while !condition() {
+            try Task.checkCancellation()
             guard now() < deadline else { return false }
-            try await sleep(until: deadline)
+            try await sleep(until: deadline, unless: condition)
         }
         return true
     }

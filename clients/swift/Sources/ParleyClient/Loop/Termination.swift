@@ -12,7 +12,7 @@ enum Termination {
         guard watch == nil else { return }
         _ = bell.silence()
         parley_report_sigterm(bell.writer)
-        watch = Task {
+        watch = spawn {
             while true {
                 try await Signal().sleep(until: .infinity, orFor: bell.ringing)
                 guard bell.silence() else { continue }

@@ -40,7 +40,7 @@ final class Connection {
             var cause = [UInt8](repeating: 0, count: PARLEY_CAUSE_SIZE)
             let stream = parley_connect(address.url, authority, 5_000, &cause).map(Stream.init)
             let text = String(decoding: cause.prefix { $0 != 0 }, as: UTF8.self)
-            Task { @Loop in
+            spawn {
                 if stream == nil { self.close(text) }
                 if self.cause == nil { self.stream = stream }
                 self.changed.notify()
@@ -100,7 +100,7 @@ final class Connection {
 
     private func sleep(until deadline: Double, orFor event: Int32) async throws {
         let socket = pollfd(fd: try openStream().socket, events: Int16(event), revents: 0)
-        try await changed.sleep(until: deadline, orFor: socket)
+        try await changed.sleep(until: deadline, orFor: socket) { stream == nil }
     }
 
     private func openStream() throws -> Stream {

@@ -18,6 +18,7 @@ final class Node {
     private let authority: String?
     private var idle: [(connection: Connection, since: Double)] = []
     private var busy: [ObjectIdentifier: Connection] = [:]
+    private var isClosed = false
     private var lastHeard = -Double.infinity
     /// Why the last try failed; nil if it did not.
     var trouble: String?
@@ -29,6 +30,7 @@ final class Node {
 
     /// A new connection. Give it to `discard` in the end.
     func connect(until deadline: Double) async throws -> Connection {
+        guard !isClosed else { throw Broken("the client is closed") }
         let connection = Connection()
         busy[ObjectIdentifier(connection)] = connection
         do {
@@ -46,6 +48,7 @@ final class Node {
     }
 
     func close() {
+        isClosed = true
         for connection in idle.map(\.connection) + busy.values { discard(connection) }
         idle = []
     }
@@ -66,7 +69,7 @@ final class Node {
         } catch let broken as Broken {
             throw Unanswered(cause: broken.cause, wasSent: false, aliveUntil: start)
         }
-        let watch = isWatched ? Task { try await self.watch(connection) } : nil
+        let watch = isWatched ? spawn { try await self.watch(connection) } : nil
         defer { watch?.cancel() }
         do {
             // A node that refuses a large body answers and closes before it has read all of it.

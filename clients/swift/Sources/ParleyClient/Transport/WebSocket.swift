@@ -91,7 +91,7 @@ final class WebSocket {
         frame += payload.enumerated().map { $1 ^ mask[$0 % 4] }
         outbox.append(frame)
         // One task writes, so that frames do not mix and no caller is cancelled inside a frame.
-        if outbox.count == 1 { Task { await flush() } }
+        if outbox.count == 1 { spawn { await self.flush() } }
     }
 
     private func flush() async {

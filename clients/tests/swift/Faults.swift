@@ -1,0 +1,301 @@
+// Lost answers, lost leases, and nodes that die or stand still.
+
+import Foundation
+import ParleyClient
+
+func lostAnswers() async throws {
+    let parley = Parley(order("proxy").string!)
+    order("lose", "message produced")
+    try await parley.send("s-lost", ["a": 1])
+    order("lose", "all done")
+    try await parley.batch([parley.operation("queue.send", "s-lost", body: ["a": 2])])
+    order("lose", "message produced")
+    try await parley.call("queue.send", "s-lost", body: ["a": 3])
+    order("lose", "depth")
+    same(try await parley.stat("s-lost", "depth"), 3)
+    order("lose", "data updated")
+    try await parley.cache.set("s-lost", 1, version: 0)
+    order("lose", "message consumed")
+    await refused(.outcomeUnknown) {
+        try await parley.call("queue.take", "s-lost", parameters: ["ack": "auto"])
+    }
+    same(try await parley.stat("s-lost", "depth"), 2)
+    for shared in [false, true] {
+        order("lose", "lock acquired")
+        try await parley.lock("s-lost", shared: shared) { _ in
+            same(try await parley.state(ofLock: "s-lost")["owner_count"], 1)
+            order("lose", "lock released")
+        }
+    }
+    let bytes = Data((0..<200_000).map { UInt8($0 % 251) })
+    order("lose", "Upload-Offset: 131072")
+    let id = try await parley.upload(bytes, pieceSize: 65_536)
+    check(try await parley.download(id) == bytes)
+    same(order("lost"), 11)
+}
+
+func lostChat() async throws {
+    let room = Parley(order("proxy").string!).room("s-lost", user: "ann")
+    let other = Parley().room("s-lost", user: "ben")
+    order("lose", "message_sent")
+    same(try await room.send("one"), 1)
+    order("cut")
+    same(try await other.send("two"), 2)
+    same(try await room.send("three"), 3)
+    same(try await room.take(3).map(\.content), ["one", "two", "three"])
+    same(order("lost"), 1)
+}
+
+func cancelling() async throws {
+    let parley = Parley(order("proxy").string!)
+    let direct = Parley()
+    try await direct.lock("s-cancel") { _ in
+        let waiters = (0..<100).map { _ in Task { try await parley.lock("s-cancel") { _ in } } }
+        try await until { try await direct.state(ofLock: "s-cancel")["waiter_count"] == 100 }
+        for waiter in waiters { waiter.cancel() }
+        for waiter in waiters {
+            do { check(try await waiter.value != ()) } catch is CancellationError {}
+        }
+        try await until { try await direct.state(ofLock: "s-cancel")["waiter_count"] == 0 }
+    }
+    // These are cancelled at all stages: in line, connecting, and waiting for the answer.
+    let readers = (0..<500).map { _ in Task { try await parley.cache.get("s-cancel") } }
+    for reader in readers.shuffled() {
+        await Task.yield()
+        reader.cancel()
+    }
+    for reader in readers { _ = await reader.result }
+    let holder = Task {
+        try await parley.lock("s-cancel", ttl: 600) { _ in
+            try await direct.cache.set("s-cancel", "held")
+            try await forEver()
+        }
+    }
+    try await until { try await parley.cache.get("s-cancel") == "held" }
+    holder.cancel()
+    _ = await holder.result
+    same(try await direct.state(ofLock: "s-cancel")["status"], "available")
+    await parley.close()
+    try await until { order("connections") == 0 }
+}
+
+/// All threads of Swift's pool compute for longer than the leases last.
+func busyProcess() async throws {
+    let parley = Parley(token: { "" })
+    try await parley.send("s-busy", ["a": 1])
+    let seen = Notes<Int>()
+    let worker = Task {
+        try await parley.work("s-busy", lease: 3) { job in
+            try await parley.lock("s-busy", ttl: 3) { lock in
+                let end = ContinuousClock.now + .seconds(4)
+                await withTaskGroup { group in
+                    for _ in 0..<4 * ProcessInfo.processInfo.activeProcessorCount {
+                        group.addTask { while .now < end {} }
+                    }
+                }
+                check(!lock.lost && !job.lost)
+            }
+            seen.add(job.deliveries)
+        }
+    }
+    try await until { try await parley.isEmpty("s-busy") }
+    same(seen.all, [1])
+    worker.cancel()
+}
+
+/// The holder ends while a renewal waits for its answer.
+func endDuringRenewal() async throws {
+    let parley = Parley(order("proxy").string!, token: { "" })
+    try await parley.lock("s-renewing", ttl: 6) { _ in
+        order("lose", "lock renewed", true)
+        try await until { order("lost") == 1 }
+    }
+    same(try await parley.state(ofLock: "s-renewing")["status"], "available")
+}
+
+func lostLeases() async throws {
+    let direct = Parley()
+    let write = try direct.operation("cache.set", "s-gone", body: ["data": 1])
+    await refused(.leaseLost) {
+        try await direct.lock("s-gone") { lock in
+            try await direct.call("lock.release", "s-gone", parameters: ["token": lock.fence])
+            await refused(.leaseLost, "409") { try await lock.commit([write]) }
+        }
+    }
+    try await direct.send("s-gone", ["a": 1])
+    let ends = Notes<Bool>()
+    let worker = Task {
+        try await direct.work("s-gone", lease: 2) { job in
+            try await direct.call("queue.purge", "s-gone")
+            try? await forEver()
+            await refused(.leaseLost) { try await job.commit([write]) }
+            ends.add(job.lost)
+        }
+    }
+    // No node can be reached, so only the local clock can end this.
+    await refused(.leaseLost) {
+        try await Parley(order("proxy").string!).lock("s-gone", ttl: 2) { _ in
+            order("end_proxy")
+            try await forEver()
+        }
+    }
+    try await until { ends.all == [true] }
+    worker.cancel()
+    same(try await direct.cache.get("s-gone"), nil)
+}
+
+/// The job outlasts its lease after SIGTERM, and is still acknowledged.
+func termination() async throws {
+    let parley = Parley()
+    for _ in 0..<2 { try await parley.send("s-term", ["a": 1]) }
+    try await parley.work("s-term", lease: 2) { _ in
+        order("terminate")
+        try await Task.sleep(for: .seconds(2.5))
+    }
+    same(try await parley.stat("s-term", "depth"), 1)
+    same(try await parley.stat("s-term", "in_flight"), 0)
+    check(signal(SIGTERM, SIG_DFL) == nil)
+}
+
+/// A holder, a worker and a listener are all at the node that stands still.
+func pausedNode() async throws {
+    let parley = Parley()
+    let node = try await parley.call("node.health").node
+    var reader = Parley()
+    while try await reader.call("node.health").node != node { reader = Parley() }
+    let room = reader.room("paused", user: "ann")
+    try await room.join()
+    let seen = Notes<JSON>()
+    let worker = Task { try await parley.work("paused") { seen.add($0.data) } }
+    try await until { try await parley.stat("paused", "waiting_consumers") == 1 }
+    try await parley.lock("paused", ttl: 8) { _ in
+        let others = Parley(order("pause", .string(node)).string!)
+        try await others.room("paused", user: "ben").send("still here")
+        same(try await room.take(1).map(\.content), ["still here"])
+        // The first message may go to the paused node's waiter, and return only with its lease.
+        for _ in 0..<2 { try await others.send("paused", ["a": 1]) }
+        try await until { !seen.all.isEmpty }
+    }
+    worker.cancel()
+}
+
+/// The cluster is away for longer than the timeout.
+func restart() async throws {
+    let (log, seen) = (Notes<String>(), Notes<JSON>())
+    let parley = Parley(timeout: 3, log: { log.add($0) })
+    let worker = Task { try await parley.work("restart") { seen.add($0.data) } }
+    let room = parley.room("restart", user: "ann")
+    try await room.join()
+    try await until { try await parley.stat("restart", "waiting_consumers") == 1 }
+    let listener = Task { try await room.take(1) }
+    order("kill")
+    try await until { ["worker", "room"].allSatisfy(log.all.joined().contains) }
+    order("start")
+    try await Parley().send("restart", ["a": 1])
+    try await Parley().room("restart", user: "ben").send("back")
+    try await until { seen.all.contains(["a": 1]) }
+    same(try await listener.value.map(\.content), ["back"])
+    worker.cancel()
+}
+
+func closing() async throws {
+    let parley = Parley(order("proxy").string!, timeout: 3600)
+    let room = parley.room("s-close", user: "ann")
+    try await room.join()
+    let listener = Task { try await room.take(1) }
+    let worker = Task { try await parley.work("s-close") { _ in } }
+    try await until { try await parley.stat("s-close", "waiting_consumers") == 1 }
+    await refused(.leaseLost) {
+        try await parley.lock("s-close", ttl: 3600) { _ in
+            order("lose", "data updated", true)
+            let writer = Task { try await parley.cache.set("s-close", 1) }
+            try await until { order("lost") == 1 }
+            await parley.close()
+            await refused(.outcomeUnknown) { try await writer.value }
+            try await forEver()
+        }
+    }
+    try await worker.value
+    same(try await listener.value, [])
+    await refused(.other, "closed") { try await parley.cache.get("a") }
+    try await until { order("connections") == 0 }
+}
+
+/// The nodes keep five messages of a room, and up to 64 KiB of older ones.
+func gaps() async throws {
+    let parley = Parley()
+    let room = parley.room("gaps", user: "ann")
+    for _ in 1...40 { try await room.send(String(repeating: "x", count: 5_000)) }
+    let late = try await parley.room("gaps", user: "ben", since: 1).take(2)
+    check(late[0].sequence > 2)
+    same(late.map(\.gap), [true, false])
+}
+
+func tokens() async throws {
+    await refused(.other, "401") { try await Parley(token: "").cache.get("a") }
+    await refused(.other, "401") { try await Parley(token: "").rooms() }
+    await refused(.other, "401") { try await Parley(token: "x").room("a", user: "test").join() }
+    await refused(.unavailable, "token function") {
+        let parley = Parley(
+            token: {
+                try await forEver()
+                return ""
+            }, timeout: 0.1)
+        return try await parley.cache.get("a")
+    }
+    let room = Parley().room("tokens", user: "test")
+    try await room.send("hello")
+    let reader = Parley(token: order("token", "--read", "room:tokens").string!)
+    same(try await reader.room("tokens", user: "test").take(1).map(\.content), ["hello"])
+    await refused(.other, "403") { try await reader.room("tokens", user: "test").send("no") }
+
+    let proxy = order("proxy").string!
+    let tokens = Notes<String>()
+    let parley = Parley(
+        proxy,
+        token: {
+            let token = order("short_token").string!
+            tokens.add(token)
+            return token
+        })
+    let lasting = parley.room("tokens", user: "test")
+    try await lasting.join()
+    order("lose", "join_room_success")
+    try await until { tokens.all.count >= 4 }
+    same(try await lasting.send("later"), 2)
+    same(order("lost"), 0)  // it has not joined again
+}
+
+func encrypted() async throws {
+    let authority = order("authority").string!
+    let nodes = ProcessInfo.processInfo.environment["PARLEY_HTTP_NODES"]!
+        .replacing("http:", with: "https:")
+    let parley = Parley(nodes, ca: authority)
+    let bytes = Data(repeating: 7, count: 6_000_000)
+    check(try await parley.download(parley.upload(bytes)) == bytes)
+    same(try await parley.room("tls", user: "ann").send("hello"), 1)
+    await refused(.unavailable, "certificate") { try await Parley(nodes, timeout: 3).rooms() }
+}
+
+/// What only proxies and troubled nodes answer. The server gives these answers in turn.
+func foreignAnswers() async throws {
+    func answer(_ status: Int, _ header: String = "A: b", _ body: String = "") -> JSON {
+        "HTTP/1.1 \(status) X\r\n\(header)\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
+    }
+    func client(_ answers: JSON...) -> Parley { Parley(order("serve", .array(answers)).string!) }
+    let chunks: JSON =
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n[1\r\n1;x\r\n]\r\n0\r\n\r\n"
+    let limited = answer(429, "Retry-After: 0", #"{"title": "RATE_LIMITED"}"#)
+    let troubled = client(answer(503), answer(502), limited, "hello\r\n", chunks)
+    same(try await troubled.call("lock.list").json, [1])
+    same(try await client("HTTP/1.0 200 OK\r\n\r\n[2]").call("lock.list").json, [2])
+    await refused(.outcomeUnknown, "504") { try await client(answer(504)).call("queue.take", "a") }
+    await refused(.full) { try await client(answer(507)).send("a", ["a": 1]) }
+    await refused(.outcomeUnknown) {
+        try await client(answer(504), answer(507)).send("a", ["a": 1])
+    }
+    let uploader = client(
+        answer(201, "Location: /images/first"), answer(423), answer(503),
+        answer(200, "Upload-Offset: 1"), answer(204, "Upload-Offset: 2"))
+    same(try await uploader.upload(Data([1, 2])), "first")
+}

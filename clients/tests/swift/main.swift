@@ -1,0 +1,15 @@
+// Runs the scenario that the argument names. test_swift.py provides the nodes and their faults.
+
+import Foundation
+
+let scenarios: [String: @Sendable () async throws -> Void] = [
+    "values": values, "calls": calls, "names": names, "addresses": addresses, "images": images,
+    "locks": locks, "jobs": jobs, "chat": chat, "longHistory": longHistory,
+    "lostAnswers": lostAnswers, "lostChat": lostChat, "cancelling": cancelling,
+    "busyProcess": busyProcess, "lostLeases": lostLeases, "termination": termination,
+    "pausedNode": pausedNode, "restart": restart, "closing": closing, "gaps": gaps,
+    "endDuringRenewal": endDuringRenewal, "tokens": tokens, "encrypted": encrypted,
+    "foreignAnswers": foreignAnswers,
+]
+try await scenarios[CommandLine.arguments[1]]!()
+print("[\"passed\"]")

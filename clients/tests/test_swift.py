@@ -1,0 +1,158 @@
+"""The Swift library. The scenarios are in swift/; they ask this file for faults of the nodes."""
+
+import base64
+import contextlib
+import hmac
+import json
+import os
+import shutil
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from cluster import NODES, PROGRAMS, ROOT, Cluster, Proxy, free_ports
+
+MANIFEST = """// swift-tools-version: 6.0
+import PackageDescription
+
+let library = Target.Dependency.product(name: "ParleyClient", package: "swift")
+let package = Package(
+    name: "scenarios", dependencies: [.package(path: "{library}")],
+    targets: [.executableTarget(name: "scenarios", dependencies: [library])])
+"""
+
+
+@pytest.fixture(scope="module")
+def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("scenarios")
+    (folder / "Package.swift").write_text(MANIFEST.format(library=ROOT / "clients/swift"))
+    shutil.copytree(ROOT / "clients/tests/swift", folder / "Sources/scenarios")
+    subprocess.run(["swift", "build"], cwd=folder, check=True)
+    return folder / ".build/debug/scenarios"
+
+
+def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[..., Any]) -> None:
+    """Runs a scenario. Each line of it is a list: the name of an order, and its arguments."""
+    command, pipe = [str(program), scenario], subprocess.PIPE
+    with (
+        contextlib.ExitStack() as stack,
+        subprocess.Popen(command, env=cluster.environment, stdin=pipe, stdout=pipe) as process,
+    ):
+        assert process.stdin and process.stdout
+        proxy = stack.enter_context(Proxy(cluster.url(1)))
+        orders: dict[str, Callable[..., Any]] = {
+            "node": lambda: cluster.url(1),
+            "dead": lambda: f"http://127.0.0.1:{free_ports(1)[0]}",
+            "token": cluster.token,
+            "proxy": lambda: proxy.url,
+            "lose": lambda mark, hang=False: proxy.lose(mark.encode(), hang),
+            "lost": lambda: proxy.lost,
+            "cut": proxy.cut,
+            "end_proxy": proxy.__exit__,
+            "connections": lambda: proxy.connections,
+            "terminate": process.terminate,
+            **others,
+        }
+        limit = threading.Timer(180, process.kill)
+        limit.start()
+        stack.callback(limit.cancel)
+        try:
+            for line in process.stdout:
+                name, *arguments = json.loads(line)
+                if name == "passed":
+                    assert process.wait() == 0
+                    return
+                process.stdin.write(json.dumps(orders[name](*arguments)).encode() + b"\n")
+                process.stdin.flush()
+            pytest.fail(f"{scenario} ended with {process.wait()}")
+        finally:
+            process.kill()
+
+
+@pytest.mark.parametrize(
+    "scenario",
+    [
+        *["values", "calls", "names", "addresses", "locks", "jobs", "chat", "longHistory"],
+        *["lostAnswers", "lostChat", "cancelling", "busyProcess", "lostLeases"],
+        *["endDuringRenewal", "termination", "closing"],
+    ],
+)
+def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
+    play(program, scenario, cluster)
+
+
+def test_a_file_is_uploaded_in_pieces(program: Path, cluster: Cluster, tmp_path: Path) -> None:
+    file = tmp_path / "cat.png"
+    file.write_bytes(os.urandom(5_000_000))
+    play(program, "images", cluster, file=lambda: str(file))
+
+
+def test_holders_workers_and_listeners_leave_a_paused_node(
+    program: Path, own_cluster: Cluster
+) -> None:
+    def pause(url: str) -> str:
+        own_cluster.pause(own_cluster.urls.index(url) + 1)
+        return ",".join(other for other in own_cluster.urls if other != url)
+
+    play(program, "pausedNode", own_cluster, pause=pause)
+
+
+def test_workers_and_listeners_outlast_an_outage(program: Path, own_cluster: Cluster) -> None:
+    def kill() -> None:
+        for node in NODES:
+            own_cluster.kill(node)
+
+    play(program, "restart", own_cluster, kill=kill, start=lambda: own_cluster.start(*NODES))
+
+
+def test_a_gap_in_the_history_is_told(program: Path, tmp_path: Path) -> None:
+    with Cluster(tmp_path, HISTORY_COUNT="5") as cluster:
+        play(program, "gaps", cluster)
+
+
+def test_tokens_are_shown_and_renewed(program: Path, closed_cluster: Cluster) -> None:
+    command = [str(PROGRAMS / "parley"), "access", "key", "web"]
+    key = subprocess.check_output(command, env=closed_cluster.settings).strip()
+
+    def encode(part: bytes) -> bytes:
+        return base64.urlsafe_b64encode(part).rstrip(b"=")
+
+    def short_token() -> str:
+        claims = {"iss": "web", "sub": "test", "exp": int(time.time()) + 4, "write": ["*"]}
+        text = encode(b'{"alg":"HS256"}') + b"." + encode(json.dumps(claims).encode())
+        return (text + b"." + encode(hmac.digest(key, text, "sha256"))).decode()
+
+    play(program, "tokens", closed_cluster, short_token=short_token)
+
+
+def test_https_trusts_the_named_authority_only(program: Path, tmp_path: Path) -> None:
+    certificate, key = str(tmp_path / "node.crt"), str(tmp_path / "node.key")
+    options = "-x509 -nodes -newkey ed25519 -subj /CN=node -addext subjectAltName=IP:127.0.0.1"
+    command = ["openssl", "req", *options.split(), "-out", certificate, "-keyout", key]
+    subprocess.run(command, check=True, capture_output=True)
+    with Cluster(tmp_path, TLS_CERT=certificate, TLS_KEY=key) as cluster:
+        play(program, "encrypted", cluster, authority=lambda: certificate)
+
+
+def test_answers_of_proxies_and_troubled_nodes(program: Path, cluster: Cluster) -> None:
+    def serve(answers: list[str]) -> str:
+        """Starts a server, at an IPv6 address, that gives one answer on each connection."""
+        listener = socket.create_server(("127.0.0.1", 0))
+
+        def run() -> None:
+            with listener:
+                for answer in answers:
+                    with listener.accept()[0] as client:
+                        client.recv(65_536)
+                        client.sendall(answer.replace("\n", "\nConnection: close\r\n", 1).encode())
+
+        threading.Thread(target=run, daemon=True).start()
+        return f"[::ffff:127.0.0.1]:{listener.getsockname()[1]}"
+
+    play(program, "foreignAnswers", cluster, serve=serve)
