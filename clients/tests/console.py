@@ -82,6 +82,7 @@ class Console:
 
     def open(self, fragment: str = "", node: int = 1) -> None:
         self.page.goto(f"{self.cluster.url(node)}/#{fragment}")
+        assert "Parley" in self.page.title(), "the node was built without the console"
 
     def go(self, fragment: str) -> None:
         self.page.evaluate("fragment => { location.hash = fragment }", fragment)

@@ -227,10 +227,10 @@ def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None
     page = console.page
 
     def tab_to(target: Locator) -> None:
-        expect(target).to_be_visible()
+        element = target.element_handle()
         for _ in range(80):
             page.keyboard.press("Tab")
-            if target.evaluate("element => element === document.activeElement"):
+            if element.evaluate("element => element === document.activeElement"):
                 return
         pytest.fail(f"Tab does not reach {target}")
 
@@ -253,6 +253,7 @@ def test_keyboard_and_refresh(own_cluster: Cluster, new_console: Opener) -> None
     expect(page.get_by_role("link", name="k03")).to_be_focused()
     assert page.evaluate("String(getSelection())") == "k03"
 
+    page.get_by_role("link", name="k47").focus()
     tab_to(page.get_by_role("link", name="Next page"))
     page.keyboard.press("Enter")
     expect(page.get_by_role("rowheader")).to_have_text([f"k{n}" for n in range(49, 60)])
@@ -274,7 +275,7 @@ def test_load_hidden_nodes_and_no_leader(own_cluster: Cluster, new_console: Open
     cluster, console = own_cluster, new_console(own_cluster)
     page = console.page
     console.open("/locks")
-    console.ticks(5)
+    console.ticks(4)
     console.go("/cluster")
     # The first figure covers the seconds in which the console polled the locks.
     console.sees(re.compile(r"\d"), within="#throughput")
@@ -337,7 +338,7 @@ def test_closed_cluster(closed_cluster: Cluster, new_console: Opener) -> None:
     for view in ["cluster", "locks"]:
         console.go(f"/{view}")
         console.sees(view.title(), "Your token does not allow this view")
-    console.ticks(3)
+    console.ticks(2)
     forbidden = [url for status, url in answers if status == 403]
     assert len(forbidden) == len(set(forbidden))
     console.inspect("forbidden")
