@@ -22,7 +22,8 @@ export const IMAGE_BYTES = { ...TUS, "Content-Type": "application/offset+octet-s
  * @param {import("./index.js").RouteOptions} options
  */
 export async function call(client, id, name, { signal, timeout, ...parameters }) {
-  const { wait: given, ...others } = parameters;
+  // With `index` and without `wait`, a node waits for a minute.
+  const { wait: given = parameters.index === undefined ? 0 : 60, ...others } = parameters;
   // Each try adds the rest of the wait to the query.
   const wait = routes[id]?.query?.includes("wait") ? checkSeconds("wait", Number(given ?? 0)) : 0;
   const request = build(id, name, wait > 0 ? others : parameters);
@@ -49,6 +50,7 @@ export async function call(client, id, name, { signal, timeout, ...parameters })
  * @returns {Promise<import("./index.js").Json[]>}
  */
 export async function batch(client, operations, { signal, timeout }, guard) {
+  if (operations.length === 0 && !guard) return [];
   const request = build("batch", undefined, {
     body: { operations: guard ? [guard, ...operations] : operations },
     idempotencyKey: uniqueId(),

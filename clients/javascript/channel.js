@@ -107,6 +107,10 @@ export class Channel {
     if (new TextEncoder().encode(text).length > 1 << 20) {
       throw new ParleyError("A request has 1 MiB at the most.", { status: 413 });
     }
+    // The node's refusal of such JSON would not name the request.
+    if (Object.values(data).some((value) => /\p{Surrogate}/u.test(String(value)))) {
+      throw new ParleyError("A text has half a character, such as a cut emoji.", { status: 400 });
+    }
     const scope = new Scope(signal, this.signal);
     try {
       scope.signal.throwIfAborted();

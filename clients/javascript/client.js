@@ -4,7 +4,7 @@ import { describe, Miss, OutcomeUnknown, ParleyError, refusal, Unavailable } fro
 import { Nodes } from "./nodes.js";
 import { loadPlatform, variable } from "./platform.js";
 import { build } from "./request.js";
-import { after, backoff, checkSeconds, now, race, Scope, sleep } from "./time.js";
+import { after, backoff, checkSeconds, Line, now, race, Scope, sleep } from "./time.js";
 
 /**
  * @typedef {import("./platform.js").Attempt} Attempt
@@ -29,6 +29,8 @@ const LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003";
 export const LONGEST_WAIT = 240;
 /** A node remembers `dedup` for five minutes. A later try could count twice. */
 const LONGEST_DOUBT = 240;
+/** More requests stand in line. Each needs a socket, and a burst must leave some for renewals. */
+const MOST_AT_ONCE = 64;
 export const TIME_TO_CLOSE = 2;
 
 export class Client {
@@ -36,6 +38,7 @@ export class Client {
   #ca;
   #closing = new Scope();
   #closed = new Scope();
+  #line = new Line(MOST_AT_ONCE);
   /** @type {Set<Promise<unknown>>} */
   #holders = new Set();
   /** @type {Promise<import("./platform.js").Platform> | undefined} */
@@ -146,9 +149,30 @@ export class Client {
    * @returns {Promise<T>}
    */
   async persist(policy, action) {
+    const { signal, timeout = this.timeout } = policy;
+    const deadline = now() + checkSeconds("timeout", timeout);
+    // A wait would keep its place for minutes. What has `until` serves a lease or a room.
+    if (policy.wait || policy.until) return this.#tryNodes(policy, action, deadline);
+    if (!await this.#line.enter(timeout - lastMoment(timeout), signal, this.closing)) {
+      signal?.throwIfAborted();
+      this.closing.throwIfAborted();
+      throw new Unavailable("Earlier calls of this client took all the time.");
+    }
+    return this.#tryNodes(policy, action, deadline).finally(() => this.#line.leave());
+  }
+
+  /**
+   * @template T
+   * @param {Policy} policy
+   * @param {(attempt: Attempt) => Promise<T>} action
+   * @param {number} deadline
+   * @returns {Promise<T>}
+   */
+  async #tryNodes(policy, action, deadline) {
     const { signal, timeout = this.timeout, wait = 0, until: end = this.closing } = policy;
     const waitUntil = now() + wait;
-    let deadline = now() + checkSeconds("timeout", timeout);
+    // A connection can die silently while its node is well. Leave time for another one.
+    const longestTry = policy.once || policy.hasChannel ? Infinity : Math.max(3, timeout * 2 / 3);
     let isInDoubt = false;
     /** @type {{cause: string, node?: string, status?: number}} */
     let last = { cause: "the time was over" };
@@ -158,7 +182,8 @@ export class Client {
       const [node, began, scope] = [this.nodes.current, now(), new Scope(signal, end)];
       const piece = Math.ceil(Math.min(LONGEST_WAIT, Math.max(0, waitUntil - began)) * 1e3) / 1e3;
       const attempt = { node, signal: scope.signal, sent: false, wait: piece };
-      scope.defer(after(deadline + piece - began, () => scope.abort(new Miss("no answer"))));
+      const seconds = piece + Math.min(deadline - began, longestTry);
+      scope.defer(after(seconds, () => scope.abort(new Miss("no answer"))));
       if (!policy.hasChannel) this.#watch(attempt, scope, timeout, onAlive);
       let failure;
       try {
@@ -185,8 +210,7 @@ export class Client {
         const pause = Math.max(backoff(round - 1), failure.retryAfter);
         const left = deadline - now();
         await sleep(Math.min(pause, left), signal, end);
-        // A try in the last moment would only turn "nothing was done" into "unknown".
-        if (left - pause < Math.min(1, timeout / 10)) break;
+        if (left - pause < lastMoment(timeout)) break;
       }
     }
     signal?.throwIfAborted();
@@ -239,6 +263,14 @@ export class Client {
  */
 export function patience(timeout) {
   return Math.min(5, Math.max(0.25, timeout / 6));
+}
+
+/**
+ * A try with less time than this would only turn "nothing was done" into "unknown".
+ * @param {number} timeout
+ */
+function lastMoment(timeout) {
+  return Math.min(1, timeout / 10);
 }
 
 /** @param {unknown} body */

@@ -65,6 +65,11 @@ export class Lease {
     return this.#isLost;
   }
 
+  /** It is lost, or its holder has ended it. */
+  get isOver() {
+    return this.#keeping.signal.aborted;
+  }
+
   /** @param {string} [node] */
   error(node) {
     return new LeaseLost(`The ${this.#terms.what} is lost: ${this.#trouble}`, { node });

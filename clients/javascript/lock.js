@@ -21,19 +21,29 @@ import { checkSeconds, now } from "./time.js";
  */
 export async function withLock(client, name, body, options) {
   const { ttl = 30, keep = 0, signal, timeout = client.timeout } = options;
-  checkSeconds("keep", keep);
+  // The node would refuse it only when the work is done.
+  if (checkSeconds("keep", keep) > 0 && (keep < 0.1 || keep > 86_400)) {
+    throw new TypeError(`keep must be from 0.1 seconds to a day, not ${keep}.`);
+  }
   const { fence, since, terms } = await acquire(client, name, checkSeconds("ttl", ttl), options);
   const lease = new Lease(client, terms, since, signal);
 
   /** @param {unknown} error */
   const report = (error) => client.log(`Parley could not give back the ${terms.what}.`, error);
-  // After `ttl` the lock is free anyway.
-  const release = () =>
-    client.request(
-      build("lock.release", name, { token: fence }),
-      { timeout: Math.min(timeout, Math.max(1, ttl)), until: client.closed },
-      STALE,
-    ).catch(report);
+  const release = async () => {
+    const request = build("lock.release", name, { token: fence });
+    // After `ttl` the lock is free anyway.
+    const policy = { timeout: Math.min(timeout, Math.max(1, ttl)), until: client.closed };
+    let tries = 0;
+    const answer = await client.persist(policy, (attempt) => {
+      tries += 1;
+      return client.ask(attempt, request, STALE);
+    }).catch(report);
+    // A second try may be refused because the first one has released the lock.
+    if (answer && answer.status >= 300 && tries === 1) {
+      throw new LeaseLost(`The ${terms.what} was lost before its release.`, answer);
+    }
+  };
   const prolong = async () => {
     const request = build("lock.renew", name, { token: fence, ttl: keep });
     const policy = { timeout, until: client.closed, changes: true };
@@ -51,6 +61,8 @@ export async function withLock(client, name, body, options) {
       },
       async commit(operations, options) {
         if (lease.lost) throw lease.error();
+        // Its renewal would replace the time of `keep`.
+        if (lease.isOver) throw new LeaseLost(`The ${terms.what} was given back.`);
         try {
           return await batch(client, operations, { timeout, ...options }, terms.renewal);
         } catch (error) {
@@ -65,7 +77,7 @@ export async function withLock(client, name, body, options) {
     const isWrapped = error instanceof Error && error.name === "AbortError";
     const failure = isWrapped && lease.signal.aborted ? lease.signal.reason : error;
     lease.end();
-    await (keep > 0 ? prolong().catch(report) : release());
+    await (keep > 0 ? prolong().catch(report) : release().catch(() => {}));
     throw failure;
   }
   lease.end();

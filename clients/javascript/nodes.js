@@ -19,7 +19,7 @@ export class Nodes {
 
   /** @param {string | readonly string[]} addresses */
   replace(addresses) {
-    const texts = [addresses].flat().join(",").split(/[\s,]+/).filter(Boolean);
+    const texts = [addresses].flat().join(",").split(/[\s,;]+/).filter(Boolean);
     if (texts.length === 0) throw new TypeError("The list of nodes is empty.");
     this.list = Object.freeze([...new Set(texts.map(parseAddress))]);
     this.#order = [];
@@ -53,5 +53,7 @@ function parseAddress(text) {
   if (!url || !/^https?:$/.test(url.protocol) || url.username || url.search || url.hash) {
     throw new TypeError(`"${text}" is not an address such as host:8000 or https://[::1]:8000.`);
   }
+  const hasSchemeOrPort = /:\/\/|^[^/]*:\d+(\/|$)/.test(text);
+  if (!hasSchemeOrPort) url.port = "8000";
   return url.origin + url.pathname.replace(/\/+$/, "");
 }

@@ -62,7 +62,12 @@ export class Parley {
    * @returns {Operation}
    */
   operation(id, name, parameters) {
-    return build(id, name, parameters);
+    const operation = build(id, name, parameters);
+    // Bytes are JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
+    if (operation.body instanceof Uint8Array) {
+      operation.body = JSON.parse(new TextDecoder().decode(operation.body));
+    }
+    return operation;
   }
 
   /**

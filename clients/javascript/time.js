@@ -125,3 +125,38 @@ export class Condition {
     }
   }
 }
+
+/** Has so many places. Further tasks wait, and get one in the order in which they came. */
+export class Line {
+  #free;
+  /** @type {Set<Scope>} */
+  #waiting = new Set();
+
+  /** @param {number} places */
+  constructor(places) {
+    this.#free = places;
+  }
+
+  /**
+   * True if the caller has a place, and must `leave`. False if the time or a signal came first.
+   * @param {number} seconds
+   * @param {(AbortSignal | undefined)[]} signals
+   */
+  async enter(seconds, ...signals) {
+    if (this.#free > 0) {
+      this.#free -= 1;
+      return true;
+    }
+    const scope = new Scope(...signals);
+    scope.defer(after(seconds, () => scope.abort()));
+    this.#waiting.add(scope);
+    await new Promise((resolve) => scope.defer(() => resolve(this.#waiting.delete(scope))));
+    return scope.signal.reason === this;
+  }
+
+  leave() {
+    const [next] = this.#waiting;
+    if (next) next.abort(this);
+    else this.#free += 1;
+  }
+}

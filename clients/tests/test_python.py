@@ -270,6 +270,23 @@ def test_cancelled_waits_leave_nothing_behind(proxy: Proxy, parley: Parley) -> N
         asyncio.run(main())
 
 
+def test_a_burst_needs_few_sockets_and_waits_do_not_hold_it_up(cluster: Cluster) -> None:
+    code = """
+        import asyncio, resource
+        resource.setrlimit(resource.RLIMIT_NOFILE, (200, 200))
+        async def main():
+            async with parley.AsyncParley() as p:
+                takes = [p.call("queue.receive", "py-burst", wait=60) for _ in range(70)]
+                writes = [p.cache.set("py-burst", number) for number in range(500)]
+                sends = [p.send("py-burst", {}) for _ in takes]
+                await asyncio.gather(*takes, *writes, *sends)
+                files = [open(os.devnull) for _ in range(30)]
+        asyncio.run(main())
+    """
+    with program(cluster, code) as process:
+        assert process.wait(PATIENCE) == 0
+
+
 def test_ctrl_c_cancels_the_request(cluster: Cluster, parley: Parley) -> None:
     code = """
         try:

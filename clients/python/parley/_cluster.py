@@ -31,6 +31,8 @@ log = logging.getLogger("parley")
 
 #: The cluster recognises a repeated `dedup` for five minutes, and other keys for ten.
 _LONGEST_DOUBT = 240
+#: More requests stand in line. Each needs a socket, and a burst must leave some for renewals.
+_MOST_AT_ONCE = 64
 
 
 @dataclass(frozen=True)
@@ -108,6 +110,7 @@ class Cluster:
         self.is_closed = False
         self._loading = WeakValueDictionary[object, Any]()
         self._loading_guard = threading.Lock()
+        self._places = asyncio.Semaphore(_MOST_AT_ONCE)
         self._process = os.getpid()
         self._source = settings.token
         self._token: asyncio.Task[str] | None = None
@@ -241,6 +244,20 @@ class Cluster:
 
     async def ask_once(self, request: Request, tries: Tries) -> Answer | None:
         """Tries until a node may have done it. None means that the answer was lost."""
+        # It would keep its place for minutes, perhaps from the very request that it waits for.
+        if request.wait:
+            return await self._ask_in_turn(request, tries)
+        try:
+            async with asyncio.timeout(tries.left):
+                await self._places.acquire()
+        except TimeoutError:
+            raise tries.error("earlier calls of this client took all the time") from None
+        try:
+            return await self._ask_in_turn(request, tries)
+        finally:
+            self._places.release()
+
+    async def _ask_in_turn(self, request: Request, tries: Tries) -> Answer | None:
         while True:
             await tries.pace()
             node, began, wait = self.node, time.monotonic(), request.wait

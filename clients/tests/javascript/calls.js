@@ -13,6 +13,7 @@ export function addressesAreReadAsPeopleTypeThem() {
   assert.equal(parley.node, "http://a:1");
   parley.nodes = "d:5";
   assert.equal(parley.node, "http://d:5");
+  assert.deepEqual(connect("a;b:80;http://c").nodes, ["http://a:8000", "http://b", "http://c"]);
   for (const wrong of ["", "ftp://a", "a:port", "::1"]) {
     assert.throws(() => connect(wrong), TypeError);
   }
@@ -88,6 +89,10 @@ export async function aBatchIsDoneWholeOrNotAtAll() {
   assert.equal(error.answer.operation, 1);
   assert.equal(await parley.cache.get(name), undefined);
   assert.equal((await parley.batch([first]))[0].new_data, 1);
+  assert.deepEqual(await parley.batch([]), []);
+  const body = new TextEncoder().encode('{"n":1}');
+  await parley.batch([parley.operation("queue.send", name, { body })]);
+  assert.deepEqual((await parley.call("queue.receive", name)).message, { n: 1 });
   await parley.send(name, {});
   await fails(parley.call("queue.send", name, { body: {}, limit: 1 }), "Full");
 }
@@ -106,6 +111,36 @@ export async function aRetryDoesNothingTwice() {
   await order("lose", "message consumed");
   await fails(parley.call("queue.take", name), "OutcomeUnknown");
   assert.equal(await order("lost"), 5);
+}
+
+export async function aSilentConnectionLeavesTimeForAnother() {
+  const parley = connect(proxy, { timeout: 9 });
+  await order("lose", "message produced", true);
+  await parley.send(name, {});
+  assert.deepEqual([(await parley.call("queue.stats", name)).depth, await order("lost")], [1, 1]);
+}
+
+export async function aBurstStandsInLine() {
+  /** @type {(() => void)[]} */
+  const open = [];
+  let isHolding = true;
+  const slow = await impostor((request, response) => {
+    const answer = () => response.writeHead(200, { "Content-Type": "application/json" }).end("{}");
+    if (isHolding && request.url.startsWith("/cache")) open.push(answer);
+    else answer();
+  });
+  const [parley, stop] = [connect(slow.url), new AbortController()];
+  const reads = Array.from({ length: 200 }, () => parley.cache.get(name));
+  const cancelled = fails(parley.cache.get(name, { signal: stop.signal }), "AbortError");
+  await until(() => open.length >= 64);
+  stop.abort();
+  await cancelled;
+  await fails(parley.send(name, {}, { timeout: 0.2 }), "Unavailable", /Earlier calls/);
+  await parley.call("queue.receive", name, { wait: 1 });
+  assert.equal(open.length, 64);
+  isHolding = false;
+  for (const answer of open) answer();
+  await Promise.all(reads);
 }
 
 export async function errorsSayWhetherSomethingWasDone() {

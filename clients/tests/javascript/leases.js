@@ -33,7 +33,9 @@ export async function locksAreSharedAndKept() {
   const shared = { shared: true, wait: 0 };
   const inner = await other.lock(name, shared, () => other.lock(name, shared, state));
   assert.equal(inner.owner_count, 2);
-  await other.lock(name, () => {}, { keep: 600 });
+  await fails(other.lock(name, () => assert.fail(), { keep: 7 * 86_400 }), "TypeError", /keep/);
+  const kept = await other.lock(name, (lock) => lock, { keep: 600 });
+  await fails(kept.commit([]), "LeaseLost", /given back/);
   assert.ok((await state()).expires_in > 30);
 }
 
@@ -54,6 +56,17 @@ export async function aLostLockIsNoticed() {
   });
   await fails(writer, "LeaseLost");
   assert.equal(await parley.cache.get(name), undefined);
+  await fails(parley.lock(name, ({ fence }) => steal(fence)), "LeaseLost", /before its release/);
+  await order("lose", "lock released");
+  await connect(proxy).lock(name, () => {});
+  assert.equal(await order("lost"), 1);
+}
+
+export async function watchingALockOutlastsTheTimeout() {
+  const { index } = await state();
+  const change = other.call("lock.get", name, { index, timeout: 2 });
+  await sleep(2500);
+  await other.lock(name, () => change);
 }
 
 export async function aBlockedEventLoopLearnsOfTheLoss() {

@@ -20,6 +20,7 @@ export async function membersTalkUntilTheRoomIsDeleted() {
   const long = "🍵".repeat(5000);
   assert.deepEqual(await Promise.all(["a", "b", long].map((text) => ann.send(text))), [1, 2, 3]);
   await fails(ann.send(" "), "ParleyError");
+  await fails(ann.send(long.slice(0, 3)), "ParleyError", /half a character/);
   await fails(ann.send("x".repeat(100_000)), "ParleyError");
   await fails(ann.send("x".repeat(2 << 20)), "ParleyError", /1 MiB/);
   const ben = connect(urls[1]).room(name, { user: "ben", history: 2 });
