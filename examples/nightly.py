@@ -2,34 +2,43 @@
 
     nightly.py COMMAND...
 
-One host runs the command, and its output goes to the queue "reports". The other hosts wait:
-if that host dies, or the command fails there, the next one takes over.
+One host runs the command, and its output (the last 150 kB) goes to the queue "reports". The other
+hosts wait: if that host dies, or the command fails there, the next one takes over.
 """
 
 import asyncio
 import contextlib
+import os
+import signal
 import socket
 import sys
 from datetime import UTC, datetime
 
-from parley import AsyncParley, LeaseLost
+from parley import AsyncParley, ParleyError
 
 
 async def output_of(command: list[str]) -> str:
-    process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE)
+    process = await asyncio.create_subprocess_exec(
+        *command, stdout=asyncio.subprocess.PIPE, start_new_session=True
+    )
     try:
         output, _ = await process.communicate()
-    finally:
-        # If the lock is lost, this task is cancelled, and the command must stop with it.
+    except asyncio.CancelledError:
+        # The lock is lost, or we are told to stop. The command and its children must stop too.
         with contextlib.suppress(ProcessLookupError):
-            process.kill()
+            os.killpg(process.pid, signal.SIGKILL)
         await process.wait()
+        raise
     if process.returncode:
         raise ChildProcessError(f"{command[0]} has ended with code {process.returncode}")
-    return output.decode(errors="replace")
+    # A message has up to 1 MiB, and in JSON one byte may become six.
+    return output[-150_000:].decode(errors="replace")
 
 
 async def run_once(day: str, command: list[str]) -> None:
+    for number in (signal.SIGTERM, signal.SIGHUP):
+        if (task := asyncio.current_task()) and signal.getsignal(number) != signal.SIG_IGN:
+            asyncio.get_running_loop().add_signal_handler(number, task.cancel)
     async with AsyncParley() as parley, parley.lock("nightly", ttl=10) as lock:
         # The lock keeps two hosts from running at the same time. The register keeps a host
         # from running after another, however late it starts.
@@ -53,5 +62,7 @@ if __name__ == "__main__":
         sys.exit(__doc__)
     try:
         asyncio.run(run_once(datetime.now(UTC).date().isoformat(), sys.argv[1:]))
-    except (ChildProcessError, LeaseLost) as error:
+    except (OSError, ParleyError) as error:
         sys.exit(str(error))
+    except asyncio.CancelledError:
+        sys.exit("Stopped by a signal.")

@@ -7,7 +7,7 @@ import io
 import sys
 from pathlib import Path
 
-from PIL import Image, ImageOps, UnidentifiedImageError
+from PIL import Image, ImageOps
 
 from parley import Job, Parley, Room
 
@@ -35,8 +35,8 @@ def make_thumbnail(job: Job, room: Room) -> None:
     name = job.data["name"]
     try:
         small = shrink(parley.download(job.data["image"]))
-    except UnidentifiedImageError:
-        # Another try would not help. Returning ends the job.
+    except OSError:
+        # Pillow cannot read it. Another try would not help. Returning ends the job.
         room.send(f"{name} is not a photo")
         return
     thumbnail = parley.upload(small, f"{Path(name).stem}-small.jpg")

@@ -3,7 +3,9 @@
 import contextlib
 import http.client
 import io
+import os
 import runpy
+import select
 import subprocess
 import sys
 import threading
@@ -48,15 +50,17 @@ def test_each_photo_gets_a_thumbnail(own_cluster: Cluster, start: Start, tmp_pat
     for number, name in enumerate(photos):
         Image.new("RGB", (1000, 100 * (number + 1)), "teal").save(tmp_path / name)
     (tmp_path / "notes.txt").write_text("not a photo")
+    (tmp_path / "cut.png").write_bytes((tmp_path / photos[7]).read_bytes()[:200])
     workers = [start("photos.py", "work") for _ in range(2)]
     watcher = start("photos.py", "watch")
     assert start("photos.py", "add", photos[0]).wait(PATIENCE) == 0
     until(lambda: own_cluster.ask("GET", "/cache/thumbnail:0.png")[0] == 200, "a thumbnail")
 
-    uploader = start("photos.py", "add", *photos[1:], "notes.txt")
+    uploader = start("photos.py", "add", *photos[1:], "notes.txt", "cut.png")
     own_cluster.kill(own_cluster.leader())
     assert uploader.wait(PATIENCE) == 0
-    expected = {f"{name} has a thumbnail" for name in photos} | {"notes.txt is not a photo"}
+    expected = {f"{name} has a thumbnail" for name in photos}
+    expected |= {"notes.txt is not a photo", "cut.png is not a photo"}
     # Killing the watcher ends its output, so a missing line cannot hang the test.
     (limit := threading.Timer(PATIENCE, watcher.kill)).start()
     assert watcher.stdout
@@ -97,6 +101,23 @@ def test_the_nightly_job_makes_one_report(
     reports = own_cluster.ask("POST", "/queue/reports/receive?max=10")[1]["messages"]
     assert [report["message"]["text"] for report in reports] == ["all is well\n"]
     assert (tmp_path / "runs").read_text() == "\n\n"
+
+
+def test_a_stopped_nightly_job_ends_its_command_and_a_long_output_is_cut(
+    own_cluster: Cluster, start: Start, tmp_path: Path
+) -> None:
+    os.mkfifo(tmp_path / "alive")
+    # The output is more than a pipe holds, so the host reads it by the time that `sleep` begins.
+    host = start("nightly.py", "sh", "-c", "seq 100000; sleep 60 3>alive; true")
+    with (tmp_path / "alive").open("rb") as alive:
+        host.terminate()
+        assert select.select([alive], [], [], 30)[0], "the command's child still runs"
+    assert host.wait(PATIENCE) == 1
+    assert own_cluster.ask("GET", "/lock/nightly")[1]["owners"] == []
+
+    assert start("nightly.py", "seq", 400_000).wait(PATIENCE) == 0
+    report = own_cluster.ask("POST", "/queue/reports/receive")[1]["message"]
+    assert report["text"].endswith("\n400000\n")
 
 
 def test_no_shop_shows_an_outdated_price(own_cluster: Cluster, start: Start) -> None:
