@@ -38,6 +38,18 @@ def test_open_nodes_keep_other_pages_out(cluster: Cluster, page: str) -> None:
     assert answer(cluster, "DELETE", "/queue/pages", Origin=page)[:2] == (403, None)
 
 
+def test_other_pages_cannot_use_up_the_keys_of_programs(cluster: Cluster) -> None:
+    page = {"Origin": "http://elsewhere.example"}
+    assert answer(cluster, "DELETE", "/images/a", **page)[0] == 404
+    assert answer(cluster, "DELETE", "/images/a", **page, Idempotency_Key="order-17")[0] == 403
+
+
+def test_loopback_addresses_do_not_count_for_a_browser_elsewhere(cluster: Cluster) -> None:
+    remote = {"Host": "10.0.0.5:8000"}
+    assert '"urls":[]' in answer(cluster, "GET", "/cluster", **remote)[2]
+    assert answer(cluster, "GET", "/backup", **remote, Origin="http://localhost")[:2] == (403, None)
+
+
 def test_closed_nodes_serve_each_page_that_has_a_token(closed_cluster: Cluster) -> None:
     page, token = "https://shop.example", f"Bearer {closed_cluster.access}"
     preflight = {"Origin": page, "Access_Control_Request_Method": "POST"}

@@ -82,6 +82,13 @@ public enum HTTPEntrance {
         if takesCalls, ![.get, .head].contains(request.method) { return try calls(request, host) }
         let errand = try errand(of: request, host)
         try check(errand, request, takesCalls: takesCalls, isForeign: isForeign)
+        // Each page may handle images, but must not use up the idempotency keys of programs.
+        if subject == .images, case .ask(let asked) = errand, asked.named != nil,
+            request.isFromForeignPage,
+            !host.pages.contains(request.fields["origin"] ?? "", asking: request.host)
+        {
+            throw foreignPage
+        }
         return errand
     }
 

@@ -14,7 +14,14 @@ public enum WelcomePages: Equatable, Sendable {
         // Files and sandboxed frames have the origin "null".
         guard origin.hasPrefix("http://") || origin.hasPrefix("https://") else { return false }
         let page = Self.name(in: origin)
-        return page == Self.name(in: host) || hosts.contains { Self.name(in: $0) == page }
+        return page == Self.name(in: host)
+            || Self.addresses(hosts, asking: host).contains { Self.name(in: $0) == page }
+    }
+
+    /// Those of the nodes' addresses that hold for a browser that sends this `Host`. For a browser on another
+    /// machine, a loopback address leads to its own programs.
+    public static func addresses(_ all: [String], asking host: String) -> [String] {
+        name(in: host) == "localhost" ? all : all.filter { name(in: $0) != "localhost" }
     }
 
     /// The host of an address, without scheme and port. The names of the own machine are all one.

@@ -265,7 +265,8 @@ extension LiveNode {
                 writer.field("coordinator", "\(coordinator.node)")
             }
             writer.field("members", strings: node.members.map(\.description))
-            writer.field("urls", strings: settings.publicURLs)
+            writer.field(
+                "urls", strings: WelcomePages.addresses(settings.publicURLs, asking: request.host))
             writer.field("learners", strings: node.learners.map(\.description))
             // Leave out nodes that are no longer connected, such as a node that was started once without its disk.
             let here = node.newcomers.filter(node.connectedMembers.contains)

@@ -4,7 +4,11 @@ import Protocols
 /// The settings that say who may use a node.
 extension NodeSettings {
     /// Where browsers reach the nodes. The ports of the members' links speak HTTP, too.
-    var publicURLs: [String] { namedURLs.isEmpty ? members.map { "\($0.endpoint)" } : namedURLs }
+    var publicURLs: [String] {
+        guard namedURLs.isEmpty else { return namedURLs }
+        // Without an address of its own, the node's entry only completes the list.
+        return members.filter { $0.id != node || !address.isEmpty }.map { "\($0.endpoint)" }
+    }
 
     /// The web pages that may use the node.
     var pages: WelcomePages { access == .closed ? .all : .on(hosts: publicURLs) }
