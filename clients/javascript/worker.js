@@ -12,7 +12,7 @@ import { after, checkSeconds, Condition, onAbort, race, Scope, sleep } from "./t
 
 /** A node hands out no more messages at once. */
 const MOST_AT_ONCE = 100;
-const LONGEST_DELAY = 300;
+const LONGEST_DELAY = 60;
 
 export class Worker {
   #client;

@@ -68,7 +68,7 @@ def outlast(cluster: Cluster, seconds: float) -> None:
 
 
 def brief_token(cluster: Cluster) -> str:
-    """A token for two seconds, as a backend signs it."""
+    """A token that asks to be renewed within two seconds, as a backend signs it."""
 
     def text(data: bytes) -> bytes:
         return base64.urlsafe_b64encode(data).rstrip(b"=")

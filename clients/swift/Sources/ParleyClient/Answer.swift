@@ -37,7 +37,7 @@ extension Parley.Answer {
 
     /// Another try may get a better answer.
     var isTemporary: Bool {
-        guard status == 429 else { return [500, 502, 503, 504].contains(status) }
+        guard status == 429 else { return [408, 500, 502, 503, 504].contains(status) }
         return problem.title == "RATE_LIMITED" || json == .null
     }
 

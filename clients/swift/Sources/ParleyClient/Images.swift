@@ -88,7 +88,9 @@ extension Parley {
 
     /// It may be repeated: the cluster removes an upload that nobody continues.
     private func begin(_ total: Int, _ name: String?) async throws -> String {
-        let metadata = name.map { "filename " + Data($0.utf8).base64EncodedString() }
+        let metadata = name.flatMap {
+            $0.isEmpty ? nil : "filename " + Data($0.utf8).base64EncodedString()
+        }
         let request = try Request(
             "image.begin", nil, ["Upload-Length": total, "Upload-Metadata": metadata])
         let answer = try await cluster.perform(request).checked()

@@ -59,6 +59,7 @@ extension Parley {
     /// Does all operations and returns their answers, or does none and throws `conflict`.
     @discardableResult
     public func batch(_ operations: [Operation]) async throws -> [JSON] {
+        guard !operations.isEmpty else { return [] }
         let answer = try await cluster.perform(Request(batch: operations)).checked()
         return try answer.required(answer.json["answers"].array)
     }

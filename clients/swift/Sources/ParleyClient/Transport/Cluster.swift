@@ -70,7 +70,7 @@ final class Cluster {
                 tries.status = answer.status
                 tries.deadline += min(wait, now() - sentAt)
                 retryAfter = answer.headers["retry-after"].flatMap { Double($0) } ?? 0
-                mayBeDone = answer.status != 503 && answer.status != 429
+                mayBeDone = ![408, 429, 503].contains(answer.status)
             } catch let failure as Node.Unanswered {
                 node.trouble = failure.cause
                 tries.status = nil
