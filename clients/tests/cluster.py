@@ -161,21 +161,23 @@ class Cluster:
         """The messages of a room, read without a library."""
         with connect(self.url(min(self._processes)).replace("http", "ws"), proxy=None) as chat:
 
-            def ask(kind: str, answer: str, **data: object) -> Any:
+            def send(kind: str, **data: object) -> None:
                 chat.send(json.dumps({"type": kind, "data": data}))
-                while (message := json.loads(chat.recv(30)))["type"] != answer:
-                    if message["type"] == "new_message":
-                        texts.append(message["data"]["content"])
+
+            def receive(kind: str) -> Any:
+                while (message := json.loads(chat.recv(30)))["type"] != kind:
+                    pass
                 return message["data"]
 
-            texts: list[str] = []
-            ask("authenticate", "authenticated", token=self.access or "none")
-            rooms = ask("discover_rooms", "global_rooms_list")["rooms"]
+            send("authenticate", token=self.access or "none")
+            send("discover_rooms")
+            rooms = receive("global_rooms_list")["rooms"]
             [room] = [each["room_id"] for each in rooms if each["room_name"] == name]
-            ask("join_room", "join_room_success", room_id=room, username="test")
-            # The history comes before the answer to a later message.
-            ask("send_message", "message_sent", room_id=room, username="test", content="the end")
-            return [text for text in texts if text != "the end"]
+            send("join_room", room_id=room, username="test")
+            receive("join_room_success")
+            # A long history comes in parts. This message comes after the last of them.
+            send("send_message", room_id=room, username="test", content="the end")
+            return list(iter(lambda: receive("new_message")["content"], "the end"))
 
 
 class Proxy:
