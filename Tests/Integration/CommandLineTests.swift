@@ -12,13 +12,13 @@ extension Live {
         }
 
         @Test(
-            "--version names the commit of the build",
+            "--version names the version and the commit of the build",
             arguments: ["parley", "parley-node", "parley-sim", "parley-bench"])
         func version(name: String) throws {
             let (end, lines) = try run(name, ["--version"])
             #expect(end == .exited(0))
-            #expect(lines.count == 1 && lines.first?.hasPrefix("\(name), ") == true, "\(lines)")
-            let form = /.*, commit ([0-9a-f]{12}( with changes)?|unknown)/
+            #expect(lines.count == 1 && lines.first?.hasPrefix("\(name) ") == true, "\(lines)")
+            let form = /.* [0-9]+[.][0-9]+[.][0-9]+, commit ([0-9a-f]{12}( with changes)?|unknown)/
             #expect(lines.first?.wholeMatch(of: form) != nil, "\(lines)")
         }
 
