@@ -66,16 +66,16 @@ struct Calm: Checker {
     /// A node handled an event; `reading` is the time on its own clock.
     @inline(__always)
     mutating func stepped(
-        _ id: NodeID, _ node: NodeInPlace, _ effects: [NodeEffect], before: Glance?,
-        reading: Instant, at now: Instant
+        _ id: NodeID, _ node: NodeInPlace, _ event: NodeEvent, _ effects: [NodeEffect],
+        before: Glance?, reading: Instant, at now: Instant
     ) throws(Violation) {
         guard !isHopeless, now >= since else { return }
-        try look(at: node, id, effects, before, reading, now)
+        try look(at: node, id, event, effects, before, reading, now)
     }
 
     private mutating func look(
-        at node: NodeInPlace, _ id: NodeID, _ effects: [NodeEffect], _ before: Glance?,
-        _ reading: Instant, _ now: Instant
+        at node: NodeInPlace, _ id: NodeID, _ event: NodeEvent, _ effects: [NodeEffect],
+        _ before: Glance?, _ reading: Instant, _ now: Instant
     ) throws(Violation) {
         exercised += 1
         let (role, term) = (node.place.pointee.raft.role, node.place.pointee.raft.term)
@@ -102,7 +102,7 @@ struct Calm: Checker {
                 else { continue }
                 // During an update, new services and commands wait for the last member.
                 if case .serviceFailed(let service, _, .unavailable) = message,
-                    (service == Queues.number ? Queues.purgeDeadSince : Services.since(service))
+                    max(Services.since(service), event.commandSince(from: connection))
                         > node.place.pointee.state.clusterVersion
                 {
                     continue
@@ -130,6 +130,14 @@ struct Calm: Checker {
             Calm.name,
             "\(what), and whatever was wrong should not show since \((now - since).milliseconds) ms"
         )
+    }
+}
+
+extension NodeEvent {
+    /// The first cluster version that knows the command which this client sends here; else 0.
+    fileprivate func commandSince(from client: ConnectionID) -> UInt32 {
+        guard case .request(client, .service(let message, _)) = self else { return 0 }
+        return Services.traits(of: message).since
     }
 }
 

@@ -129,7 +129,8 @@ public struct Checkers: Sendable {
         let before = glances[id]
         try look(at: node, id, effects)
         try Self.weigh(
-            muted, calm.stepped(id, node, effects, before: before, reading: reading, at: world))
+            muted,
+            calm.stepped(id, node, event, effects, before: before, reading: reading, at: world))
         if let now = glances[id], now.role == .leader, now.last != before?.last,
             now.last.term == now.term, let entry = node.entry(at: now.last.index)
         {
