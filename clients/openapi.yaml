@@ -108,7 +108,7 @@ paths:
           schema: {type: string}
       responses:
         "200": {description: "you have the lock", content: {application/json: {schema: {type: object, properties: {status: {type: string}, lock_name: {type: string}, lock_type: {type: string}, owner: {type: string}, token: {type: string}, fence: {type: number}, expires_in: {type: number}, leader: {type: string}}}, example: {"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}}}}
-        "409": {description: "the wait would never end: a deadlock", content: {application/problem+json: {schema: {type: object}}}}
+        "409": {description: "a deadlock, or the lease ended before the answer: ask again", content: {application/problem+json: {schema: {type: object}}}}
         "423": {description: "others have it", content: {application/problem+json: {schema: {type: object}}}}
         "400": {$ref: "#/components/responses/Invalid"}
         "503": {$ref: "#/components/responses/Unavailable"}

@@ -124,6 +124,13 @@ extension Live {
             let repeated = try ask("POST", nodes[2], "/lock/a?owner=bob", "", lock)
             #expect(taken.status == 200 && repeated.status == 200)
             #expect(repeated.json["token"] as? String == taken.json["token"] as? String)
+            // A grant that is over is not told again.
+            _ = try ask("DELETE", nodes[0], "/lock/a?token=\(taken.json["token"]!)")
+            let late = try ask("POST", nodes[0], "/lock/a?owner=bob", "", lock)
+            #expect(late.status == 409)
+            #expect(
+                late.json["detail"] as? String
+                    == "a was granted, but that lease is over by now. Ask again.")
         }
 
         @Test("figures of all services, as JSON and in the form that Prometheus reads")

@@ -25,7 +25,7 @@ public enum LockEdge: ServiceEdge {
             ],
             answers: [
                 HTTPAnswerForm(200, "you have the lock", grantExample),
-                HTTPAnswerForm(409, "the wait would never end: a deadlock"),
+                HTTPAnswerForm(409, "a deadlock, or the lease ended before the answer: ask again"),
                 HTTPAnswerForm(423, "others have it"),
             ]
         ) { asked throws(HTTPProblem) in .lock(asked.key, .acquire(try wish(asked))) },
@@ -168,11 +168,12 @@ public enum LockEdge: ServiceEdge {
         case .free?:
             return HTTPProblem(.notFound, "Not held", "Nobody holds \(name).").response
         case .stale?:
-            return HTTPProblem(
-                .conflict, "Stale token",
+            var detail =
                 "\(name) is not held with this token: its lease is over, or it was released."
-            )
-            .response
+            if case .acquire? = context.request.command(to: Locks.self) {
+                detail = "\(name) was granted, but that lease is over by now. Ask again."
+            }
+            return HTTPProblem(.conflict, "Stale token", detail).response
         case .state(let view)?:
             return .json {
                 $0.field("lock_name", name)
