@@ -21,7 +21,7 @@ extension Live {
             let load = String(repeating: "x", count: 1_500)
             sender.queue = (1...13_000).map { "message \($0) \(load)" }
             try Member.run([sender] + receivers, within: 120) {
-                sender.isDone && receivers.allSatisfy { $0.lastHeard == 13_000 }
+                sender.isDone && ([sender] + receivers).allSatisfy { $0.lastHeard == 13_000 }
             }
             #expect(([sender] + receivers).flatMap(\.faults) == [])
             for receiver in receivers { #expect(receiver.heard == sender.heard) }

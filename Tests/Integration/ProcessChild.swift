@@ -36,6 +36,11 @@ final class ChildProcess {
         var words = ([path] + arguments).map { strdup($0) } + [nil]
         var variables = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
         defer { for word in words + variables { free(word) } }
+        // A child would keep the sockets and files of other tests open, and count them as its own.
+        for name in names(in: "/proc/self/fd", prefix: "") {
+            guard let descriptor = Int32(name), descriptor > 2 else { continue }
+            posix_spawn_file_actions_addclose(&actions, descriptor)
+        }
         // The threads on which tests run block signals, and a child inherits that.
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)

@@ -127,6 +127,8 @@ extension Live {
             try cluster.start()
             let sockets = try (1...400).map { _ in try RawSocket(port: node.ports.http) }
             try node.waitForLog("connections are refused")
+            // When the last one is refused, the node opens and closes nothing any more.
+            #expect(try sockets.last?.receiveAll() == [])
             let open = try FileManager.default.contentsOfDirectory(
                 atPath: "/proc/\(node.process!.id)/fd")
             #expect(open.count < 400 - 32)
