@@ -62,7 +62,7 @@ function allRooms(route) {
     // Not cancelled: browsers log a warning about a WebSocket that is closed while it connects.
     async load() {
       discountRequest();
-      const rooms = (await parley.rooms())
+      const rooms = (await parley.rooms({ stale: true }))
         .filter(({ name }) => name.startsWith(prefix) && name >= from)
         .sort((a, b) => (a.name < b.name ? -1 : 1));
       return { items: rooms.slice(0, ROOMS_A_PAGE), next: rooms[ROOMS_A_PAGE]?.name ?? "" };

@@ -5,6 +5,8 @@ import { describe, Miss } from "./errors.js";
 /** @returns {import("./platform.js").Platform} */
 export function create() {
   return {
+    program: "browser-",
+
     async exchange(attempt, { method, path, headers, bytes }) {
       const request = new Request(attempt.node + path, {
         method,

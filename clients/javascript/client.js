@@ -3,7 +3,7 @@
 import { describe, Miss, OutcomeUnknown, ParleyError, refusal, Unavailable } from "./errors.js";
 import { Nodes } from "./nodes.js";
 import { loadPlatform, variable } from "./platform.js";
-import { build } from "./request.js";
+import { build, isBytes } from "./request.js";
 import { after, backoff, checkSeconds, Line, now, race, Scope, sleep } from "./time.js";
 
 /**
@@ -89,7 +89,7 @@ export class Client {
     Promise.allSettled(this.#holders).then(() => this.#closed.abort(reason));
     await sleep(TIME_TO_CLOSE, this.closed);
     this.#closed.abort(reason);
-    (await this.#platform)?.close();
+    (await this.#platform?.catch(() => {}))?.close();
   }
 
   /**
@@ -275,7 +275,7 @@ function lastMoment(timeout) {
 
 /** @param {unknown} body */
 function encode(body) {
-  if (body === undefined || body instanceof Uint8Array) return body;
+  if (body === undefined || isBytes(body)) return body;
   return new TextEncoder().encode(JSON.stringify(body));
 }
 
@@ -293,7 +293,7 @@ function decode({ header, bytes }) {
 
 /** @param {Answer} answer */
 function miss({ status, json, header }) {
-  const isBusy = status === 429 && json?.title !== "Queue is full";
+  const isBusy = status === 429 && (json?.title ?? "RATE_LIMITED") === "RATE_LIMITED";
   if (!isBusy && ![408, 500, 502, 503, 504].includes(status)) return undefined;
   return new Miss(json?.detail ?? `status ${status}`, {
     status,
@@ -308,6 +308,7 @@ function miss({ status, json, header }) {
  * @param {unknown} error
  */
 function doubtful(error) {
-  if (!(error instanceof ParleyError) || ![401, 403, 507].includes(error.status ?? 0)) return error;
+  const isEarly = error instanceof ParleyError && [401, 403, 429, 507].includes(error.status ?? 0);
+  if (!isEarly) return error;
   return new OutcomeUnknown(`An earlier try may have been done. ${error.detail}`, error);
 }

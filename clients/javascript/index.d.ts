@@ -85,7 +85,8 @@ export class Parley {
 
   /** Joins a room in the background, and creates it if there is none with this name. */
   room(name: string, options: RoomOptions): Room;
-  rooms(options?: CallOptions): Promise<RoomInfo[]>;
+  /** With `stale`, a node without a leader may answer from its own copy. */
+  rooms(options?: CallOptions & { stale?: boolean }): Promise<RoomInfo[]>;
 
   /** Uploads an image and returns its id. A text is the path of a file (Node.js only). */
   upload(

@@ -1,6 +1,7 @@
 // Takes a lock, keeps it while the body runs, and gives it back.
 
 import { batch } from "./call.js";
+import { TIME_TO_CLOSE } from "./client.js";
 import { LeaseLost, Locked, Miss, refusal } from "./errors.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { build, uniqueId } from "./request.js";
@@ -95,6 +96,12 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   const end = now() + checkSeconds("wait", wait);
   /** @type {Set<string>} The owners of tries without an answer. Each try has its own. */
   const unanswered = new Set();
+  const id = uniqueId();
+  let [tries, losses] = [0, 0];
+  const countLoss = () => {
+    if (++losses < 3 || now() < end) return;
+    throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
+  };
 
   /** @param {import("./client.js").Attempt} attempt */
   async function take(attempt) {
@@ -104,31 +111,46 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
       // Without a time of sending, the lease is renewed first, as the cluster demands here.
       if (unanswered.delete(json.owners.at(-1))) return { fence: json.fence, sentAt: -Infinity };
     }
-    const owner = uniqueId();
+    const owner = `${(await client.platform()).program}${id}-${++tries}`;
     const lockType = shared ? "shared" : undefined;
     const request = build("lock.acquire", name, { owner, ttl, lockType });
     unanswered.add(owner);
-    const answer = await client.ask(attempt, request, [423]).catch((error) => {
+    const answer = await client.ask(attempt, request, [409, 423]).catch((error) => {
       if (error instanceof Miss && (error.refused || !attempt.sent)) unanswered.delete(owner);
       throw error;
     });
     unanswered.delete(owner);
     if (answer.status < 300) return { fence: answer.json.fence, sentAt: answer.sentAt };
+    // 409: the lease ended before the node could answer.
+    if (answer.status === 409) return void countLoss();
     if (now() < end || unanswered.has(answer.json.owners.at(-1))) return undefined;
     throw refusal({ ...answer, json: { ...answer.json, detail: `${name} is held by others.` } });
   }
 
-  for (let losses = 0;;) {
-    const grant = await client.persist({ signal, timeout, wait: Math.max(0, end - now()) }, take);
-    if (!grant) continue;
-    /** @type {number} */
-    const fence = grant.fence;
-    const renewal = build("lock.renew", name, { token: fence, ttl });
-    const terms = { what: `lock "${name}"`, seconds: ttl, renewal };
-    const since = await confirm(client, terms, grant.sentAt, { signal, timeout });
-    if (since !== undefined) return { fence, since, terms };
-    if (++losses >= 3 && now() >= end) {
-      throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
+  /** The caller has stopped waiting, perhaps just as the node sent the grant. */
+  async function abandon() {
+    const policy = { timeout: TIME_TO_CLOSE, until: client.closed };
+    const { json } = await client.request(build("lock.get", name), policy);
+    if (!json.owners.at(-1)?.includes(id)) return;
+    await client.request(build("lock.release", name, { token: json.fence }), policy);
+  }
+
+  try {
+    for (;;) {
+      const policy = { signal, timeout, wait: Math.max(0, end - now()) };
+      const grant = await client.persist(policy, take);
+      if (!grant) continue;
+      /** @type {number} */
+      const fence = grant.fence;
+      const renewal = build("lock.renew", name, { token: fence, ttl });
+      const terms = { what: `lock "${name}"`, seconds: ttl, renewal };
+      const since = await confirm(client, terms, grant.sentAt, { signal, timeout });
+      if (since !== undefined) return { fence, since, terms };
+      countLoss();
     }
+  } catch (error) {
+    const isCancelled = signal?.aborted || client.closing.aborted;
+    if (isCancelled && tries > 0) await abandon().catch(() => {});
+    throw error;
   }
 }

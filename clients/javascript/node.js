@@ -1,8 +1,9 @@
 // The platform of Node.js. It uses node:http and not fetch, which takes no certificate authority,
 // does not tell whether a request was sent, and is refused where the node refuses browsers.
 
-import { describe, Miss } from "./errors.js";
+import { describe, Miss, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
+import { variable } from "./platform.js";
 import { onAbort } from "./time.js";
 
 /**
@@ -21,8 +22,10 @@ function builtin(name) {
  * @returns {Promise<import("./platform.js").Platform>}
  */
 export async function create(ca) {
-  const names = ["http", "https", "fs/promises", "path", "crypto"];
-  const [http, https, files, paths, crypto] = await Promise.all(names.map(builtin));
+  const names = ["http", "https", "fs/promises", "path", "crypto", "os", "process"];
+  const [http, https, files, paths, crypto, os, { pid }] = await Promise.all(names.map(builtin));
+  const authority = variable("PARLEY_CA");
+  if (authority) ca ??= await files.readFile(authority).catch(unreadable);
   const plain = new http.Agent({ keepAlive: true });
   const secure = new https.Agent({ keepAlive: true, ca });
   /** @type {(url: string, options: object) => Untyped} */
@@ -32,6 +35,7 @@ export async function create(ca) {
       : http.request(url, { agent: plain, ...options });
 
   return {
+    program: `${os.hostname().slice(0, 64)}-${pid}-`,
     exchange(attempt, { method, path, headers, bytes }) {
       // Node.js would send the body of a DELETE without its length.
       const length = bytes && { "Content-Length": bytes.length };
@@ -45,6 +49,11 @@ export async function create(ca) {
       secure.destroy();
     },
   };
+}
+
+/** @param {unknown} error */
+function unreadable(error) {
+  throw new ParleyError(`The file of PARLEY_CA cannot be read: ${describe(error)}`);
 }
 
 /**

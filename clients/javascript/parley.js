@@ -4,7 +4,7 @@ import { batch, call } from "./call.js";
 import { Client } from "./client.js";
 import { download, upload } from "./images.js";
 import { withLock } from "./lock.js";
-import { build, uniqueId } from "./request.js";
+import { build, isBytes, uniqueId } from "./request.js";
 import { listRooms, Room } from "./room.js";
 import { version } from "./routes.js";
 import { createCache, createRegisters } from "./values.js";
@@ -64,7 +64,7 @@ export class Parley {
   operation(id, name, parameters) {
     const operation = build(id, name, parameters);
     // Bytes are JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
-    if (operation.body instanceof Uint8Array) {
+    if (isBytes(operation.body)) {
       operation.body = JSON.parse(new TextDecoder().decode(operation.body));
     }
     return operation;
@@ -121,7 +121,7 @@ export class Parley {
     return new Room(this.#client, name, options);
   }
 
-  /** @param {CallOptions} options */
+  /** @param {CallOptions & {stale?: boolean}} options */
   rooms(options = {}) {
     return listRooms(this.#client, options);
   }

@@ -32,6 +32,7 @@
  * @property {() => Promise<void> | void} [close]
  *
  * @typedef {object} Platform
+ * @property {string} program Begins the names of owners, for people who look at `/locks`.
  * @property {(attempt: Attempt, request: Outgoing) => Promise<Incoming>} exchange Throws `Miss`
  *   if the connection fails.
  * @property {(node: string, events: SocketEvents) => Socket} connect

@@ -45,6 +45,15 @@ export function build(id, name, { body, ...parameters } = {}) {
   return { method: route.method, path: path + search, headers, body };
 }
 
+/**
+ * `instanceof` misses bytes of another realm, such as a frame or the sandbox of a test runner.
+ * @param {unknown} value
+ * @returns {value is Uint8Array}
+ */
+export function isBytes(value) {
+  return Object.prototype.toString.call(value) === "[object Uint8Array]";
+}
+
 /** @param {string} name */
 function plain(name) {
   return name.replace(/[-_]/g, "").toLowerCase();

@@ -18,15 +18,16 @@ const MOST_UNREAD = 1000;
 
 /**
  * @param {Client} client
- * @param {CallOptions} options
+ * @param {CallOptions & {stale?: boolean}} options
  * @returns {Promise<import("./index.js").RoomInfo[]>}
  */
-export function listRooms(client, { signal, timeout }) {
+export function listRooms(client, { signal, timeout, stale }) {
   return client.persist({ signal, timeout }, async (attempt) => {
     const channel = new Channel(client, attempt.node);
     onAbort(attempt.signal, () => channel.close());
     await channel.open(attempt.signal, timeout);
-    const { rooms } = await channel.ask("discover_rooms", {}, attempt.signal);
+    const { rooms, outdated } = await channel.ask("discover_rooms", {}, attempt.signal);
+    if (outdated && !stale) throw new Miss("the node has no leader", { status: 503 });
     return rooms.map((/** @type {Json} */ room) => ({
       id: room.room_id,
       name: room.room_name,

@@ -338,6 +338,35 @@ def test_a_job_returns_after_a_failure_and_ends_with_its_commit(parley: Parley) 
     assert (stats(parley, "py-work"), stats(parley, "py-work-done")) == ((1, 0), (1, 0))
 
 
+def test_a_handler_that_returns_after_the_loss_has_not_done_its_job(
+    proxy: Proxy, unlucky: Parley, parley: Parley
+) -> None:
+    stop = threading.Event()
+
+    def handle(job: Job) -> None:
+        assert job.lost.wait(PATIENCE)
+        stop.set()
+
+    # The cluster extends the lease, so it would take an acknowledgement. The worker hears nothing.
+    for _ in range(100):
+        proxy.lose(b"message kept", hang=True)
+    parley.send("py-half", {})
+    unlucky.work("py-half", handle, lease=2, stop=stop)
+    assert sum(stats(parley, "py-half")) == 1
+
+
+def test_a_number_with_thousands_of_digits_ends_no_worker(parley: Parley) -> None:
+    seen, stop = [], threading.Event()
+
+    def handle(job: Job) -> None:
+        seen.append(str(job.data["n"]))
+        stop.set()
+
+    parley.call("queue.send", "py-digits", b'{"n": %s}' % (b"7" * 5000))
+    parley.work("py-digits", handle, stop=stop)
+    assert seen == ["7" * 5000]
+
+
 def test_after_sigterm_a_job_is_kept_until_it_is_done(cluster: Cluster, parley: Parley) -> None:
     code = 'p.work("py-term", lambda job: print(input(), job.lost.is_set()), lease=1.5, grace=60)'
     parley.send("py-term", {})

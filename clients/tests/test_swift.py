@@ -80,7 +80,7 @@ def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[...,
     [
         *["values", "calls", "names", "addresses", "locks", "jobs", "chat", "longHistory"],
         *["lostAnswers", "lostChat", "cancelling", "busyProcess", "lostLeases"],
-        *["endDuringRenewal", "termination", "closing"],
+        *["endDuringRenewal", "termination", "closing", "halfDone"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:
@@ -109,6 +109,14 @@ def test_workers_and_listeners_outlast_an_outage(program: Path, own_cluster: Clu
             own_cluster.kill(node)
 
     play(program, "restart", own_cluster, kill=kill, start=lambda: own_cluster.start(*NODES))
+
+
+def test_an_outdated_list_of_rooms_is_refused(program: Path, own_cluster: Cluster) -> None:
+    def kill() -> None:
+        own_cluster.kill(2)
+        own_cluster.kill(3)
+
+    play(program, "noLeader", own_cluster, kill=kill, ready=lambda: own_cluster.is_ready(1))
 
 
 def test_a_gap_in_the_history_is_told(program: Path, tmp_path: Path) -> None:

@@ -170,6 +170,9 @@ class Worker:
         """The handler has returned, or has raised `error`."""
         if delivery not in self._held:
             return
+        # A handler that was told to stop may return with half of its work done.
+        if not error and delivery.lease.lost and not delivery.is_committed:
+            error = delivery.lease.error()
         if isinstance(error, LeaseLost):
             log.warning("The handler of %s has ended: %s", delivery.what, error)
         elif error:

@@ -4,6 +4,7 @@ import json
 import re
 import time
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -100,7 +101,7 @@ class Answer:
 
     def _parsed(self) -> dict[str, Any]:
         try:
-            value = json.loads(self.body)
+            value = json.loads(self.body, parse_int=_integer)
         except ValueError:
             raise self._foreign() from None
         if not isinstance(value, dict):
@@ -109,6 +110,14 @@ class Answer:
 
     def _foreign(self) -> ParleyError:
         return ParleyError("This is not the answer of a Parley node.", self.status, self.node)
+
+
+def _integer(digits: str) -> int | Decimal:
+    """`int` refuses more than 4,300 digits. One such message must not end every worker."""
+    try:
+        return int(digits)
+    except ValueError:
+        return Decimal(digits)
 
 
 def encode(value: object) -> bytes:

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
+import { runInNewContext } from "node:vm";
 import { Conflict, ParleyError, version } from "../../javascript/index.js";
 import { connect, fails, impostor, name, order, proxy, until, urls } from "./tools.js";
 
@@ -171,6 +172,21 @@ export async function errorsSayWhetherSomethingWasDone() {
     fails((await answering(200)).cache.get(name), "ParleyError", /Is this a Parley node/),
     fails((await answering(404)).work(name, () => {}), "ParleyError", /Is this a Parley node/),
   ]);
+}
+
+export async function bytesOfAnotherRealmAreBytes() {
+  const body = runInNewContext("Uint8Array").from(new TextEncoder().encode('{"data": 7}'));
+  const parley = connect();
+  assert.equal((await parley.call("cache.set", name, { body })).new_data, 7);
+  assert.deepEqual(parley.operation("cache.set", name, { body }).body, { data: 7 });
+}
+
+export async function tooManyKeysIsNoRateLimit() {
+  const full = await impostor((_, response) => {
+    response.writeHead(429, { "Content-Type": "application/problem+json" });
+    response.end('{"title": "Too many keys"}');
+  });
+  await fails(connect(full.url).cache.set(name, 1, { version: 0 }), "Full");
 }
 
 export async function retryAfterCounts() {

@@ -5,6 +5,7 @@ import { Buffer } from "node:buffer";
 import { createHmac, randomBytes } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { connect as dial } from "node:net";
+import process from "node:process";
 import { createServer } from "node:tls";
 import { aborted, connect, fails, hear, logged, name, order, until, urls } from "./tools.js";
 
@@ -106,6 +107,12 @@ export async function httpsTrustsTheNamedAuthority() {
   const parley = connect(url, { ca: cert });
   await parley.send(name, {});
   assert.equal(await parley.room(name, { user: "ann" }).send("one"), 1);
+  process.env.PARLEY_CA = `${directory}/cert`;
+  await connect(url).send(name, {});
+  process.env.PARLEY_CA = `${directory}/missing`;
+  await fails(connect(url).send(name, {}), "ParleyError", /PARLEY_CA.*missing/);
+  await fails(connect(url).room(name, { user: "ann" }).joined(), "ParleyError", /PARLEY_CA/);
+  await connect(url, { ca: cert }).send(name, {});
 }
 
 export async function aListenerLeavesANodeThatHasLostItsLeader() {
@@ -115,6 +122,13 @@ export async function aListenerLeavesANodeThatHasLostItsLeader() {
   await order("kill", 2);
   await order("kill", 3);
   await until(() => room.state !== "joined");
+  // The node waits for some seconds before it lists the rooms of its own copy.
+  const alone = connect(urls[0], { timeout: 12 });
+  const [stale] = await Promise.all([
+    alone.rooms({ stale: true, timeout: 30 }),
+    fails(alone.rooms(), "Unavailable"),
+  ]);
+  assert.equal(stale[0].name, name);
   await order("start", 2);
   await connect(urls[1]).room(name, { user: "ann" }).send("one");
   assert.equal((await hear(room, 1))[0].content, "one");

@@ -3,11 +3,32 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { aborted, connect, fails, logged, name, order, proxy, until } from "./tools.js";
+import { aborted, connect, fails, impostor, logged, name, order, proxy, until } from "./tools.js";
 
 const other = connect();
 const state = () => other.call("lock.get", name);
 const stats = () => other.call("queue.stats", name);
+
+export async function aGrantThatEndedBeforeItsAnswerIsAskedForAgain() {
+  let late = 2;
+  const { url } = await impostor((request, response) => {
+    const status = request.method === "POST" && late-- > 0 ? 409 : 200;
+    response.writeHead(status, { "Content-Type": "application/json" }).end('{"fence": 7}');
+  });
+  assert.equal(await connect(url).lock(name, (lock) => lock.fence), 7);
+  late = Infinity;
+  await fails(connect(url).lock(name, () => {}, { wait: 0 }), "Locked", /Raise ttl/);
+}
+
+export async function aGrantOnItsWayIsReleasedWhenTheCallIsCancelled() {
+  const stop = new AbortController();
+  await order("lose", "lock acquired", true);
+  const asking = connect(proxy).lock(name, () => {}, { ttl: 600, signal: stop.signal });
+  await until(async () => await order("lost") === 1);
+  stop.abort();
+  await fails(asking, "AbortError");
+  assert.equal((await state()).status, "available");
+}
 
 export async function aLockExcludesOthersAndIsRenewed() {
   const parley = connect();
@@ -15,6 +36,7 @@ export async function aLockExcludesOthersAndIsRenewed() {
   let next;
   const fence = await parley.lock(name, { ttl: 2 }, async (lock) => {
     await fails(other.lock(name, () => {}, { wait: 0 }), "Locked", /held by others/);
+    assert.ok((await state()).owners[0].includes(`-${process.pid}-`));
     // It waits for longer than its own lease and timeout.
     next = other.lock(name, { ttl: 2, timeout: 2 }, (lock) => lock.lost ? 0 : lock.fence);
     await sleep(2500);

@@ -65,6 +65,13 @@ func cancelling() async throws {
         reader.cancel()
     }
     for reader in readers { _ = await reader.result }
+    // The grant is on its way, so the node does not take it back.
+    order("lose", "lock acquired", true)
+    let asker = Task { try await parley.lock("s-on-its-way", ttl: 600) { _ in } }
+    try await until { order("lost") == 1 }
+    asker.cancel()
+    _ = await asker.result
+    same(try await direct.state(ofLock: "s-on-its-way")["status"], "available")
     let holder = Task {
         try await parley.lock("s-cancel", ttl: 600) { _ in
             try await direct.cache.set("s-cancel", "held")
@@ -142,6 +149,32 @@ func lostLeases() async throws {
     try await until { ends.all == [true] }
     worker.cancel()
     same(try await direct.cache.get("s-gone"), nil)
+}
+
+/// The cluster extends the lease, so it would take an acknowledgement. The worker hears nothing.
+func halfDone() async throws {
+    let (parley, seen) = (Parley(order("proxy").string!), Notes<Int>())
+    for _ in 0..<100 { order("lose", "message kept", true) }
+    try await parley.send("s-half", ["a": 1])
+    let worker = Task {
+        try await parley.work("s-half", lease: 2) { job in
+            seen.add(job.deliveries)
+            try? await forEver()
+        }
+    }
+    try await until { seen.all == [1] }
+    worker.cancel()
+    try await worker.value
+    check(try await !parley.isEmpty("s-half"))
+}
+
+/// A node without a leader would list the rooms of its own copy.
+func noLeader() async throws {
+    let node = order("node").string!
+    order("kill")
+    try await until { order("ready") == false }
+    // The node waits for some seconds before it answers so.
+    await refused(.unavailable) { try await Parley(node, timeout: 8).rooms() }
 }
 
 /// The job outlasts its lease after SIGTERM, and is still acknowledged.

@@ -9,7 +9,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "busyProcess": busyProcess, "lostLeases": lostLeases, "termination": termination,
     "pausedNode": pausedNode, "restart": restart, "closing": closing, "gaps": gaps,
     "endDuringRenewal": endDuringRenewal, "tokens": tokens, "encrypted": encrypted,
-    "foreignAnswers": foreignAnswers,
+    "foreignAnswers": foreignAnswers, "halfDone": halfDone, "noLeader": noLeader,
 ]
 try await scenarios[CommandLine.arguments[1]]!()
 print("[\"passed\"]")

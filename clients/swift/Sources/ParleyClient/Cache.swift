@@ -61,11 +61,14 @@ extension Parley {
         public func load<Value: Codable>(
             _ key: String, ttl: Double? = nil, loader: () async throws -> Value
         ) async throws -> Value {
-            repeat {
-                if let value = try await get(key, as: Value.self) { return value }
-            } while try await !claim(key)
+            if let value = try await get(key, as: Value.self) { return value }
+            let name = Data(key.utf8)
+            try await claim(name)
             defer {
-                spawn { cluster.loading.removeValue(forKey: Data(key.utf8))?.notify() }
+                spawn {
+                    cluster.loading[name]?.gate.leave()
+                    forget(name)
+                }
             }
             // A loader may have finished between our read and our claim.
             if let value = try await get(key, as: Value.self) { return value }
@@ -77,15 +80,23 @@ extension Parley {
             return answer.status == 412 ? try await get(key, as: Value.self) ?? value : value
         }
 
-        /// True if the caller may load now; false when another caller's loader has ended.
+        /// Waits until the callers that came earlier for this key have ended.
         @Loop
-        private func claim(_ key: String) async throws -> Bool {
-            guard let other = cluster.loading[Data(key.utf8)] else {
-                cluster.loading[Data(key.utf8)] = Signal()
-                return true
+        private func claim(_ key: Data) async throws {
+            let gate = cluster.loading[key, default: (Gate(places: 1), 0)].gate
+            cluster.loading[key, default: (gate, 0)].callers += 1
+            do {
+                _ = try await gate.enter(until: .infinity)
+            } catch {
+                forget(key)
+                throw error
             }
-            try await other.wait { cluster.loading[Data(key.utf8)] !== other }
-            return false
+        }
+
+        @Loop
+        private func forget(_ key: Data) {
+            cluster.loading[key]?.callers -= 1
+            if cluster.loading[key]?.callers == 0 { cluster.loading[key] = nil }
         }
     }
 }

@@ -66,7 +66,13 @@ private struct Locker {
     func run<Value: Sendable>(
         wait: Double, keep: Double?, _ body: @escaping @Sendable (Parley.Lock) async throws -> Value
     ) async throws -> Value {
-        let lock = try await acquire(until: now() + wait)
+        let lock: Parley.Lock
+        do {
+            lock = try await acquire(until: now() + wait)
+        } catch is CancellationError {
+            _ = await spawn { try await abandon() }.result
+            throw CancellationError()
+        }
         let holder = Task { try await body(lock) }
         lock.lease.keep { holder.cancel() }
         let result = await withTaskCancellationHandler {
@@ -123,16 +129,28 @@ private struct Locker {
         .Lock?
     {
         do {
-            var request = try Request("lock.get", name)
-            request.timeout = min(cluster.timeout, deadline - now())
-            let state = try await cluster.perform(request).checked().json
-            // The node shows the fence of the last holder only. An earlier share of ours runs out.
-            guard state["owners"].array?.last?.string == owner, let fence = state["fence"].int
-            else { return nil }
+            let seconds = min(cluster.timeout, deadline - now())
+            guard let fence = try await ownFence(within: seconds) else { return nil }
             return try await confirm(fence, grantedAfter: -.infinity)
         } catch is ParleyError {
             throw doubt
         }
+    }
+
+    /// The caller has stopped waiting, perhaps just as the node sent the grant.
+    private func abandon() async throws {
+        guard let fence = try await ownFence(within: 2) else { return }
+        var request = try Request("lock.release", name, ["token": fence])
+        request.timeout = 2
+        _ = try await cluster.perform(request)
+    }
+
+    /// The node shows the fence of the last holder only. An earlier share of ours runs out.
+    private func ownFence(within seconds: Double) async throws -> Int? {
+        var request = try Request("lock.get", name)
+        request.timeout = seconds
+        let state = try await cluster.perform(request).checked().json
+        return state["owners"].array?.last?.string == owner ? state["fence"].int : nil
     }
 
     private func confirm(_ fence: Int, grantedAfter start: Double) async throws -> Parley.Lock? {

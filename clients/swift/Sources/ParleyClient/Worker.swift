@@ -142,6 +142,8 @@ final class Worker<Value: Decodable & Sendable> {
             throw error
         }
         try errand.result?.get()
+        // A handler that was told to stop may return with half of its work done.
+        if job.lease.isLost { throw job.lease.loss }
     }
 }
 

@@ -5,6 +5,7 @@ struct ChatEvent: Decodable {
     struct Fields: Decodable {
         var roomId: String?
         var rooms: [Parley.RoomSummary]?
+        var outdated: Bool?
         var members: [String]?
         var historyFrom: Int?
         var historyComplete: Bool?

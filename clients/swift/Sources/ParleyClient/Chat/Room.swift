@@ -111,6 +111,8 @@ extension Parley {
 
 extension ChatLink {
     func rooms(until deadline: Double) async throws -> [Parley.RoomSummary] {
-        try await ask("discover_rooms", for: "global_rooms_list", until: deadline).data.rooms ?? []
+        let list = try await ask("discover_rooms", for: "global_rooms_list", until: deadline).data
+        guard list.outdated != true else { throw Broken("the node has no leader") }
+        return list.rooms ?? []
     }
 }

@@ -86,8 +86,14 @@ struct Bell {
 final class LoopThread: SerialExecutor, @unchecked Sendable {
     private let jobs = Mutex<[@Sendable () -> Void]>([])
     private let bell = Bell()
-    /// Only the loop's thread touches it.
-    var sleepers: [Sleeper] = []
+    // Only the loop's thread touches the rest.
+    /// Sleepers that are looked at in every turn: they have a socket, or were due at once.
+    private var watchers: [Sleeper] = []
+    /// The others. Thousands may stand in line, so they are looked at only when one may be due, or
+    /// when their number has doubled.
+    private var timers: [Sleeper] = []
+    private var nextTimer = Double.infinity
+    private var mostTimers = 64
 
     init() { Thread.detachNewThread { self.run() } }
 
@@ -104,6 +110,15 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
         if isFirst { bell.ring() }
     }
 
+    /// For the loop's thread only.
+    func add(_ sleeper: Sleeper) {
+        guard sleeper.socket == nil, sleeper.deadline > now() else {
+            return watchers.append(sleeper)
+        }
+        timers.append(sleeper)
+        nextTimer = min(nextTimer, sleeper.deadline)
+    }
+
     private func run() {
         // Older versions of libcurl write TLS records without MSG_NOSIGNAL.
         var signals = sigset_t()
@@ -118,14 +133,20 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
     }
 
     private func wakeSleepers() {
-        sleepers.removeAll { $0.continuation == nil }
-        let watchers = sleepers.filter { $0.socket != nil }
-        var sockets = watchers.compactMap(\.socket) + [bell.ringing]
+        watchers.removeAll { $0.continuation == nil }
+        let polled = watchers.filter { $0.socket != nil }
+        var sockets = polled.compactMap(\.socket) + [bell.ringing]
+        let next = watchers.reduce(nextTimer) { min($0, $1.deadline) }
         // The time of `poll` stands still while the machine sleeps, so look at the clock often.
-        let seconds = sleepers.map(\.deadline).min().map { min(1, max(0, $0 - now())) }
-        poll(&sockets, nfds_t(sockets.count), seconds.map { Int32(($0 * 1000).rounded(.up)) } ?? -1)
-        for (sleeper, socket) in zip(watchers, sockets) where socket.revents != 0 { sleeper.wake() }
+        let milliseconds = (min(1, max(0, next - now())) * 1000).rounded(.up)
+        poll(&sockets, nfds_t(sockets.count), next == .infinity ? -1 : Int32(milliseconds))
+        for (sleeper, socket) in zip(polled, sockets) where socket.revents != 0 { sleeper.wake() }
         let time = now()
-        for sleeper in sleepers where sleeper.deadline <= time { sleeper.wake() }
+        for sleeper in watchers where sleeper.deadline <= time { sleeper.wake() }
+        guard nextTimer <= time || timers.count > mostTimers else { return }
+        for sleeper in timers where sleeper.deadline <= time { sleeper.wake() }
+        timers.removeAll { $0.continuation == nil }
+        nextTimer = timers.reduce(.infinity) { min($0, $1.deadline) }
+        mostTimers = 64 + 2 * timers.count
     }
 }

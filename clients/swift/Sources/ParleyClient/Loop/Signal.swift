@@ -24,7 +24,7 @@ final class Signal {
                 guard !Task.isCancelled, !unless() else { return $0.resume() }
                 sleeper.continuation = $0
                 sleepers[ObjectIdentifier(sleeper)] = sleeper
-                Loop.thread.sleepers.append(sleeper)
+                Loop.thread.add(sleeper)
             }
         } onCancel: {
             Loop.thread.post { sleeper.wake() }

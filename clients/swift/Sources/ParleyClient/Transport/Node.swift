@@ -20,6 +20,8 @@ final class Node {
     private var busy: [ObjectIdentifier: Connection] = [:]
     private var isClosed = false
     private var lastHeard = -Double.infinity
+    /// The question for `/health` that is under way. Waiting requests share it.
+    private var probe: Task<Void, any Error>?
     /// Why the last try failed; nil if it did not.
     var trouble: String?
 
@@ -110,17 +112,23 @@ final class Node {
 
     /// A paused node keeps its sockets open. Only `/health` tells it from one that lets us wait.
     private func watch(_ connection: Connection) async throws {
-        let request = try Connection.request("GET", "/health", to: address)
         var (due, misses) = (now() + 5, 0)
         while misses < 2 {
             try await Signal().sleep(until: due)
             if now() - lastHeard >= 5 {
-                _ = try? await ask(request, until: now() + 2, isWatched: false)
+                probe = probe ?? spawn { try await self.askHealth() }
+                _ = await probe?.result
             }
             misses = now() - lastHeard < 5 ? 0 : misses + 1
             due = lastHeard + 5
         }
         try Task.checkCancellation()
         connection.close(Self.silent)
+    }
+
+    private func askHealth() async throws {
+        defer { probe = nil }
+        let request = try Connection.request("GET", "/health", to: address)
+        _ = try await ask(request, until: now() + 2, isWatched: false)
     }
 }
