@@ -88,5 +88,6 @@ def test_the_debian_package_has_programs_that_run(tmp_path: Path) -> None:
     run("dpkg-deb", "--extract", package, files)
     for name in ["parley", "parley-node"]:
         assert run(files / "usr/bin" / name, "--version").startswith(f"{name} {VERSION},")
+        assert (files / f"usr/share/man/man1/{name}.1.gz").exists()
     unit = (files / "lib/systemd/system/parley@.service").read_text()
     assert "ExecStart=/usr/bin/parley-node" in unit
