@@ -5,7 +5,7 @@ import { TIME_TO_CLOSE } from "./client.js";
 import { LeaseLost, Locked, Miss, refusal } from "./errors.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { build, uniqueId } from "./request.js";
-import { checkSeconds, now } from "./time.js";
+import { backoff, checkSeconds, now, sleep } from "./time.js";
 
 /**
  * @typedef {import("./client.js").Client} Client
@@ -98,10 +98,6 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   const unanswered = new Set();
   const id = uniqueId();
   let [tries, losses] = [0, 0];
-  const countLoss = () => {
-    if (++losses < 3 || now() < end) return;
-    throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
-  };
 
   /** @param {import("./client.js").Attempt} attempt */
   async function take(attempt) {
@@ -122,7 +118,7 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     unanswered.delete(owner);
     if (answer.status < 300) return { fence: answer.json.fence, sentAt: answer.sentAt };
     // 409: the lease ended before the node could answer.
-    if (answer.status === 409) return void countLoss();
+    if (answer.status === 409) return "ended";
     if (now() < end || unanswered.has(answer.json.owners.at(-1))) return undefined;
     throw refusal({ ...answer, json: { ...answer.json, detail: `${name} is held by others.` } });
   }
@@ -140,13 +136,18 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
       const policy = { signal, timeout, wait: Math.max(0, end - now()) };
       const grant = await client.persist(policy, take);
       if (!grant) continue;
-      /** @type {number} */
-      const fence = grant.fence;
-      const renewal = build("lock.renew", name, { token: fence, ttl });
-      const terms = { what: `lock "${name}"`, seconds: ttl, renewal };
-      const since = await confirm(client, terms, grant.sentAt, { signal, timeout });
-      if (since !== undefined) return { fence, since, terms };
-      countLoss();
+      if (grant !== "ended") {
+        /** @type {number} */
+        const fence = grant.fence;
+        const renewal = build("lock.renew", name, { token: fence, ttl });
+        const terms = { what: `lock "${name}"`, seconds: ttl, renewal };
+        const since = await confirm(client, terms, grant.sentAt, { signal, timeout });
+        if (since !== undefined) return { fence, since, terms };
+      }
+      if (++losses >= 3 && now() >= end) {
+        throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
+      }
+      await sleep(backoff(losses - 1), signal, client.closing);
     }
   } catch (error) {
     const isCancelled = signal?.aborted || client.closing.aborted;

@@ -141,6 +141,24 @@ def test_load_runs_one_loader_and_keeps_what_another_wrote(
     until(lambda: parley.cache.entry("py-brief") is None, "the value to end")
 
 
+def test_callers_of_load_share_an_outage(proxy: Proxy) -> None:
+    async def main() -> None:
+        async with AsyncParley(proxy.url, timeout=2) as client:
+
+            async def loader() -> None:
+                # This read comes after those of the others, so most of them are in line by now.
+                await client.cache.get("py-outage")
+                proxy.__exit__()
+
+            loads = [client.cache.load("py-outage", loader) for _ in range(200)]
+            # In turn they would need 400 seconds.
+            async with asyncio.timeout(PATIENCE):
+                ends = await asyncio.gather(*loads, return_exceptions=True)
+            assert all(isinstance(end, ParleyError) for end in ends)
+
+    asyncio.run(main())
+
+
 def test_a_batch_is_done_whole_or_not_at_all(parley: Parley) -> None:
     send = parley.operation("queue.send", "py-batch", {"n": 1}, limit=2)
     write = parley.operation("register.set", "py-batch", {"value": "a"}, version=0)
@@ -344,12 +362,12 @@ def test_a_handler_that_returns_after_the_loss_has_not_done_its_job(
     stop = threading.Event()
 
     def handle(job: Job) -> None:
+        # The cluster extends the lease, so it would take an acknowledgement. We hear nothing.
+        for _ in range(100):
+            proxy.lose(b"message kept", hang=True)
         assert job.lost.wait(PATIENCE)
         stop.set()
 
-    # The cluster extends the lease, so it would take an acknowledgement. The worker hears nothing.
-    for _ in range(100):
-        proxy.lose(b"message kept", hang=True)
     parley.send("py-half", {})
     unlucky.work("py-half", handle, lease=2, stop=stop)
     assert sum(stats(parley, "py-half")) == 1

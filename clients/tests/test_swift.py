@@ -80,7 +80,7 @@ def play(program: Path, scenario: str, cluster: Cluster, **others: Callable[...,
     [
         *["values", "calls", "names", "addresses", "locks", "jobs", "chat", "longHistory"],
         *["lostAnswers", "lostChat", "cancelling", "busyProcess", "lostLeases"],
-        *["endDuringRenewal", "termination", "closing", "halfDone"],
+        *["endDuringRenewal", "termination", "closing", "halfDone", "sharedOutage"],
     ],
 )
 def test_scenario(program: Path, cluster: Cluster, scenario: str) -> None:

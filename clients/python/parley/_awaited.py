@@ -133,8 +133,10 @@ class AsyncCache:
         if entry := await self.entry(key):
             return cast(T, entry.data)
         cluster = self._client._cluster
-        async with cluster.loading_lock((asyncio.get_running_loop(), key), asyncio.Lock()):
-            if entry := await self.entry(key):
+        line = cluster.loading_line((asyncio.get_running_loop(), key), _values.Line(asyncio.Lock()))
+        outages = line.outages
+        async with line.lock:
+            if entry := await _run(cluster, line.entry, cluster, key, outages):
                 return cast(T, entry.data)
             value = await _resolved(loader())
             return cast(T, await _run(cluster, _values.offer, cluster, key, value, ttl))

@@ -100,8 +100,10 @@ class Cache:
         if entry := self.entry(key):
             return cast(T, entry.data)
         cluster = self._client._cluster
-        with cluster.loading_lock(key, threading.Lock()):
-            if entry := self.entry(key):
+        line = cluster.loading_line(key, _values.Line(threading.Lock()))
+        outages = line.outages
+        with line.lock:
+            if entry := cluster.run(line.entry, cluster, key, outages):
                 return cast(T, entry.data)
             return cast(T, cluster.run(_values.offer, cluster, key, loader(), ttl))
 

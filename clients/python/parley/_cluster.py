@@ -164,8 +164,8 @@ class Cluster:
             if not self.is_closed:
                 raise
 
-    def loading_lock(self, key: object, new: T) -> T:
-        """The lock that the loaders of this key share; `new` if nobody loads it now."""
+    def loading_line(self, key: object, new: T) -> T:
+        """The line that the loaders of this key share; `new` if nobody loads it now."""
         with self._loading_guard:
             return cast(T, self._loading.setdefault(key, new))
 

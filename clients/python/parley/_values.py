@@ -1,11 +1,14 @@
 """The cache and registers: values with versions."""
 
 import json
-from typing import Any, NamedTuple
+from typing import Any, Generic, NamedTuple, TypeVar
 
 from ._calls import new_key
 from ._cluster import Cluster
+from ._errors import Unavailable
 from ._requests import Answer, Request, encode, request
+
+T = TypeVar("T")
 
 
 class Entry(NamedTuple):
@@ -20,6 +23,27 @@ class Register(NamedTuple):
 
     value: str
     version: int
+
+
+class Line(Generic[T]):
+    """The callers that want to load one key. They take `lock` in turn."""
+
+    def __init__(self, lock: T) -> None:
+        self.lock = lock
+        #: How often a caller has found no node, and why the last one did not.
+        self.outages = 0
+        self._cause = ""
+
+    async def entry(self, cluster: Cluster, key: str, outages: int) -> Entry | None:
+        """Callers that were in line during an outage fail with it, not each a timeout later."""
+        if self.outages > outages:
+            raise Unavailable(self._cause)
+        try:
+            return await entry(cluster, key)
+        except Unavailable as error:
+            self._cause = error.detail
+            self.outages += 1
+            raise
 
 
 async def entry(cluster: Cluster, key: str) -> Entry | None:

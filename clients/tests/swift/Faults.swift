@@ -154,18 +154,35 @@ func lostLeases() async throws {
 /// The cluster extends the lease, so it would take an acknowledgement. The worker hears nothing.
 func halfDone() async throws {
     let (parley, seen) = (Parley(order("proxy").string!), Notes<Int>())
-    for _ in 0..<100 { order("lose", "message kept", true) }
     try await parley.send("s-half", ["a": 1])
     let worker = Task {
         try await parley.work("s-half", lease: 2) { job in
+            for _ in 0..<100 { order("lose", "message kept", true) }
             seen.add(job.deliveries)
             try? await forEver()
         }
     }
-    try await until { seen.all == [1] }
+    try await until { !seen.all.isEmpty }
     worker.cancel()
     try await worker.value
     check(try await !parley.isEmpty("s-half"))
+}
+
+/// In turn the callers would need 400 seconds to fail.
+func sharedOutage() async throws {
+    let (parley, ends) = (Parley(order("proxy").string!, timeout: 2), Notes<Bool>())
+    for _ in 0..<200 {
+        Task {
+            let value = try? await parley.cache.load("s-outage") {
+                // This read comes after those of the others, so most of them are in line by now.
+                _ = try await parley.cache.get("s-outage")
+                order("end_proxy")
+                return 1
+            }
+            ends.add(value == nil)
+        }
+    }
+    try await until { ends.all == Array(repeating: true, count: 200) }
 }
 
 /// A node without a leader would list the rooms of its own copy.

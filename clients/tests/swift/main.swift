@@ -10,6 +10,7 @@ let scenarios: [String: @Sendable () async throws -> Void] = [
     "pausedNode": pausedNode, "restart": restart, "closing": closing, "gaps": gaps,
     "endDuringRenewal": endDuringRenewal, "tokens": tokens, "encrypted": encrypted,
     "foreignAnswers": foreignAnswers, "halfDone": halfDone, "noLeader": noLeader,
+    "sharedOutage": sharedOutage,
 ]
 try await scenarios[CommandLine.arguments[1]]!()
 print("[\"passed\"]")

@@ -62,16 +62,15 @@ extension Parley {
             _ key: String, ttl: Double? = nil, loader: () async throws -> Value
         ) async throws -> Value {
             if let value = try await get(key, as: Value.self) { return value }
-            let name = Data(key.utf8)
-            try await claim(name)
-            defer {
-                spawn {
-                    cluster.loading[name]?.gate.leave()
-                    forget(name)
-                }
+            let line = try await Line.enter(key, of: cluster)
+            defer { spawn { line.leave() } }
+            // A loader may have finished between our read and our turn.
+            do {
+                if let value = try await get(key, as: Value.self) { return value }
+            } catch let error as ParleyError where error.kind == .unavailable {
+                await line.failWaiters(with: error)
+                throw error
             }
-            // A loader may have finished between our read and our claim.
-            if let value = try await get(key, as: Value.self) { return value }
             let value = try await loader()
             // No Idempotency-Key: if a repeated write is refused, the read finds the first one.
             var request = try Request("cache.set", key, ["ttl": ttl, "If-None-Match": "*"])
@@ -79,26 +78,49 @@ extension Parley {
             let answer = try await cluster.perform(request).checked(allowing: 412)
             return answer.status == 412 ? try await get(key, as: Value.self) ?? value : value
         }
-
-        /// Waits until the callers that came earlier for this key have ended.
-        @Loop
-        private func claim(_ key: Data) async throws {
-            let gate = cluster.loading[key, default: (Gate(places: 1), 0)].gate
-            cluster.loading[key, default: (gate, 0)].callers += 1
-            do {
-                _ = try await gate.enter(until: .infinity)
-            } catch {
-                forget(key)
-                throw error
-            }
-        }
-
-        @Loop
-        private func forget(_ key: Data) {
-            cluster.loading[key]?.callers -= 1
-            if cluster.loading[key]?.callers == 0 { cluster.loading[key] = nil }
-        }
     }
 }
 
 extension Parley.Cache.Entry: Sendable where Value: Sendable {}
+
+/// The callers of one client that want to load one key. They take turns.
+@Loop
+final class Line {
+    private let cluster: Cluster
+    private let key: Data
+    private let gate = Gate(places: 1)
+    private var callers = 0
+    private var outage: (count: Int, error: ParleyError?) = (0, nil)
+
+    private init(_ key: Data, of cluster: Cluster) { (self.key, self.cluster) = (key, cluster) }
+
+    /// Returns when it is the caller's turn. Then call `leave`.
+    static func enter(_ key: String, of cluster: Cluster) async throws -> Line {
+        let line = cluster.loading[Data(key.utf8)] ?? Line(Data(key.utf8), of: cluster)
+        cluster.loading[line.key] = line
+        line.callers += 1
+        let outages = line.outage.count
+        do {
+            _ = try await line.gate.enter(until: .infinity)
+        } catch {
+            line.forgetCaller()
+            throw error
+        }
+        guard line.outage.count > outages, let error = line.outage.error else { return line }
+        line.leave()
+        throw error
+    }
+
+    /// Those who are in line during an outage fail with it, not each a timeout later.
+    func failWaiters(with error: ParleyError) { outage = (outage.count + 1, error) }
+
+    func leave() {
+        gate.leave()
+        forgetCaller()
+    }
+
+    private func forgetCaller() {
+        callers -= 1
+        if callers == 0 { cluster.loading[key] = nil }
+    }
+}
