@@ -130,7 +130,8 @@ why_not() {
     printf '%s' "$detail"
 }
 
-# Runs `parley`, or another program, in the image of the nodes. `parley` makes its own token with the key in .env.prod.
+# Runs `parley`, or another program, in the image of the nodes. `parley` makes its own token with the key in .env.prod,
+# and shows it only to the nodes in PARLEY_HTTP_NODES.
 in_image() {
     local file=$deployment/.env.prod
     (
@@ -139,7 +140,8 @@ in_image() {
             source /dev/stdin <<<"$(plain_settings "$file")"
         fi
         export CLUSTER_KEY=${CLUSTER_KEY:-}
-        exec docker run --rm --network host --env CLUSTER_KEY --env PARLEY_ACCESS "$(image "${nodes[0]}")" "$@"
+        exec docker run --rm --network host --env CLUSTER_KEY --env PARLEY_ACCESS \
+            --env "PARLEY_HTTP_NODES=$(addresses)" "$(image "${nodes[0]}")" "$@"
     )
 }
 
