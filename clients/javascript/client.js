@@ -89,7 +89,7 @@ export class Client {
     Promise.allSettled(this.#holders).then(() => this.#closed.abort(reason));
     await sleep(TIME_TO_CLOSE, this.closed);
     this.#closed.abort(reason);
-    (await this.#platform?.catch(() => {}))?.close();
+    (await this.#platform)?.close();
   }
 
   /**

@@ -25,14 +25,19 @@ export async function create(ca) {
   const names = ["http", "https", "fs/promises", "path", "crypto", "os", "process"];
   const [http, https, files, paths, crypto, os, { pid }] = await Promise.all(names.map(builtin));
   const authority = variable("PARLEY_CA");
-  if (authority) ca ??= await files.readFile(authority).catch(unreadable);
+  /** @type {unknown} It matters only for https. */
+  let unreadable;
+  if (authority) ca ??= await files.readFile(authority).catch((/** @type {unknown} */ error) => {
+    unreadable = error;
+  });
   const plain = new http.Agent({ keepAlive: true });
   const secure = new https.Agent({ keepAlive: true, ca });
   /** @type {(url: string, options: object) => Untyped} */
-  const begin = (url, options) =>
-    url.startsWith("https:")
-      ? https.request(url, { agent: secure, ...options })
-      : http.request(url, { agent: plain, ...options });
+  const begin = (url, options) => {
+    if (!url.startsWith("https:")) return http.request(url, { agent: plain, ...options });
+    if (!unreadable) return https.request(url, { agent: secure, ...options });
+    throw new ParleyError(`The file of PARLEY_CA cannot be read: ${describe(unreadable)}`);
+  };
 
   return {
     program: `${os.hostname().slice(0, 64)}-${pid}-`,
@@ -49,11 +54,6 @@ export async function create(ca) {
       secure.destroy();
     },
   };
-}
-
-/** @param {unknown} error */
-function unreadable(error) {
-  throw new ParleyError(`The file of PARLEY_CA cannot be read: ${describe(error)}`);
 }
 
 /**

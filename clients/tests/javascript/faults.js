@@ -113,6 +113,7 @@ export async function httpsTrustsTheNamedAuthority() {
   await fails(connect(url).send(name, {}), "ParleyError", /PARLEY_CA.*missing/);
   await fails(connect(url).room(name, { user: "ann" }).joined(), "ParleyError", /PARLEY_CA/);
   await connect(url, { ca: cert }).send(name, {});
+  await connect().send(name, {});
 }
 
 export async function aListenerLeavesANodeThatHasLostItsLeader() {

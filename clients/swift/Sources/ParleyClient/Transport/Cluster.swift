@@ -22,7 +22,7 @@ final class Cluster {
     private let changed = Signal()
     private(set) var isClosed = false
     /// The keys that `cache.load` is loading. Strings would take two spellings of é as one.
-    var loading: [Data: Line] = [:]
+    var loading: [Data: LoadLine] = [:]
 
     nonisolated init(
         nodes: String, token: Token, timeout: Double, authority: String?,
