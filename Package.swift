@@ -1,149 +1,147 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The pure targets are built optimised in debug as well, so that plain `swift test` can drive
-// thousands of fault schedules; preconditions stay on in every build (docs/decisions/0001).
-// `make try` leaves that out: then only what an edit touches is compiled again.
-// Packages that depend on this one may have such flags in it since tools version 6.2.
-let optimised = ["-O", "-wmo", "-num-threads", "2"]
-let pure: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .unsafeFlags(
-        Context.environment["PARLEY_TRY"] == nil ? optimised : [], .when(configuration: .debug)),
-    .unsafeFlags(["-cross-module-optimization"], .when(configuration: .release)),
+// The pure modules are optimized in debug builds too, so that plain `swift test` can run thousands
+// of seeds (docs/decisions/0001). PARLEY_TRY turns that off, for a build that is ready sooner.
+// A package that depends on this one accepts such flags since tools version 6.2.
+let optimizesDebug = Context.environment["PARLEY_TRY"] == nil
+
+/// - Parameter inlines: Other modules may inline and specialize this module's functions. Without
+///   that, no edit of a function body recompiles another module.
+func optimized(inlines: Bool) -> [SwiftSetting] {
+    let flags = [inlines ? "-cross-module-optimization" : "-disable-cmo"]
+    let debug = optimizesDebug ? ["-O", "-wmo", "-num-threads", "2"] + flags : []
+    return [
+        .unsafeFlags(debug, .when(configuration: .debug)),
+        .unsafeFlags(flags, .when(configuration: .release)),
+    ]
+}
+
+// Tests check exclusive access to the variables of a class. In a node that would slow reads by 6 %.
+let unchecked: [SwiftSetting] = [
+    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
-// Tests look for overlapping access to the variables of a class; in a node that slows reads by 6 %.
-let plain: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .unsafeFlags(["-enforce-exclusivity=unchecked"], .when(configuration: .release)),
+
+/// The dependencies that are named in a list with spaces.
+func targets(_ names: String) -> [Target.Dependency] {
+    names.split(separator: " ").map { .target(name: String($0)) }
+}
+
+/// A module that uses only the standard library and other pure modules.
+func pure(_ name: String, _ folder: String, uses: String = "", inlines: Bool = true) -> Target {
+    .target(
+        name: name, dependencies: targets(uses), path: "Sources/\(folder)",
+        swiftSettings: optimized(inlines: inlines))
+}
+
+/// A module that may use C libraries and the operating system.
+func live(_ name: String, _ folder: String, uses: String) -> Target {
+    .target(
+        name: name, dependencies: targets(uses), path: "Sources/\(folder)", swiftSettings: unchecked
+    )
+}
+
+func program(_ name: String, uses: String, exclude: [String] = []) -> Target {
+    .executableTarget(
+        name: name, dependencies: targets(uses), path: "Sources/bins/\(name)", exclude: exclude,
+        swiftSettings: unchecked)
+}
+
+func tests(_ name: String, uses: String, exclude: [String] = []) -> Target {
+    .testTarget(
+        name: "\(name)Tests", dependencies: targets(uses), path: "Tests/\(name)", exclude: exclude)
+}
+
+/// A C library from a Debian package.
+func system(_ name: String, apt: String, pkgConfig: String? = nil) -> Target {
+    .systemLibrary(
+        name: name, path: "Sources/LiveNet/\(name)", pkgConfig: pkgConfig, providers: [.apt([apt])])
+}
+
+/// A small C or C++ module of our own.
+func c(_ name: String, _ path: String, uses: String = "", links: [String] = []) -> Target {
+    .target(
+        name: name, dependencies: targets(uses), path: path,
+        linkerSettings: links.map { .linkedLibrary($0) })
+}
+
+// docs/Architecture.md says what each module does.
+// swift-format-ignore
+let modules: [Target] = [
+    pure("ParleyKernel", "Protocols/Kernel"),
+    pure("ParleyRaft", "Protocols/Raft", uses: "ParleyKernel"),
+    pure("ParleyLog", "Protocols/Log", uses: "ParleyRaft"),
+    pure("ParleyWeb", "Protocols/Web", uses: "ParleyKernel"),
+    pure("ParleyXMLRPC", "Protocols/XMLRPC", uses: "ParleyKernel"),
+    pure("ParleyServiceKit", "Protocols/ServiceKit", uses: "ParleyKernel"),
+    pure("ParleyLocks", "Protocols/Locks", uses: "ParleyServiceKit", inlines: false),
+    pure("ParleyQueues", "Protocols/Queues", uses: "ParleyServiceKit", inlines: false),
+    pure("ParleyCache", "Protocols/Cache", uses: "ParleyServiceKit", inlines: false),
+    pure("ParleyChat", "Protocols/Chat", uses: "ParleyServiceKit"),
+    pure("ParleyImages", "Protocols/Images", uses: "ParleyServiceKit"),
+    pure("ParleyRegisters", "Protocols/Registers", uses: "ParleyServiceKit"),
+    pure("ParleyCore", "Protocols/Core", uses: "ParleyRaft ParleyXMLRPC ParleyChat ParleyImages ParleyRegisters"),
+    pure("ParleyChatAgent", "Protocols/ChatAgent", uses: "ParleyCore"),
+    pure("ParleyImageAgent", "Protocols/ImageAgent", uses: "ParleyCore"),
+    pure("ParleyNode", "Protocols/Node", uses: "ParleyLog ParleyChatAgent ParleyImageAgent ParleyLocks ParleyQueues ParleyCache"),
+    pure("ParleyEdge", "Protocols/Edge", uses: "ParleyNode ParleyWeb"),
+    pure("Protocols", "Protocols/Protocols", uses: "ParleyEdge"),
+
+    pure("SimCore", "SimNet/Core", uses: "ParleyLog"),
+    pure("SimRaft", "SimNet/Raft", uses: "SimCore"),
+    pure("SimExplore", "SimNet/Explore", uses: "SimRaft", inlines: false),
+    pure("SimKit", "SimNet/Kit", uses: "SimRaft ParleyNode"),
+    pure("SimClients", "SimNet/Clients", uses: "SimKit"),
+    pure("SimServices", "SimNet/Services", uses: "SimKit", inlines: false),
+    pure("SimModels", "SimNet/Models", uses: "SimKit", inlines: false),
+    pure("SimWorld", "SimNet/World", uses: "SimClients SimServices SimModels Protocols"),
+    pure("SimNet", "SimNet/SimNet", uses: "SimWorld SimExplore"),
+
+    live("LiveCodecs", "LiveNet/Codecs", uses: "ParleyWeb CJSON COpenSSL CZlib"),
+    live("LiveCore", "LiveNet/Core", uses: "LiveCodecs ParleyLog CUV"),
+    live("EdgeCodecs", "LiveNet/Edge", uses: "LiveCodecs Protocols CExpat"),
+    live("LiveNet", "LiveNet/Server", uses: "LiveCore EdgeCodecs CRedis CCurl CPage"),
+    live("SimCodecs", "LiveNet/SimCodecs", uses: "SimNet EdgeCodecs"),
+
+    live("Console", "bins/Console", uses: "ParleyKernel CBuild"),
+    live("TerminalClient", "bins/parley/Terminal", uses: "EdgeCodecs"),
+    program("parley", uses: "LiveNet TerminalClient Console CNcurses", exclude: ["Terminal"]),
+    program("parley-node", uses: "LiveNet Console"),
+    program("parley-sim", uses: "SimCodecs Console CReport"),
+    program("parley-bench", uses: "SimNet LiveNet Console"),
+
+    tests("Simulation", uses: "SimCodecs CReport", exclude: ["Scenarios", "Steps"]),
+    tests("Terminal", uses: "TerminalClient"),
+    tests("Integration", uses: "parley-bench", exclude: ["peers"]),
+
+    system("CUV", apt: "libuv1-dev", pkgConfig: "libuv"),
+    system("COpenSSL", apt: "libssl-dev", pkgConfig: "openssl"),
+    system("CExpat", apt: "libexpat1-dev", pkgConfig: "expat"),
+    system("CZlib", apt: "zlib1g-dev", pkgConfig: "zlib"),
+    system("CRedis", apt: "libhiredis-dev"),
+    system("CCurl", apt: "libcurl4-openssl-dev"),
+    c("CJSON", "Sources/LiveNet/CJSON", links: ["simdjson"]),
+    c("CNcurses", "Sources/LiveNet/CNcurses", links: ["ncursesw", "tinfo"]),
+    // The console and the JavaScript library, which browsers get from a node.
+    c("CPage", "Sources/LiveNet/CPage"),
+    // The page that shows a run of the simulator.
+    .target(name: "CReport", path: "Sources/bins/CReport", exclude: ["report.html"]),
+    // The commit for --version.
+    .plugin(name: "WriteCommit", capability: .buildTool()),
+    .target(name: "CCommit", path: "Sources/bins/CCommit", plugins: ["WriteCommit"]),
+    c("CBuild", "Sources/bins/CBuild", uses: "CCommit"),
+
+    // The client library. clients/swift/Package.swift declares it too, for its own archive.
+    c("CParleyClient", "clients/swift/Sources/CParleyClient", links: ["curl"]),
+    .target(name: "ParleyClient", dependencies: ["CParleyClient"], path: "clients/swift/Sources/ParleyClient"),
 ]
 
 let package = Package(
     name: "parley",
-    products: [
-        .library(name: "Protocols", targets: ["Protocols"]),
-        .library(name: "SimNet", targets: ["SimNet"]),
-        .library(name: "ParleyClient", targets: ["ParleyClient"]),
-        .executable(name: "parley", targets: ["parley"]),
-        .executable(name: "parley-node", targets: ["parley-node"]),
-        .executable(name: "parley-sim", targets: ["parley-sim"]),
-        .executable(name: "parley-bench", targets: ["parley-bench"]),
-    ],
-    targets: [
-        // Pure: values in, values out, the standard library alone.
-        .target(name: "Protocols", swiftSettings: pure),
-        .target(name: "SimNet", dependencies: ["Protocols"], swiftSettings: pure),
-
-        // The real world: C libraries, codecs backed by them, and the libuv driver.
-        .systemLibrary(
-            name: "CUV", path: "Sources/LiveNet/CUV", pkgConfig: "libuv",
-            providers: [.apt(["libuv1-dev"])]),
-        .systemLibrary(
-            name: "COpenSSL", path: "Sources/LiveNet/COpenSSL", pkgConfig: "openssl",
-            providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(
-            name: "CExpat", path: "Sources/LiveNet/CExpat", pkgConfig: "expat",
-            providers: [.apt(["libexpat1-dev"])]),
-        .target(
-            name: "CJSON", path: "Sources/LiveNet/CJSON",
-            linkerSettings: [.linkedLibrary("simdjson")]),
-        .systemLibrary(
-            name: "CZlib", path: "Sources/LiveNet/CZlib", pkgConfig: "zlib",
-            providers: [.apt(["zlib1g-dev"])]),
-        .systemLibrary(
-            name: "CRedis", path: "Sources/LiveNet/CRedis",
-            providers: [.apt(["libhiredis-dev"])]),
-        .systemLibrary(
-            name: "CCurl", path: "Sources/LiveNet/CCurl",
-            providers: [.apt(["libcurl4-openssl-dev"])]),
-        .target(
-            name: "EdgeCodecs",
-            dependencies: ["Protocols", "CJSON", "COpenSSL", "CZlib", "CExpat"],
-            path: "Sources/LiveNet/Codecs", swiftSettings: plain),
-        .target(
-            name: "CNcurses", path: "Sources/LiveNet/CNcurses",
-            linkerSettings: [.linkedLibrary("ncursesw"), .linkedLibrary("tinfo")]),
-        // The console and the JavaScript library, which browsers get from a node.
-        .target(name: "CPage", path: "Sources/LiveNet/CPage"),
-        .target(
-            name: "LiveNet",
-            dependencies: ["Protocols", "EdgeCodecs", "CUV", "CRedis", "CCurl", "CPage"],
-            path: "Sources/LiveNet",
-            exclude: [
-                "CUV", "COpenSSL", "CZlib", "CExpat", "CJSON", "CRedis", "CPage", "CNcurses",
-                "CCurl", "Codecs", "SimCodecs",
-            ],
-            swiftSettings: plain),
-
-        // Hands the chat codec to the simulated world, which imports no library of its own.
-        .target(
-            name: "SimCodecs", dependencies: ["Protocols", "SimNet", "EdgeCodecs"],
-            path: "Sources/LiveNet/SimCodecs",
-            swiftSettings: plain),
-
-        // What `parley chat` decides and shows; the program itself reads keys and puts cells.
-        .target(
-            name: "TerminalClient", dependencies: ["Protocols", "EdgeCodecs"],
-            path: "Sources/bins/parley/Terminal",
-            swiftSettings: plain),
-
-        // The client library. clients/swift/Package.swift has the same, for its archive.
-        .target(
-            name: "CParleyClient", path: "clients/swift/Sources/CParleyClient",
-            linkerSettings: [.linkedLibrary("curl")]),
-        .target(
-            name: "ParleyClient", dependencies: ["CParleyClient"],
-            path: "clients/swift/Sources/ParleyClient"),
-
-        // What --version says.
-        .plugin(name: "WriteCommit", capability: .buildTool()),
-        .target(name: "CCommit", path: "Sources/bins/CCommit", plugins: ["WriteCommit"]),
-        .target(name: "CBuild", dependencies: ["CCommit"], path: "Sources/bins/CBuild"),
-
-        // What all programs share: arguments, help, exit codes, output.
-        .target(
-            name: "Console", dependencies: ["Protocols", "CBuild"], path: "Sources/bins/Console",
-            swiftSettings: plain),
-
-        // The page that shows a run of the simulator.
-        .target(
-            name: "CReport", path: "Sources/bins/CReport", exclude: ["report.html"]),
-
-        .executableTarget(
-            name: "parley",
-            dependencies: [
-                "Protocols", "LiveNet", "EdgeCodecs", "TerminalClient", "CNcurses", "Console",
-            ],
-            path: "Sources/bins/parley", exclude: ["Terminal"], swiftSettings: plain),
-        .executableTarget(
-            name: "parley-node", dependencies: ["Protocols", "LiveNet", "EdgeCodecs", "Console"],
-            path: "Sources/bins/parley-node", swiftSettings: plain),
-        .executableTarget(
-            name: "parley-sim",
-            dependencies: ["Protocols", "SimNet", "SimCodecs", "Console", "CReport"],
-            path: "Sources/bins/parley-sim", swiftSettings: plain,
-            // The runtime's retain and release are called directly: 4% faster.
-            linkerSettings: [
-                .unsafeFlags(["-static-stdlib"], .when(configuration: .release))
-            ]),
-        .executableTarget(
-            name: "parley-bench",
-            dependencies: ["Protocols", "SimNet", "LiveNet", "EdgeCodecs", "Console"],
-            path: "Sources/bins/parley-bench", swiftSettings: plain),
-
-        .testTarget(
-            name: "SimulationTests",
-            dependencies: ["Protocols", "SimNet", "SimCodecs", "EdgeCodecs", "CReport"],
-            path: "Tests/Simulation", exclude: ["Scenarios", "Steps"], swiftSettings: plain),
-        .testTarget(
-            name: "TerminalTests", dependencies: ["Protocols", "TerminalClient"],
-            path: "Tests/Terminal", swiftSettings: plain),
-        .testTarget(
-            name: "IntegrationTests",
-            dependencies: [
-                "Protocols", "SimNet", "LiveNet", "EdgeCodecs", "Console", "parley-bench",
-            ],
-            path: "Tests/Integration", exclude: ["peers"], swiftSettings: plain),
-    ],
+    products: ["Protocols", "SimNet", "ParleyClient"].map { .library(name: $0, targets: [$0]) }
+        + ["parley", "parley-node", "parley-sim", "parley-bench"].map {
+            .executable(name: $0, targets: [$0])
+        },
+    targets: modules,
     cxxLanguageStandard: .cxx17
 )

@@ -96,25 +96,32 @@ use_tools() {
     PATH=$tools/bin:$PATH
 }
 
+programs=(parley-node parley parley-sim parley-bench)
+
+# build_release [PROGRAM...]: builds programs with optimization; by default all, which keeps more cores
+# busy than one after the other. They include the Swift runtime, so they run where no Swift is.
 build_release() {
-    local product
-    for product in "$@"; do
+    local product build=(swift build -c release --static-swift-stdlib)
+    for product in "${programs[@]}"; do
         # A link stands for a program of build_quickly.
-        [[ ! -L $release/$product ]] || rm "$release/$product"
-        if [[ -x $release/$product ]]; then
-            say "Building $product (optimised)"
-        else
-            say "Building $product (optimised; the first time takes some minutes)"
-        fi
-        # With the Swift runtime inside, so that they run where no Swift is.
-        swift build -c release --static-swift-stdlib --product "$product" </dev/null
+        [[ -L $release/$product && " ${*:-$product} " == *" $product "* ]] && rm "$release/$product"
     done
+    say "Building ${*:-${programs[*]}} (optimized; the first time takes some minutes)"
+    (($#)) || "${build[@]}" </dev/null
+    for product in "$@"; do "${build[@]}" --product "$product" </dev/null; done
 }
 
 is_optimised() { [[ -x $release/$1 && ! -L $release/$1 ]]; }
 
-# For the first start: without the optimiser, which takes most of the time and keeps one core busy only. Links
-# among the optimised programs lead to these, so that each program has one path.
+# Builds one program into $quick. That takes a fraction of the time, but the program is slow.
+build_unoptimized() {
+    say "Building $1 (not optimized; the first time takes a minute or two)"
+    PARLEY_TRY=1 swift build --scratch-path .build-quick -debug-info-format none \
+        --disable-index-store --product "$1" </dev/null
+}
+
+# For the first start: builds the programs that have no optimized version yet. Links among the optimized
+# programs lead to these, so that each program has one path.
 build_quickly() {
     local product directory
     directory=$(swift build -c release --show-bin-path)
@@ -122,13 +129,12 @@ build_quickly() {
     [[ -e $release ]] || ln -sfrn "$directory" "$release"
     for product in "$@"; do
         is_optimised "$product" && continue
-        say "Building $product (not optimised; the first time takes a minute or two)"
-        PARLEY_TRY=1 swift build --scratch-path .build-quick -debug-info-format none \
-            --disable-index-store --product "$product" </dev/null
-        ln -sfr ".build-quick/debug/$product" "$directory"
+        build_unoptimized "$product"
+        ln -sfr "$quick/$product" "$directory"
     done
 }
 
+quick=$root/.build-quick/debug
 # Where optimised programs are; a link of the build system's own.
 release=$root/.build/release
 

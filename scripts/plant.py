@@ -13,26 +13,13 @@ Tests/Planted/README.md describes the form of the bugs' files.
 
 import itertools
 import pathlib
-import subprocess
 import sys
 from collections.abc import Iterable
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-COPIED = [
-    "Sources/Protocols",
-    "Sources/SimNet",
-    "Sources/LiveNet/SimCodecs",
-    "Sources/LiveNet/Codecs",
-    "Sources/LiveNet/CJSON",
-    "Sources/LiveNet/COpenSSL",
-    "Sources/LiveNet/CZlib",
-    "Sources/LiveNet/CExpat",
-    "Sources/bins/CBuild",
-    "Sources/bins/CCommit",
-    "Sources/bins/CReport",
-    "Sources/bins/Console",
-    "Sources/bins/parley-sim",
-]
+COPIED = ["Sources", "Plugins"]
+# Package.swift names these too, but the simulator is not built from them.
+LINKED = ["Tests", "clients", "scripts"]
 FIELDS = {"number", "title", "expect", "note", "mix", "explore", "branch"}
 
 
@@ -159,61 +146,10 @@ enum Plant {
 }
 """
 
-PACKAGE = """\
-// swift-tools-version: 6.2
-import PackageDescription
-
-// The simulator alone, with planted bugs. Written by scripts/plant.py.
-let optimised: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .unsafeFlags(
-        ["-cross-module-optimization", "-num-threads", "2"], .when(configuration: .release)),
-]
-
-let package = Package(
-    name: "planted",
-    targets: [
-        .target(name: "Protocols", swiftSettings: optimised),
-        .target(name: "SimNet", dependencies: ["Protocols"], swiftSettings: optimised),
-        .systemLibrary(
-            name: "COpenSSL", path: "Sources/LiveNet/COpenSSL", pkgConfig: "libcrypto",
-            providers: [.apt(["libssl-dev"])]),
-        .systemLibrary(
-            name: "CZlib", path: "Sources/LiveNet/CZlib", pkgConfig: "zlib",
-            providers: [.apt(["zlib1g-dev"])]),
-        .systemLibrary(
-            name: "CExpat", path: "Sources/LiveNet/CExpat", pkgConfig: "expat",
-            providers: [.apt(["libexpat1-dev"])]),
-        .target(
-            name: "CJSON", path: "Sources/LiveNet/CJSON",
-            linkerSettings: [.linkedLibrary("simdjson")]),
-        .target(
-            name: "EdgeCodecs",
-            dependencies: ["Protocols", "CJSON", "COpenSSL", "CZlib", "CExpat"],
-            path: "Sources/LiveNet/Codecs"),
-        .target(
-            name: "SimCodecs", dependencies: ["Protocols", "SimNet", "EdgeCodecs"],
-            path: "Sources/LiveNet/SimCodecs"),
-        .target(name: "CCommit", path: "Sources/bins/CCommit"),
-        .target(name: "CBuild", dependencies: ["CCommit"], path: "Sources/bins/CBuild"),
-        .target(
-            name: "Console", dependencies: ["Protocols", "CBuild"], path: "Sources/bins/Console"),
-        .target(name: "CReport", path: "Sources/bins/CReport", exclude: ["report.html"]),
-        .executableTarget(
-            name: "parley-sim",
-            dependencies: ["Protocols", "SimNet", "SimCodecs", "Console", "CReport"],
-            path: "Sources/bins/parley-sim"),
-    ],
-    cxxLanguageStandard: .cxx17
-)
-"""
-
 
 def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
     """Writes the planted package; files that did not change keep their time, for the build."""
     wanted: dict[str, str | bytes] = {**planted_sources(bugs)}
-    header = ROOT / "Sources/bins/CCommit/commit.h"
-    subprocess.run([ROOT / "scripts/write-commit", header], check=True)
     for part in COPIED:
         for path in sorted((ROOT / part).rglob("*")):
             if path.is_file():
@@ -227,9 +163,9 @@ def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
         )
         for bug in bugs
     )
-    wanted["Sources/Protocols/Planted.swift"] = PLANTED
+    wanted["Sources/Protocols/Kernel/Planted.swift"] = PLANTED
     wanted["Sources/bins/parley-sim/Plant.swift"] = PLANT % rows
-    wanted["Package.swift"] = PACKAGE
+    wanted["Package.swift"] = (ROOT / "Package.swift").read_bytes()
     sources = folder / "Sources"
     if sources.exists():
         for path in sorted(sources.rglob("*"), reverse=True):
@@ -244,6 +180,9 @@ def copy(bugs: list[Bug], folder: pathlib.Path) -> None:
         if not path.exists() or path.read_bytes() != data:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_bytes(data)
+    for name in LINKED:
+        (folder / name).unlink(missing_ok=True)
+        (folder / name).symlink_to(ROOT / name)
 
 
 # The least widths of columns whose cells are longer than their heads.
@@ -304,7 +243,7 @@ def main(arguments: list[str]) -> int:
         else:
             print(__doc__, file=sys.stderr)
             return 2
-    except (Misfit, OSError, ValueError, subprocess.SubprocessError) as error:
+    except (Misfit, OSError, ValueError) as error:
         print(f"plant: {error}", file=sys.stderr)
         return 1
     return 0

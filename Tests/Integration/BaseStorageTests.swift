@@ -2,6 +2,7 @@ import Glibc
 import Protocols
 import Testing
 
+@testable import LiveCore
 @testable import LiveNet
 
 @Suite("storage")

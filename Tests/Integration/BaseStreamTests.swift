@@ -1,8 +1,10 @@
 import EdgeCodecs
 import Glibc
-@testable import LiveNet
+import LiveNet
 import Protocols
 import Testing
+
+@testable import LiveCore
 
 @Suite("loop and streams")
 struct BaseStreamTests {

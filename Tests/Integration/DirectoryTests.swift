@@ -1,8 +1,7 @@
 import Glibc
 import LiveNet
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// `Tests/Directories` has data directories of all formats so far, written by the programs of their time.
 /// `1.tgz` has those of the members of a cluster of version 1. CONTRIBUTING says how to add one.
@@ -104,7 +103,7 @@ extension Live {
     private func state(_ durable: DurableState, _ more: ArraySlice<Entry>) throws -> ReplicatedState
     {
         let opened = try FirstVersion.open(durable)
-        var state = try NodeCore.state(of: opened, configuration(1))
+        var state = try NodeCore.state(of: opened, Services.empty, configuration(1))
         var effects: [StateEffect] = []
         for entry in opened.entries + more { state.apply(entry, into: &effects) }
         #expect(state.clusterVersion == FirstVersion.number)

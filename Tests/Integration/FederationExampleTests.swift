@@ -1,9 +1,8 @@
 import EdgeCodecs
 import Foundation
 import Glibc
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// Reads JSON as an XML-RPC value. The members of objects are sorted by name.
 private struct JSONAsRPC: Decodable {

@@ -1,8 +1,8 @@
 import EdgeCodecs
+import Protocols
 import Testing
 
 @testable import LiveNet
-@testable import Protocols
 
 /// An XML-RPC server on the test's loop, which behaves as the test demands.
 final class TestPeer {

@@ -1,8 +1,7 @@
 import Foundation
 import Glibc
+import Protocols
 import Testing
-
-@testable import Protocols
 
 extension Live {
     @Suite("XML-RPC with programs of other makers")

@@ -18,12 +18,15 @@ extension Live {
         @Test("a program that was written for an earlier commit compiles and works")
         func programs() throws {
             let programs = package + "/Tests/Promises/Programs"
+            let manifest = try String(contentsOfFile: package + "/Package.swift", encoding: .utf8)
+            let objects = manifest.matches(of: /\n    pure\("(\w+)"/).map { "\($0.1).build/*.o" }
+                .joined(separator: " ")
             let directory = TemporaryDirectory()
             for commit in names(in: programs, prefix: "") {
                 let (end, output) = try run(
                     """
                     swiftc -swift-version 6 -I Modules -o '\(directory.path)/program' \
-                    '\(programs)/\(commit)'/*.swift Protocols.build/*.o SimNet.build/*.o &&
+                    '\(programs)/\(commit)'/*.swift \(objects) &&
                     '\(directory.path)/program'
                     """)
                 #expect(end == .exited(0), "written for \(commit): \(output)")

@@ -1,6 +1,8 @@
-@testable import EdgeCodecs
+import EdgeCodecs
 import Protocols
 import Testing
+
+@testable import LiveCodecs
 
 /// Members that both offer TLS, and those that meet an earlier build.
 extension SecureChannelTests {

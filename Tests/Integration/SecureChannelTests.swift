@@ -1,4 +1,4 @@
-@testable import EdgeCodecs
+import EdgeCodecs
 import Protocols
 import Testing
 

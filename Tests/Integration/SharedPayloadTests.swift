@@ -1,6 +1,7 @@
+import LiveNet
 import Testing
 
-@testable import LiveNet
+@testable import LiveCore
 
 @Suite("payloads that streams share")
 struct SharedPayloadTests {

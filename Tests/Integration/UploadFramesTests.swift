@@ -1,7 +1,6 @@
+import EdgeCodecs
 import Protocols
 import Testing
-
-@testable import EdgeCodecs
 
 @Suite("Frames of clients that send images")
 struct UploadFramesTests {

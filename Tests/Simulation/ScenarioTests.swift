@@ -1,8 +1,10 @@
 import Foundation
 import Protocols
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
+
+@testable import SimWorld
 
 extension ScenarioRun {
     /// The story as it is stored: only with the times that the scenario names, and with one line

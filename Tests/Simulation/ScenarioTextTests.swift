@@ -1,5 +1,5 @@
 import Protocols
-@testable import SimNet
+import SimNet
 import Testing
 
 /// The form of scenarios: a printed scenario can be read again, and errors name their line.

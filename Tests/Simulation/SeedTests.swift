@@ -1,6 +1,6 @@
 import Protocols
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
 
 /// Runs every seed of a range, one after the other.

@@ -1,8 +1,7 @@
 import Foundation
 import Protocols
+import SimNet
 import Testing
-
-@testable import SimNet
 
 /// Runs that are written step by step.
 @Suite struct StepsTests {

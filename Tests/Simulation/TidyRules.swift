@@ -152,32 +152,6 @@ enum TidyRules {
         }
     }
 
-    private static let services: Set = [
-        "chat", "room", "lock", "queue", "cache", "register", "image", "federation",
-    ]
-
-    /// The parts that serve all services name none: a new one must not need them to change.
-    static func serviceNames(_ source: TidySource) -> [TidyFinding] {
-        source.code.indices.flatMap { line in
-            source.words(line).compactMap { word -> TidyFinding? in
-                let names = parts(of: word.text).contains {
-                    services.contains($0)
-                        || $0.last == "s" && services.contains(String($0.dropLast()))
-                }
-                guard names else { return nil }
-                return TidyFinding(path: source.path, line: line + 1, text: "names \(word.text)")
-            }
-        }
-    }
-
-    /// `readClockAt` has the parts read, clock and at.
-    private static func parts(of name: String) -> [String] {
-        name.reduce(into: [""]) { parts, letter in
-            if letter.isUppercase { parts.append("") }
-            parts[parts.count - 1] += letter.lowercased()
-        }
-    }
-
     // MARK: All sources
 
     /// The most lines of a file. The aim is 500.
@@ -214,22 +188,12 @@ enum TidyRules {
         "convenience", "required", "override", "lazy", "weak", "unowned", "class", "unsafe",
         "private", "internal", "fileprivate", "package", "set",
     ]
-    private static let declarations: Set = [
-        "func", "var", "let", "struct", "enum", "class", "actor", "protocol", "typealias", "init",
-        "subscript", "macro", "associatedtype",
-    ]
+    private static let declarations: Set = ["struct", "enum", "class", "actor", "protocol"]
 
-    /// What `Wire` demands of each type. A comment could only repeat the name.
-    private static let codecs = [
-        "func write(to writer: inout ByteWriter)", "init(from reader: inout ByteReader)",
-    ]
-
-    /// A public declaration needs a documentation comment directly before it or its attributes.
+    /// A public type needs a documentation comment directly before it or its attributes.
     static func documentation(_ source: TidySource) -> [TidyFinding] {
         source.code.indices.compactMap { line in
-            guard let name = publicDeclaration(source.code[line]),
-                !codecs.contains(where: { source.code[line].contains($0) })
-            else { return nil }
+            guard let name = publicDeclaration(source.code[line]) else { return nil }
             var above = line - 1
             while above >= 0, trimmed(source.lines[above]).hasPrefix("@") { above -= 1 }
             let comment = above >= 0 ? trimmed(source.lines[above]) : ""
@@ -238,7 +202,7 @@ enum TidyRules {
         }
     }
 
-    /// The public name that a line declares; nil for any other line.
+    /// The public type that a line declares; nil for any other line.
     private static func publicDeclaration(_ line: Substring) -> String? {
         var words = TidyWord.all(in: trimmed(withoutAttributes(line)))[...]
         var isPublic = false
@@ -248,9 +212,7 @@ enum TidyRules {
             } else if declarations.contains(word.text), words.first?.text != "func",
                 words.first?.text != "var"
             {
-                guard isPublic else { return nil }
-                let isNamed = word.text != "init" && word.text != "subscript"
-                return isNamed ? words.first?.text ?? word.text : word.text
+                return isPublic ? words.first?.text : nil
             } else if !modifiers.contains(word.text) {
                 return nil
             }

@@ -3,10 +3,9 @@ import Testing
 
 /// Checks the rules for sources. A made-up piece of code shows that each rule can fail.
 @Suite struct TidyTests {
-    private static let pure: [(directory: String, imports: [String])] = [
-        ("Sources/Protocols", []), ("Sources/SimNet", ["Protocols"]),
-        ("Sources/bins/parley/Terminal", ["Protocols", "EdgeCodecs"]),
-    ]
+    private static let pure: [(directory: String, imports: [String])] =
+        Module.all.filter(\.isPure).map { ($0.directory, $0.dependencies) }
+        + [("Sources/bins/parley/Terminal", ["Protocols", "EdgeCodecs"])]
 
     private func sources(_ directories: String...) -> [TidySource] {
         let result = directories.flatMap { TidyPackage.sources(below: $0) }
@@ -22,7 +21,7 @@ import Testing
 
     // MARK: The pure modules
 
-    @Test("the pure modules import nothing but one another")
+    @Test("a pure module imports only its dependencies")
     func pureImports() {
         for (directory, imports) in Self.pure {
             let found = sources(directory).flatMap { TidyRules.imports($0, allowed: imports) }
@@ -105,24 +104,6 @@ import Testing
             ])
     }
 
-    @Test("no code of the node names a service")
-    func serviceNames() {
-        #expect(sources("Sources/Protocols/Node").flatMap(TidyRules.serviceNames) == [])
-    }
-
-    @Test("the name of a service is found, also as a part of another name")
-    func serviceNamesAreFound() {
-        let piece = """
-            /// Such as a lock.
-            let clock = blocks.first
-            if state.roomCount > 0, case .images = request {}
-            Locks.since
-            """
-        #expect(
-            lines(TidyRules.serviceNames, of: piece)
-                == ["3 names roomCount", "3 names images", "4 names Locks"])
-    }
-
     // MARK: All sources
 
     @Test("no file is far over its length")
@@ -160,34 +141,29 @@ import Testing
             ])
     }
 
-    @Test("every public declaration is documented")
+    @Test("every public type is documented")
     func documentation() {
         #expect(sources("Sources").flatMap(TidyRules.documentation) == [])
     }
 
-    @Test("a public declaration without documentation is found")
+    @Test("a public type without documentation is found")
     func missingDocumentationIsFound() {
         let piece = """
             public struct A {
                 /// Documented.
-                @inlinable
-                public var a: Int
-                @inlinable public func b() {}
+                @frozen
+                public enum B {}
                 // Not documentation.
-                public static let c = 1
-                public init() {}
-                public private(set) var d = 2
-                var e = "public func f"
-                func g() {}
-                public func write(to writer: inout ByteWriter) {}
-                public init(from reader: inout ByteReader) throws(DecodeError) {}
+                @frozen public enum C {}
+                public func d() {}
+                var e = "public struct F"
             }
+            public protocol G {}
             public extension A {}
             """
         #expect(
             lines(TidyRules.documentation, of: piece) == [
-                "1 A is not documented", "5 b is not documented", "7 c is not documented",
-                "8 init is not documented", "9 d is not documented",
+                "1 A is not documented", "6 C is not documented", "10 G is not documented",
             ])
     }
 

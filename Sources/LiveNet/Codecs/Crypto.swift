@@ -1,14 +1,13 @@
 import COpenSSL
 import Glibc
-import Protocols
 
 /// The algorithms, looked up in libcrypto once; a look-up costs more than sealing a small frame.
-enum Algorithms {
+package enum Algorithms {
     /// AES with a 256-bit key in Galois/counter mode (NIST SP 800-38D).
     nonisolated(unsafe) static let aes256gcm: OpaquePointer = found(
         EVP_CIPHER_fetch(nil, "AES-256-GCM", nil), "AES-256-GCM")
     /// SHA-256 (FIPS 180-4).
-    nonisolated(unsafe) static let sha256: OpaquePointer = found(
+    package nonisolated(unsafe) static let sha256: OpaquePointer = found(
         EVP_MD_fetch(nil, "SHA2-256", nil), "SHA2-256")
     /// HKDF (RFC 5869).
     nonisolated(unsafe) static let hkdf: OpaquePointer = found(
@@ -21,14 +20,14 @@ enum Algorithms {
 }
 
 /// AES-256-GCM under one key, for one message after the other (NIST SP 800-38D).
-final class MessageCipher {
-    static let tagLength = 16
+package final class MessageCipher {
+    package static let tagLength = 16
 
     private let context: OpaquePointer
     let seals: Bool
     private var isGood = true
 
-    init(key: [UInt8], seals: Bool) {
+    package init(key: [UInt8], seals: Bool) {
         precondition(key.count == 32)
         guard let context = EVP_CIPHER_CTX_new() else { preconditionFailure("no memory") }
         self.context = context
@@ -41,13 +40,15 @@ final class MessageCipher {
     deinit { EVP_CIPHER_CTX_free(context) }
 
     /// Begins a message. Never use a nonce (12 bytes) for two messages under the same key.
-    func begin(nonce: UnsafePointer<UInt8>) {
+    package func begin(nonce: UnsafePointer<UInt8>) {
         isGood = EVP_CipherInit_ex2(context, nil, nil, nonce, -1, nil) == 1
     }
 
     /// Encrypts or decrypts the next bytes, perhaps in place; without an output they are only
     /// authenticated.
-    func update(_ bytes: UnsafePointer<UInt8>, _ count: Int, to out: UnsafeMutablePointer<UInt8>?) {
+    package func update(
+        _ bytes: UnsafePointer<UInt8>, _ count: Int, to out: UnsafeMutablePointer<UInt8>?
+    ) {
         guard count > 0 else { return }
         var written: Int32 = 0
         isGood = isGood && EVP_CipherUpdate(context, out, &written, bytes, Int32(count)) == 1
@@ -55,7 +56,7 @@ final class MessageCipher {
 
     /// Ends a message. When sealing, it writes the tag. When opening, it checks the tag and returns false
     /// if the message is not the one that was sealed.
-    func end(tag: UnsafeMutableRawPointer) -> Bool {
+    package func end(tag: UnsafeMutableRawPointer) -> Bool {
         func pass(_ control: Int32) -> Bool {
             EVP_CIPHER_CTX_ctrl(context, control, Int32(Self.tagLength), tag) == 1
         }
@@ -88,7 +89,7 @@ public func sha256(_ parts: [UInt8]...) -> [UInt8] {
 }
 
 /// `length` bytes of key material by HKDF-SHA256 (RFC 5869), extract and expand.
-func hkdfSHA256(key: [UInt8], salt: [UInt8], info: [UInt8], length: Int) -> [UInt8] {
+package func hkdfSHA256(key: [UInt8], salt: [UInt8], info: [UInt8], length: Int) -> [UInt8] {
     var derived = [UInt8](repeating: 0, count: length)
     let status = parley_hkdf_sha256(
         Algorithms.hkdf, key, key.count, salt, salt.count, info, info.count, &derived, length)

@@ -5,9 +5,9 @@
 /// what the request means, for example if it is a condition. Then the request is refused, because
 /// ignoring a condition would do harm. Other unknown names are ignored, and the answer lists them, so
 /// that programs may send fields that a node does not know.
-enum FieldNames {
+package enum FieldNames {
     /// The meaning of a name.
-    enum Meaning: Equatable {
+    package enum Meaning: Equatable {
         /// This one of the known names.
         case known(String)
         /// An unknown name that may be a condition, a time or a version, so that it must not be ignored.
@@ -59,7 +59,7 @@ enum FieldNames {
     ]
 
     /// What a name means to a route that knows these names.
-    static func meaning(of name: String, among known: [String]) -> Meaning {
+    package static func meaning(of name: String, among known: [String]) -> Meaning {
         if known.contains(name) { return .known(name) }
         let words = words(of: name)
         let plain = words.joined()
@@ -81,7 +81,7 @@ enum FieldNames {
     }
 
     /// The names as an answer lists them: at most 20, of at most 64 characters each.
-    static func shown(_ names: [String]) -> [String] {
+    package static func shown(_ names: [String]) -> [String] {
         names.prefix(20).map { String($0.prefix(64)) }
     }
 

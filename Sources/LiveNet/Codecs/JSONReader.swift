@@ -258,7 +258,7 @@ public final class JSONReader {
 
     /// What `body` makes of each element of the array at a path, as in `forEach`; `nil` when there is
     /// no array, or `body` returns nil for an element.
-    func map<Value>(
+    public func map<Value>(
         _ key: StaticString, _ inner: StaticString? = nil, _ body: () -> Value?
     ) -> [Value]? {
         var values: [Value] = []

@@ -3,17 +3,17 @@
 ///
 /// `JSONReader` decides what is accepted, and is faster; the scanner keeps what a parser loses: `1.10`
 /// stays `1.10`, and a number of thirty digits keeps them all.
-struct JSONScanner {
+package struct JSONScanner {
     /// What is wrong, in words that help the writer.
-    struct Fault: Error, Equatable { let text: String }
+    package struct Fault: Error, Equatable { package let text: String }
 
     /// A member of an object.
-    struct Member {
-        let name: String
-        let value: Range<Int>
+    package struct Member {
+        package let name: String
+        package let value: Range<Int>
     }
 
-    let text: [UInt8]
+    package let text: [UInt8]
     /// The next byte.
     private(set) var place: Int
     /// The positions of numbers that are too large for the parser, in order.
@@ -22,7 +22,7 @@ struct JSONScanner {
     /// Deeper texts are refused by the reader.
     private static let deepest = 64
 
-    init(_ text: [UInt8], at place: Int = 0) {
+    package init(_ text: [UInt8], at place: Int = 0) {
         self.text = text
         self.place = place
     }
@@ -30,7 +30,7 @@ struct JSONScanner {
     // MARK: Values
 
     /// The position of the value that is the whole text. Throws if anything follows it.
-    mutating func wholeValue() throws(Fault) -> Range<Int> {
+    package mutating func wholeValue() throws(Fault) -> Range<Int> {
         let value = try nextValue()
         skipSpace()
         guard place == text.count else {
@@ -40,7 +40,7 @@ struct JSONScanner {
     }
 
     /// Skips the next value and returns its position.
-    mutating func nextValue(depth: Int = 0) throws(Fault) -> Range<Int> {
+    package mutating func nextValue(depth: Int = 0) throws(Fault) -> Range<Int> {
         skipSpace()
         let start = place
         guard depth < Self.deepest else { throw Fault(text: "it is nested too deeply") }
@@ -61,12 +61,12 @@ struct JSONScanner {
     }
 
     /// Moves to the next element of an array, or from the opening bracket to the first one. Returns false at the end.
-    mutating func nextElement(isFirst: Bool) throws(Fault) -> Bool {
+    package mutating func nextElement(isFirst: Bool) throws(Fault) -> Bool {
         try nextPart(isFirst: isFirst, before: UInt8(ascii: "]"))
     }
 
     /// The members of the object that comes next, in order; nil if something else comes.
-    mutating func members() throws(Fault) -> [Member]? {
+    package mutating func members() throws(Fault) -> [Member]? {
         skipSpace()
         guard next == UInt8(ascii: "{") else { return nil }
         let start = place
@@ -89,7 +89,7 @@ struct JSONScanner {
     }
 
     /// A value without white space between its parts.
-    func compact(_ value: Range<Int>) -> [UInt8] {
+    package func compact(_ value: Range<Int>) -> [UInt8] {
         var result: [UInt8] = []
         result.reserveCapacity(value.count)
         // The text between two spaces is copied in one piece.
@@ -112,7 +112,7 @@ struct JSONScanner {
     }
 
     /// True if nothing but space follows.
-    var isAtEnd: Bool { text[place...].allSatisfy(Self.isSpace) }
+    package var isAtEnd: Bool { text[place...].allSatisfy(Self.isSpace) }
 
     // MARK: Parts
 
@@ -277,7 +277,7 @@ struct JSONScanner {
     // MARK: Names
 
     /// The text of a string, which is given with its quotes.
-    static func string(_ quoted: ArraySlice<UInt8>) -> String {
+    package static func string(_ quoted: ArraySlice<UInt8>) -> String {
         guard quoted.contains(UInt8(ascii: "\\")) else {
             return String(decoding: quoted.dropFirst().dropLast(), as: UTF8.self)
         }

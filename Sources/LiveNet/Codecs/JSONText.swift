@@ -1,29 +1,28 @@
-import Protocols
-
 // Appends pieces of JSON text to a byte array. If a message has a fixed layout, its literal parts are
 // appended as they are, without a writer that keeps track of commas.
 extension [UInt8] {
     /// Appends literal text.
     @inline(__always)
-    mutating func text(_ literal: StaticString) {
+    public mutating func text(_ literal: StaticString) {
         literal.withUTF8Buffer { append(contentsOf: $0) }
     }
 
     /// Appends literal text and the value behind it.
     @inline(__always)
-    mutating func text(_ literal: StaticString, _ value: some JSONValue) {
+    public mutating func text(_ literal: StaticString, _ value: some JSONValue) {
         text(literal)
         value.appendJSON(to: &self)
     }
 
     /// Appends literal text and the value behind it, or nothing if there is no value.
     @inline(__always)
-    mutating func text(_ literal: StaticString, ifAny value: (some JSONValue)?) {
+    public mutating func text(_ literal: StaticString, ifAny value: (some JSONValue)?) {
         if let value { text(literal, value) }
     }
 
     /// Appends a list in brackets.
-    mutating func list<Member>(_ members: [Member], _ body: (inout [UInt8], Member) -> Void) {
+    public mutating func list<Member>(_ members: [Member], _ body: (inout [UInt8], Member) -> Void)
+    {
         append(0x5B)
         for position in members.indices {
             if position > 0 { append(0x2C) }
@@ -106,7 +105,7 @@ extension String: JSONValue {
     }
 
     /// Itself; nil if it is empty.
-    var unlessEmpty: String? { isEmpty ? nil : self }
+    package var unlessEmpty: String? { isEmpty ? nil : self }
 }
 
 extension StaticString: JSONValue {
@@ -174,9 +173,4 @@ extension WallTime: JSONValue {
         CivilTime(self).append(to: &json)
         json.append(0x22)
     }
-}
-
-extension RoomAdmin: JSONValue {
-    /// Appends the name of the node or cluster that administers the room, with its quotes.
-    public func appendJSON(to json: inout [UInt8]) { description.appendJSON(to: &json) }
 }

@@ -1,5 +1,4 @@
 import CZlib
-import Protocols
 
 /// Deflates and inflates whole WebSocket messages (RFC 7692, 7.2), each on its own.
 ///

@@ -1,5 +1,3 @@
-import Protocols
-
 /// Reads tokens, keys and certificates that were copied from a terminal, a web page, JSON or YAML.
 public enum PastedText {
     /// Why a string is not a token. It never shows the string.
@@ -75,7 +73,7 @@ public enum PastedText {
     }
 
     /// The content of a file as a string. Comments around PEM blocks may be in any encoding.
-    static func decoded(_ bytes: [UInt8]) -> String {
+    package static func decoded(_ bytes: [UInt8]) -> String {
         (try? SavedText.read(bytes)) ?? SavedText.plain(String(decoding: bytes, as: UTF8.self))
     }
 

@@ -82,6 +82,6 @@ final class SealedFrames {
 }
 
 /// Appends four bytes, most significant first.
-func appendBigEndian(_ number: UInt32, to bytes: inout [UInt8]) {
+package func appendBigEndian(_ number: UInt32, to bytes: inout [UInt8]) {
     withUnsafeBytes(of: number.bigEndian) { bytes.append(contentsOf: $0) }
 }

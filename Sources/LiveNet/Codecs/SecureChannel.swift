@@ -1,5 +1,3 @@
-import Protocols
-
 /// Which side opened the connection.
 public enum SecureChannelRole: UInt8, Sendable {
     /// The side that connected.

@@ -1,5 +1,4 @@
 import COpenSSL
-import Protocols
 
 /// Why there is no encrypted connection.
 public struct TLSError: Error, Equatable, CustomStringConvertible {

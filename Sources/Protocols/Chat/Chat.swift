@@ -2,15 +2,12 @@
 ///
 /// `ChatAgent` makes the commands from the requests of clients, and tells the clients the news.
 public struct Chat: Service {
-    /// Tells clients what happens in their rooms, and speaks with other clusters.
-    public typealias Agent = ChatAgent
-
     /// The rooms of this cluster, and the mirrors of other clusters' rooms.
-    public internal(set) var rooms = Rooms()
+    public package(set) var rooms = Rooms()
     /// The clusters that this one is federated with.
-    public internal(set) var clusters = ForeignClusters()
+    public package(set) var clusters = ForeignClusters()
     /// The limits of histories; `nil` until a leader has set them.
-    public internal(set) var historyLimits: HistoryLimits?
+    public package(set) var historyLimits: HistoryLimits?
 
     /// The number in logs and snapshots.
     public static let number: UInt8 = 2
@@ -106,19 +103,12 @@ extension Applied {
     mutating func tell(_ news: ChatNews) { effects.append(.chat(news)) }
 }
 
-extension Operation {
-    /// A command to chat.
-    public static func chat(_ command: ChatCommand) -> Operation {
-        .service(ServiceMessage(Chat.self, "", command: command))
-    }
-}
-
 extension Outcome {
     /// An answer of chat.
     public static func chat(_ answer: ChatAnswer) -> Outcome { .answered(answer.encoded()) }
 
     /// The outcome of a command to chat.
-    var ofChat: Result<ChatAnswer, Refusal> {
+    package var ofChat: Result<ChatAnswer, Refusal> {
         switch self {
         case .answered(let bytes):
             guard let answer = try? ChatAnswer(decoding: bytes) else {
@@ -128,5 +118,15 @@ extension Outcome {
         case .refused(let refusal): return .failure(refusal)
         case .done, .sessionOpened, .waiting: preconditionFailure("chat does not answer \(self)")
         }
+    }
+}
+
+extension StateEffect {
+    public static func chat(_ news: ChatNews) -> StateEffect { .service(AnyServiceEvent(news)) }
+
+    /// Nil for an effect that is not chat's.
+    public var chatNews: ChatNews? {
+        guard case .service(let event) = self else { return nil }
+        return event.base as? ChatNews
     }
 }

@@ -141,6 +141,17 @@ public struct MemberEvent: Wire {
     public var reason = LeaveReason.requested
     /// When, for display.
     public var at: WallTime
+
+    package init(
+        kind: Kind, user: String, memberCount: Int, reason: LeaveReason = LeaveReason.requested,
+        at: WallTime
+    ) {
+        self.kind = kind
+        self.user = user
+        self.memberCount = memberCount
+        self.reason = reason
+        self.at = at
+    }
 }
 
 extension MemberEvent {
@@ -186,5 +197,5 @@ public struct ChatMessage: Wire {
 
 extension ConnectionID {
     /// Stands for the connection of a guest.
-    static let guest = ConnectionID(slot: 0, generation: 0)
+    package static let guest = ConnectionID(slot: 0, generation: 0)
 }

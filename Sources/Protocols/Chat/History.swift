@@ -99,7 +99,7 @@ public struct History: Equatable, Sendable {
         _ message: ChatMessage, stamp: ClusterTime, limits: StateLimits
     ) -> (sequence: UInt64, isTrimmed: Bool) {
         let size = History.size(of: message)
-        let limit = min(limits.historyBlockBytes, Snapshot.maximumChunk)
+        let limit = min(limits.historyBlockBytes, maximumSnapshotChunk)
         if let last = blocks.last, last.bytes.count + size <= limit,
             limits.historyAge == .zero || stamp - last.firstStamp <= limits.historyAge / 8
         {
@@ -153,7 +153,7 @@ public struct History: Equatable, Sendable {
     }
 
     /// Drops the blocks whose newest message is too old. Returns true if there were any.
-    mutating func expire(at stamp: ClusterTime, age: Interval) -> Bool {
+    package mutating func expire(at stamp: ClusterTime, age: Interval) -> Bool {
         var gone = 0
         while gone < blocks.count, stamp - blocks[gone].lastStamp >= age {
             count -= blocks[gone].count
@@ -185,7 +185,7 @@ public struct History: Equatable, Sendable {
     }
 
     /// The message of a number, if the history has it.
-    subscript(sequence: UInt64) -> ChatMessage? {
+    package subscript(sequence: UInt64) -> ChatMessage? {
         messages(from: sequence, limit: 1).first.flatMap { $0.sequence == sequence ? $0 : nil }
     }
 

@@ -9,6 +9,12 @@ public struct HistoryLimits: Equatable, Sendable {
     public var bytes: Int
     /// How long, in cluster time, a room keeps a message; zero for no limit.
     public var age: Interval
+
+    package init(count: Int, bytes: Int, age: Interval) {
+        self.count = count
+        self.bytes = bytes
+        self.age = age
+    }
 }
 
 extension HistoryLimits: Wire {

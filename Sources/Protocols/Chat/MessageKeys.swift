@@ -1,5 +1,5 @@
 /// A message with a `client_message_id`, which is `name` here.
-struct KeyedMessage: Equatable, Sendable {
+package struct KeyedMessage: Equatable, Sendable {
     let user: TextKey
     let name: TextKey
     let id: UniqueID
@@ -17,7 +17,7 @@ struct KeyedMessage: Equatable, Sendable {
 /// Keys expire in the order of their messages, so these are a queue. An index finds them by fingerprint, and
 /// the texts are compared. A client can forge equal fingerprints. So at most `twinLimit` keys share one, and
 /// the oldest of them is forgotten early. A client can do the same to its keys by sending many messages.
-struct MessageKeys: Sendable {
+package struct MessageKeys: Sendable {
     private var queue = MessageQueue()
     private var index = OrderedMap<IndexKey, Nothing>()
     /// An estimate of the memory in use.
@@ -47,14 +47,14 @@ struct MessageKeys: Sendable {
     var count: Int { index.count }
 
     /// The time of the oldest key.
-    var oldest: ClusterTime? { queue.first?.stamp }
+    package var oldest: ClusterTime? { queue.first?.stamp }
 
     /// The result of a search for a key.
-    struct Finding {
+    package struct Finding {
         /// The key's fingerprint.
         let fingerprint: UInt64
         /// The key's message, which may have expired.
-        var message: KeyedMessage?
+        package var message: KeyedMessage?
         /// How many keys have the fingerprint.
         var twins = 0
         /// The oldest of them.
@@ -62,7 +62,7 @@ struct MessageKeys: Sendable {
     }
 
     /// Looks for a key by its texts.
-    func find(user: TextKey, name: TextKey) -> Finding {
+    package func find(user: TextKey, name: TextKey) -> Finding {
         var finding = Finding(
             fingerprint: MessageKeys.fingerprint(user: user.text, name: name.text))
         let least = IndexKey(fingerprint: finding.fingerprint, sequence: 0)
@@ -93,7 +93,7 @@ struct MessageKeys: Sendable {
     }
 
     /// Forgets at most `limit` expired keys.
-    mutating func expire(at stamp: ClusterTime, life: Interval, limit: Int) {
+    package mutating func expire(at stamp: ClusterTime, life: Interval, limit: Int) {
         for _ in 0..<limit {
             guard let oldest = queue.first, stamp - oldest.stamp >= life else { return }
             remove(oldest)
@@ -132,7 +132,7 @@ struct MessageKeys: Sendable {
 
 extension MessageKeys: Equatable {
     /// True when both remember the same messages; the index follows from them.
-    static func == (a: MessageKeys, b: MessageKeys) -> Bool { a.queue == b.queue }
+    package static func == (a: MessageKeys, b: MessageKeys) -> Bool { a.queue == b.queue }
 }
 
 /// Messages by ascending sequence number: in at the end, mostly out at the front.

@@ -19,25 +19,25 @@ public struct Room: Equatable, Sendable {
     /// The number of connections through which each user is a member. `Rooms+Mirror` says what it means in a mirror.
     public internal(set) var members = OrderedMap<TextKey, Int>()
     /// The messages.
-    public internal(set) var history = History()
+    public package(set) var history = History()
     /// In a mirror: the host's newest message, as far as the host said. The mirror may not have it yet.
-    var lastAtHost: UInt64 = 0
+    package var lastAtHost: UInt64 = 0
     /// The undecided deletion.
-    public internal(set) var deletion: Deletion?
+    public package(set) var deletion: Deletion?
     /// In a mirror: the deletion for which this cluster has voted.
     public internal(set) var prepared: UniqueID?
     /// The caller that created it, if it had a token. Unlike `creator`, it names the issuer, too.
     var owner: String?
-    var keys = MessageKeys()
+    package var keys = MessageKeys()
     /// When to look for expired message keys.
-    var sweepAt: ClusterTime?
+    package var sweepAt: ClusterTime?
 
     static let roomBytes = 640
     static let memberBytes = 32
     /// In a mirror's members: the user left here, and the host has not reported it.
     static let leaving = -1
 
-    init(_ creation: RoomCreation, madeAt: LogIndex, host: ClusterName? = nil) {
+    package init(_ creation: RoomCreation, madeAt: LogIndex, host: ClusterName? = nil) {
         self.madeAt = madeAt
         self.host = host
         id = creation.id
@@ -58,7 +58,7 @@ public struct Room: Equatable, Sendable {
     }
 
     /// Its place in lists.
-    var position: RoomPosition { RoomPosition(madeAt, id) }
+    package var position: RoomPosition { RoomPosition(madeAt, id) }
 
     static func bytes(ofMember user: TextKey) -> Int { memberBytes + user.text.utf8.count }
 

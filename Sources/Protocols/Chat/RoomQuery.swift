@@ -40,33 +40,21 @@ public struct RoomQuery: Wire {
     }
 }
 
-extension ChatRequest {
-    /// The query of a request for rooms; nil for other requests.
-    public var roomQuery: RoomQuery? {
-        switch self {
-        case .listRooms: RoomQuery(isGlobal: false)
-        case .discoverRooms: RoomQuery()
-        case .findRooms(let query): query
-        case .createRoom, .joinRoom, .leaveRoom, .deleteRoom, .sendMessage, .call: nil
-        }
-    }
-}
-
 /// The place of a hosted room in lists: in order of creation.
-typealias RoomPosition = Pair<LogIndex, UniqueID>
+package typealias RoomPosition = Pair<LogIndex, UniqueID>
 
 /// Where a page ended. It is valid at every node, and after its rooms are deleted.
-struct RoomCursor: CustomStringConvertible {
+package struct RoomCursor: CustomStringConvertible {
     /// The last room of this cluster that was listed.
-    var hosted = RoomPosition(.zero, .least)
+    package var hosted = RoomPosition(.zero, .least)
     /// The greatest id of a room of another cluster that was listed.
-    var foreign = UniqueID.least
+    package var foreign = UniqueID.least
 
     /// The cursor before the first page.
-    init() {}
+    package init() {}
 
     /// Parses `description`.
-    init?(_ text: String) {
+    package init?(_ text: String) {
         let parts = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
             .map { String(decoding: $0, as: UTF8.self) }
         guard parts.count == 3, let index = UInt64(parts[0]), let room = UniqueID(parts[1]),
@@ -76,5 +64,5 @@ struct RoomCursor: CustomStringConvertible {
         self.foreign = foreign
     }
 
-    var description: String { "\(hosted.first.rawValue).\(hosted.second).\(foreign)" }
+    package var description: String { "\(hosted.first.rawValue).\(hosted.second).\(foreign)" }
 }

@@ -10,6 +10,17 @@ public struct RoomDeletion: Equatable, Sendable {
     public var transaction: UniqueID
     /// The other clusters, which vote on it, ascending.
     public var participants: [ClusterName]
+
+    package init(
+        room: UniqueID, user: String, connection: ConnectionID, transaction: UniqueID,
+        participants: [ClusterName]
+    ) {
+        self.room = room
+        self.user = user
+        self.connection = connection
+        self.transaction = transaction
+        self.participants = participants
+    }
 }
 
 /// The decision on a deletion.

@@ -28,7 +28,7 @@ extension Rooms {
 
 extension Chat {
     /// Gives the messages of all rooms hosted here higher numbers.
-    mutating func raiseNumbers(by step: UInt64) {
+    package mutating func raiseNumbers(by step: UInt64) {
         for (id, room) in rooms.table where room.host == nil {
             rooms.table.update(id) { room in
                 room.history.raiseNumbers(by: step)
@@ -155,7 +155,7 @@ extension History {
         var last = ClusterTime.zero
         for _ in 0..<total {
             // Each message takes 26 bytes at the least.
-            let count = try reader.stream.count(limit: Snapshot.maximumChunk / 26)
+            let count = try reader.stream.count(limit: maximumSnapshotChunk / 26)
             let first: ClusterTime = try reader.stream.read()
             let newest: ClusterTime = try reader.stream.read()
             guard last <= first, first <= newest, newest <= stamp else { throw .malformed }

@@ -18,13 +18,13 @@ public struct Rooms: Equatable, Sendable {
     /// An estimate of the memory in use.
     public internal(set) var byteCount = 0
     /// The rooms of this cluster by name.
-    var names = OrderedMap<TextKey, UniqueID>()
+    package var names = OrderedMap<TextKey, UniqueID>()
     /// The rooms of this cluster in order of creation.
-    var positions = OrderedMap<RoomPosition, Nothing>()
+    package var positions = OrderedMap<RoomPosition, Nothing>()
     /// How many rooms each caller has created.
-    var countByOwner = OwnerTotals()
+    package var countByOwner = OwnerTotals()
     /// Rooms with an undecided deletion, ascending.
-    var deleting: [UniqueID] = []
+    package var deleting: [UniqueID] = []
     /// The users, ascending, for which a connection is in a room.
     private(set) var seats = OrderedMap<Seat, [TextKey]>()
     /// The connections in each room.
@@ -35,6 +35,8 @@ public struct Rooms: Equatable, Sendable {
     var historyCursor = UniqueID.least
     /// Rooms with message keys, by the time to look for expired ones.
     var keyExpiry = TimerHeap<ClusterTime, UniqueID>()
+
+    package init() {}
 
     /// A connection in a room; ordered by session, connection, room.
     struct Seat: Comparable, Sendable {
@@ -65,7 +67,7 @@ public struct Rooms: Equatable, Sendable {
     // MARK: - Questions
 
     /// How much is kept for clients and deletions, by name.
-    var holdings: [(name: StaticString, count: Int)] {
+    package var holdings: [(name: StaticString, count: Int)] {
         [("seats", seats.count), ("undecided deletions", deleting.count)]
     }
 
@@ -109,7 +111,7 @@ public struct Rooms: Equatable, Sendable {
     }
 
     /// True when any user is in the room through this connection.
-    func hasSeat(_ connection: MemberConnection, in room: UniqueID) -> Bool {
+    package func hasSeat(_ connection: MemberConnection, in room: UniqueID) -> Bool {
         seats.contains(Seat(connection, room))
     }
 
@@ -359,7 +361,7 @@ public struct Rooms: Equatable, Sendable {
     // MARK: - For the snapshot
 
     /// Adds a room whose id and name are free.
-    mutating func insert(_ room: Room) {
+    package mutating func insert(_ room: Room) {
         if room.host == nil { names[TextKey(room.name)] = room.id }
         if room.host == nil { positions[room.position] = Nothing() }
         countByOwner.add(1, to: room.owner)
@@ -377,5 +379,5 @@ public struct Rooms: Equatable, Sendable {
 }
 
 extension UniqueID {
-    static let least = UniqueID(high: 0, low: 0)
+    package static let least = UniqueID(high: 0, low: 0)
 }

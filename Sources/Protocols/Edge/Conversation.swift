@@ -42,7 +42,7 @@ public struct Conversation: Equatable, Sendable {
     /// A list of rooms is being made for another cluster, or that has not read it yet.
     private var isListing = false
     /// What the driver has to know between steps.
-    public private(set) var standing = Standing()
+    public private(set) var standing = ConnectionStatus()
 
     /// Makes the machine of a connection that was accepted at `now`.
     public init(kind: EdgeKind, limits: EdgeLimits, at now: Instant) {
@@ -53,7 +53,7 @@ public struct Conversation: Equatable, Sendable {
     private var readingDeadline: Instant? { readAt.map { $0 + edge.limits.bodyTimeout } }
 
     @inline(__always)  // A call would copy the conversation.
-    private func look() -> Standing {
+    private func look() -> ConnectionStatus {
         var standing = edge.standing
         standing.wantsBytes =
             standing.isOver
@@ -452,32 +452,6 @@ extension Optional {
     /// The same as `!= nil`, which for an `Equatable` value first copies it.
     @inline(__always)
     fileprivate var isThere: Bool { if case .some = self { true } else { false } }
-}
-
-extension Conversation {
-    /// How a conversation stands after a step.
-    public struct Standing: Equatable, Sendable {
-        /// WebSocket messages may be sent.
-        public var isOpen = false
-        /// They may be sent compressed.
-        public var allowsCompression = false
-        /// The machine can be dropped.
-        public var isOver = false
-        /// The last response or close frame was written, and input is dropped.
-        public var isLingering = false
-        /// False while the client should not be read from, since it sends more than is answered.
-        public var wantsBytes = true
-        /// The machine wants to hear after the next flush how much is unread, also if it is nothing.
-        public var awaitsReading = false
-        /// A list of rooms is being made for another cluster, or that has not read it yet.
-        public var isListing = false
-        /// The bytes of unfinished requests and messages.
-        public var heldBytes = 0
-        /// The bytes of responses that are not written yet, and of uploads that the node has not taken yet.
-        public var pendingBytes = 0
-        /// When the connection wants a tick.
-        public var deadline: Instant?
-    }
 }
 
 /// What can happen to a conversation.

@@ -44,3 +44,12 @@ public struct HTTPProblem: Error, Equatable, Sendable {
         self.init(status, "\(error.code)", "\(detail)")
     }
 }
+
+extension HTTPProblem {
+    /// The problem of a caller whose token does not allow this.
+    public static func forbidden(_ message: ServiceMessage) -> HTTPProblem {
+        var problem = HTTPProblem(.forbidden)
+        problem.detail = "This needs a token with \(message.rights); nothing was done."
+        return problem
+    }
+}

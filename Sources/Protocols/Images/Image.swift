@@ -1,20 +1,20 @@
 /// What the log knows of an image: a whole one, or an unfinished upload.
 public struct Image: EndingValue {
     /// The length of the whole image in bytes.
-    let length: UInt64
-    let name: String
+    package let length: UInt64
+    package let name: String
     let metadata: String
     let at: WallTime
     /// The safe pieces, in order.
-    var pieces: [ImagePiece] = []
+    package var pieces: [ImagePiece] = []
     /// The number of safe bytes: the length of all `pieces`.
-    var offset: UInt64 = 0
+    package var offset: UInt64 = 0
     /// The latest turn: only its node may add pieces.
-    var turn: UInt64 = 0
+    package var turn: UInt64 = 0
     /// How many bytes each node has, from the start of the image.
-    var holders = SortedMap<NodeID, UInt64>()
+    package var holders = SortedMap<NodeID, UInt64>()
     /// When an upload without progress is removed; nil if the image is whole.
-    var until: ClusterTime?
+    package var until: ClusterTime?
     /// The caller that began the upload, if it had a token. Snapshots have it in a part of its own.
     var owner: String?
 
@@ -42,10 +42,10 @@ public struct Image: EndingValue {
         self.until = until
     }
 
-    func isOwned(by caller: TextKey) -> Bool { owner.map { TextKey($0) } == caller }
+    package func isOwned(by caller: TextKey) -> Bool { owner.map { TextKey($0) } == caller }
 
     /// The piece with the byte at this offset, and where it starts; nil if that byte is not safe yet.
-    func piece(at offset: UInt64) -> (start: UInt64, piece: ImagePiece)? {
+    package func piece(at offset: UInt64) -> (start: UInt64, piece: ImagePiece)? {
         var start: UInt64 = 0
         for piece in pieces {
             if offset < start + piece.length { return (start, piece) }
@@ -55,12 +55,12 @@ public struct Image: EndingValue {
     }
 
     /// The nodes that have all bytes below `end`.
-    func holders(of end: UInt64) -> [NodeID] {
+    package func holders(of end: UInt64) -> [NodeID] {
         zip(holders.keys, holders.values).filter { $0.1 >= end }.map(\.0)
     }
 
     /// True if a majority of these members has all safe bytes.
-    func isHeld(by members: [NodeID]) -> Bool {
+    package func isHeld(by members: [NodeID]) -> Bool {
         members.count { holders[$0] ?? 0 >= offset } > members.count / 2
     }
 

@@ -108,6 +108,11 @@ public struct ImagePiece {
     public var length: UInt64
     /// The SHA-256 of the bytes.
     public var hash: [UInt8]
+
+    package init(length: UInt64, hash: [UInt8]) {
+        self.length = length
+        self.hash = hash
+    }
 }
 
 extension ImagePiece: Wire {
@@ -132,6 +137,16 @@ public struct AddedPieces {
     public var turn: UInt64
     /// The coordinator's epoch as the node knows it.
     public var epoch: UInt64
+
+    package init(
+        start: UInt64, pieces: [ImagePiece], holders: [NodeID], turn: UInt64, epoch: UInt64
+    ) {
+        self.start = start
+        self.pieces = pieces
+        self.holders = holders
+        self.turn = turn
+        self.epoch = epoch
+    }
 }
 
 extension AddedPieces: Wire {

@@ -11,17 +11,14 @@
 /// Each such entry names the coordinator's epoch. If another coordinator was appointed
 /// since, the entry is refused, and the node repeats it.
 public struct Images: Service {
-    /// Puts the pieces of images on the members' disks.
-    public typealias Agent = ImageAgent
-
     /// The images by their ids.
-    private(set) var table = EndingTable<Image>()
+    package private(set) var table = EndingTable<Image>()
     /// The coordinator that the log has appointed.
     public private(set) var coordinator: Coordinator?
     /// The lengths of all images together.
     public private(set) var totalLength: UInt64 = 0
     /// The same for each owner.
-    private(set) var lengthByOwner = OwnerTotals()
+    package private(set) var lengthByOwner = OwnerTotals()
     /// How many images are whole, and how many of these each node has. Empty images do not
     /// count, since they have no file.
     private var wholeCount = 0
@@ -55,7 +52,7 @@ public struct Images: Service {
     /// How many bytes of an image are safe.
     public func offset(of id: String) -> UInt64 { self[id]?.offset ?? 0 }
     /// All images from an id on.
-    func images(from id: TextKey) -> OrderedMap<TextKey, Image>.Iterator {
+    package func images(from id: TextKey) -> OrderedMap<TextKey, Image>.Iterator {
         table.values.elements(from: id)
     }
 
@@ -101,7 +98,7 @@ public struct Images: Service {
 
     /// Finishing and removing an image work even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
-        if case .makeWithin = command { return CommandTraits(since: Protocols.Command.callerSince) }
+        if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
         return CommandTraits(adds: command.newImage != nil)
     }
 
@@ -143,7 +140,7 @@ public struct Images: Service {
 
     /// True if the quota has room for more bytes, of which its last tenth is reserved for owners who hold
     /// little. An upload counts with its announced length, so that it can always be finished.
-    func hasRoom(for length: UInt64, of owner: String?, within quota: UInt64) -> Bool {
+    package func hasRoom(for length: UInt64, of owner: String?, within quota: UInt64) -> Bool {
         guard totalLength + length <= quota else { return false }
         guard let owner else { return true }
         return Reserve.admits(
@@ -243,7 +240,7 @@ public struct Images: Service {
 
     /// The images that the others still have to fetch before this member may leave: it has
     /// all safe bytes, but no majority of the others has.
-    func needed(from member: NodeID, by others: [NodeID]) -> [String] {
+    package func needed(from member: NodeID, by others: [NodeID]) -> [String] {
         table.values.filter { _, image in
             image.holders[member] ?? 0 >= image.offset && !image.isHeld(by: others)
         }.map(\.key.text)
@@ -268,7 +265,7 @@ public struct Images: Service {
     }
 
     /// The unfinished uploads, from an id on.
-    func uploads(from id: TextKey) -> OrderedMap<TextKey, Nothing>.Iterator {
+    package func uploads(from id: TextKey) -> OrderedMap<TextKey, Nothing>.Iterator {
         unfinished.elements(from: id)
     }
 
@@ -284,7 +281,7 @@ public struct Images: Service {
 
     /// How many images each of these members has to fetch: whole images, and uploads whose
     /// safe bytes no majority has.
-    func missingCounts(among members: [NodeID]) -> [(id: NodeID, count: Int)] {
+    package func missingCounts(among members: [NodeID]) -> [(id: NodeID, count: Int)] {
         let endangered = unfinished.compactMap { self[$0.key.text] }
             .filter { !$0.isHeld(by: members) }
         return members.map { member in
@@ -294,13 +291,13 @@ public struct Images: Service {
     }
 
     /// The images of which a member has at least a part.
-    func held(by member: NodeID) -> [String] {
+    package func held(by member: NodeID) -> [String] {
         table.values.filter { $0.value.holders[member] ?? 0 > 0 }.map(\.key.text)
     }
 
     /// For a cluster that starts from a backup: keeps only the images whose files exist,
     /// and notes that all these nodes have them.
-    mutating func keep(_ ids: Set<String>, at nodes: [NodeID]) {
+    package mutating func keep(_ ids: Set<String>, at nodes: [NodeID]) {
         coordinator = nil
         for (key, image) in table.values {
             guard ids.contains(key.text) else {

@@ -205,7 +205,7 @@ public struct ByteReader: Sendable {
     }
 
     /// Reads a string of so many bytes; broken UTF-8 is malformed.
-    mutating func string(length: Int) throws(DecodeError) -> String {
+    public mutating func string(length: Int) throws(DecodeError) -> String {
         guard length <= remaining else { throw .truncated }
         defer { offset += length }
         let text: String? = bytes.withUnsafeBytes { bytes in

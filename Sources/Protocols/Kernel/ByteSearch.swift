@@ -4,7 +4,7 @@ extension [UInt8] {
     private static var tops: UInt64 { 0x8080_8080_8080_8080 }
 
     /// The place of the first such byte from `start` on.
-    func firstPlace(of byte: UInt8, from start: Int) -> Int? {
+    public func firstPlace(of byte: UInt8, from start: Int) -> Int? {
         withUnsafeBytes { bytes in
             let wanted = Self.ones &* UInt64(byte)
             var place = start
@@ -24,7 +24,7 @@ extension [UInt8] {
     }
 
     /// True if there is no control character but tabs.
-    func hasNoControls(in range: Range<Int>) -> Bool {
+    public func hasNoControls(in range: Range<Int>) -> Bool {
         withUnsafeBytes { bytes in
             var place = range.lowerBound
             while place < range.upperBound {

@@ -241,7 +241,7 @@ extension UniqueID {
 extension UInt8 {
     /// The value of an ASCII character as a hexadecimal digit.
     @inline(__always)
-    var hexadecimalValue: UInt8? {
+    public var hexadecimalValue: UInt8? {
         switch self {
         case 0x30...0x39: self - 0x30
         case 0x41...0x46: self - 0x41 + 10

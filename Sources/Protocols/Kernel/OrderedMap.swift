@@ -5,21 +5,23 @@ public struct Nothing: Hashable, Sendable {
 }
 
 /// Two keys as one, in order of the first; finds in an `OrderedMap` all that something belongs to.
-struct Pair<First: Comparable & Sendable, Second: Comparable & Sendable>: Comparable, Sendable {
-    let first: First
-    let second: Second
+public struct Pair<First: Comparable & Sendable, Second: Comparable & Sendable>: Comparable,
+    Sendable
+{
+    public let first: First
+    public let second: Second
 
-    init(_ first: First, _ second: Second) {
+    public init(_ first: First, _ second: Second) {
         self.first = first
         self.second = second
     }
 
-    static func < (a: Pair, b: Pair) -> Bool { (a.first, a.second) < (b.first, b.second) }
+    public static func < (a: Pair, b: Pair) -> Bool { (a.first, a.second) < (b.first, b.second) }
 }
 
 extension OrderedMap {
     /// What `first` is paired with; `least` is not above any of them.
-    func partners<First, Second>(of first: First, from least: Second) -> [Second]
+    public func partners<First, Second>(of first: First, from least: Second) -> [Second]
     where Key == Pair<First, Second> {
         var found: [Second] = []
         for (pair, _) in elements(from: Pair(first, least)) {

@@ -39,7 +39,7 @@ public struct TextKey: Comparable, Sendable {
     }
 
     /// Below 0 when the key orders before these bytes, 0 when they are its own.
-    func order(to bytes: UnsafeRawBufferPointer) -> Int {
+    public func order(to bytes: UnsafeRawBufferPointer) -> Int {
         var text = text
         return text.withUTF8 { TextKey.order(UnsafeRawBufferPointer($0), bytes) }
     }

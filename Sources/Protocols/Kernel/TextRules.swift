@@ -11,7 +11,7 @@ public enum TextRules {
     public static let maximumDescription = 4_096
 
     /// True for a name that may be used, if it exists.
-    static func isLabel(_ name: String) -> Bool {
+    public static func isLabel(_ name: String) -> Bool {
         !name.isEmpty && name.utf8.count <= maximumName
     }
 
@@ -32,7 +32,7 @@ public enum TextRules {
 
     /// True for a description: not too long, and of the control characters tab, line feed and carriage
     /// return alone.
-    static func isDescription(_ text: String) -> Bool {
+    public static func isDescription(_ text: String) -> Bool {
         text.utf8.count <= maximumDescription
             && text.unicodeScalars.allSatisfy {
                 $0 == "\t" || $0 == "\n" || $0 == "\r" || !isControl($0) && !isNoCharacter($0)
@@ -40,13 +40,13 @@ public enum TextRules {
     }
 
     /// True for a content that is not too long.
-    static func fits(_ content: String) -> Bool {
+    public static func fits(_ content: String) -> Bool {
         content.utf8.count <= maximumContent || content.unicodeScalars.count <= maximumContent
     }
 
     /// True for a content: something besides white space, and of the control characters tab,
     /// line feed and carriage return alone.
-    static func isContent(_ content: String) -> Bool {
+    public static func isContent(_ content: String) -> Bool {
         var content = content
         let isPlain = content.withUTF8 { bytes in
             var isVisible = false

@@ -38,7 +38,7 @@ public struct TimerHeap<Time: Comparable, ID: Comparable> {
     }
 
     /// All that have a deadline, ascending.
-    var ids: [ID] { times.map(\.key) }
+    public var ids: [ID] { times.map(\.key) }
 
     /// The deadline of an id.
     @inlinable public func time(of id: ID) -> Time? { times[id] }

@@ -38,7 +38,7 @@ extension Wire {
 extension ByteWriter {
     /// Writes which kind of a value follows, then its fields.
     @inline(__always)
-    mutating func write<
+    public mutating func write<
         A: Writable, B: Writable, C: Writable, D: Writable, E: Writable, F: Writable, G: Writable,
         H: Writable
     >(
@@ -51,7 +51,7 @@ extension ByteWriter {
 
     /// Writes one field after the other.
     @inline(__always)
-    mutating func write<
+    public mutating func write<
         A: Writable, B: Writable, C: Writable, D: Writable, E: Writable, F: Writable, G: Writable,
         H: Writable
     >(
@@ -72,72 +72,74 @@ extension ByteWriter {
 extension ByteReader {
     /// Reads a value of the type that is wanted.
     @inline(__always)
-    mutating func read<Value: Wire>() throws(DecodeError) -> Value { try Value(from: &self) }
+    public mutating func read<Value: Wire>() throws(DecodeError) -> Value { try Value(from: &self) }
 
     /// Reads what `make` takes, one after the other: the fields of a struct or of a case.
     @inline(__always)
-    mutating func read<A: Wire, Value>(_ make: (A) -> Value) throws(DecodeError) -> Value {
+    public mutating func read<A: Wire, Value>(_ make: (A) -> Value) throws(DecodeError) -> Value {
         try make(read())
     }
 
     @inline(__always)
-    mutating func read<A: Wire, B: Wire, Value>(_ make: (A, B) -> Value) throws(DecodeError)
+    public mutating func read<A: Wire, B: Wire, Value>(_ make: (A, B) -> Value) throws(DecodeError)
         -> Value
     {
         try make(read(), read())
     }
 
     @inline(__always)
-    mutating func read<A: Wire, B: Wire, C: Wire, Value>(_ make: (A, B, C) -> Value)
+    public mutating func read<A: Wire, B: Wire, C: Wire, Value>(_ make: (A, B, C) -> Value)
         throws(DecodeError) -> Value
     {
         try make(read(), read(), read())
     }
 
     @inline(__always)
-    mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, Value>(_ make: (A, B, C, D) -> Value)
+    public mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, Value>(
+        _ make: (A, B, C, D) -> Value
+    )
         throws(DecodeError) -> Value
     {
         try make(read(), read(), read(), read())
     }
 
     @inline(__always)
-    mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, Value>(
+    public mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, Value>(
         _ make: (A, B, C, D, E) -> Value
     ) throws(DecodeError) -> Value {
         try make(read(), read(), read(), read(), read())
     }
 
     @inline(__always)
-    mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, F: Wire, Value>(
+    public mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, F: Wire, Value>(
         _ make: (A, B, C, D, E, F) -> Value
     ) throws(DecodeError) -> Value {
         try make(read(), read(), read(), read(), read(), read())
     }
 
     @inline(__always)
-    mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, F: Wire, G: Wire, Value>(
+    public mutating func read<A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, F: Wire, G: Wire, Value>(
         _ make: (A, B, C, D, E, F, G) -> Value
     ) throws(DecodeError) -> Value {
         try make(read(), read(), read(), read(), read(), read(), read())
     }
 
     @inline(__always)
-    mutating func read<
+    public mutating func read<
         A: Wire, B: Wire, C: Wire, D: Wire, E: Wire, F: Wire, G: Wire, H: Wire, Value
     >(_ make: (A, B, C, D, E, F, G, H) -> Value) throws(DecodeError) -> Value {
         try make(read(), read(), read(), read(), read(), read(), read(), read())
     }
 
     /// Reads at most `limit` values.
-    mutating func values<Value: Wire>(limit: Int) throws(DecodeError) -> [Value] {
+    public mutating func values<Value: Wire>(limit: Int) throws(DecodeError) -> [Value] {
         var values: [Value] = []
         for _ in 0..<(try count(limit: limit)) { values.append(try read()) }
         return values
     }
 
     /// Reads at most `limit` values, which must ascend strictly.
-    mutating func ascending<Value: Wire & Comparable>(
+    public mutating func ascending<Value: Wire & Comparable>(
         limit: Int
     ) throws(DecodeError) -> [Value] {
         let values: [Value] = try values(limit: limit)

@@ -33,6 +33,8 @@ public struct Locks: Service {
     public static let name = "lock"
     /// Locks came with cluster version 3.
     public static let since: UInt32 = 3
+    /// `complete` would answer `stale` for a lock that the same batch has granted and released.
+    public static let canUndoInBatch = true
     /// The longest lease.
     public static let longestLease = Interval.seconds(24 * 3_600)
     /// The longest that a client may wait for a lock.

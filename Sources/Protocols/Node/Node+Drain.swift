@@ -1,13 +1,3 @@
-/// A node on its way to a stop that was asked for.
-struct Drain: Equatable, Sendable {
-    /// When it ends, whatever is left.
-    let until: Instant
-    /// When each connection is to go.
-    var closing = TimerHeap<Instant, ConnectionID>()
-
-    var deadline: Instant { min(until, closing.next ?? until) }
-}
-
 /// From the wish to stop to the stop.
 ///
 /// Clients are closed with 1012 one by one, at times drawn over a span that grows with their

@@ -13,7 +13,7 @@
 public struct Node: Machine {
     /// What the agents share.
     public internal(set) var core: NodeCore
-    var agents: Services.Agents
+    var agents: Agents
     /// The earliest time at which something is due, after each step.
     public private(set) var deadline: Instant?
     /// Scratch space, empty between steps; kept for its storage.
@@ -23,8 +23,8 @@ public struct Node: Machine {
     public init(
         _ configuration: NodeConfiguration, durable: DurableState, now: Instant
     ) throws(StartRefusal) {
-        core = try NodeCore(configuration, durable: durable, now: now)
-        agents = Services.Agents(configuration, now)
+        core = try NodeCore(configuration, services: Services.empty, durable: durable, now: now)
+        agents = Agents(configuration, now)
         updateDeadline()
     }
 
@@ -34,7 +34,7 @@ public struct Node: Machine {
     ) {
         guard core.halted == nil else { return }
         core.begin(now, &out)
-        let before = Standing(core.raft)
+        let before = core.raft.standing
         take(event)
         settle(since: before)
         agents.act(&core)
@@ -44,7 +44,7 @@ public struct Node: Machine {
 
     /// A getter in its place would copy the node, after each step.
     private mutating func updateDeadline() {
-        deadline = core.halted == nil ? earliest(core.deadline, agents.deadline(core)) : nil
+        deadline = core.halted == nil ? earliest(core.nextDeadline(), agents.deadline(core)) : nil
     }
 
     private mutating func take(_ event: NodeEvent) {
@@ -99,7 +99,7 @@ public struct Node: Machine {
         if core.session != nil, core.raft.isInRepair {
             core.drive(.rejoined(at: core.state.applied.index))
         }
-        let standing = Standing(core.raft)
+        let standing = core.raft.standing
         if standing != before {
             core.emit(
                 .note(.roleChanged(standing.role, standing.term, leader: standing.leader)))

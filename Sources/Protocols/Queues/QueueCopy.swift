@@ -368,14 +368,7 @@ public struct QueueSight: Sendable {
     let live: [NodeID]
     let hasLeader: Bool
 
-    /// Reads a node's state. `live` are the members that the node can reach, and itself, ascending.
-    public init(_ node: Node, live: [NodeID]) {
-        self.init(
-            node.state.services.state(of: Queues.self) ?? Queues(), live: live,
-            hasLeader: node.raft.leader != nil)
-    }
-
-    init(_ queues: Queues, live: [NodeID], hasLeader: Bool = true) {
+    package init(_ queues: Queues, live: [NodeID], hasLeader: Bool = true) {
         self.queues = queues
         self.live = live
         self.hasLeader = hasLeader

@@ -101,7 +101,8 @@ public struct Queues: Service {
     public func isSure(_ command: QueueCommand, of name: String, isFirst: Bool) -> Bool {
         switch command {
         case .send(let new):
-            (table.read(TextKey(name)) { $0.messages.count } ?? 0) + Batch.maximumCount <= new.limit
+            (table.read(TextKey(name)) { $0.messages.count } ?? 0) + CommandLimits.batchCount
+                <= new.limit
         case .acknowledge(let receipts):
             isFirst && table.read(TextKey(name)) { receipts.allSatisfy($0.holds) } == true
         case .giveBack(let receipt, _), .refund(let receipt, _), .extend(let receipt, _):

@@ -87,7 +87,7 @@ public struct Snapshot: Equatable, Sendable {
     public var chunks: [[UInt8]]
 
     /// The longest chunk in bytes.
-    public static let maximumChunk = 256 * 1024
+    public static let maximumChunk = maximumSnapshotChunk
 
     /// Makes a snapshot.
     public init(point: SnapshotPoint, chunks: [[UInt8]]) {

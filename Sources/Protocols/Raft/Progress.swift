@@ -51,7 +51,7 @@ public struct Progress: Equatable, Sendable {
     /// The follower lacks what it had acknowledged: nothing is known of its log any more.
     mutating func forgetMatch() { match = .zero }
 
-    func digest(into digest: inout Digest) {
+    package func digest(into digest: inout Digest) {
         digest.combine(match.rawValue)
         digest.combine(next.rawValue)
         digest.combine(confirmedRound)

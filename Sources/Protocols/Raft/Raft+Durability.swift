@@ -1,5 +1,5 @@
 /// Which part of a member's log and hard state is durable, and which messages wait for a write.
-struct Durability: Equatable, Sendable {
+package struct Durability: Equatable, Sendable {
     struct Write: Equatable, Sendable {
         var sequence: UInt64
         var last: SnapshotPoint?
@@ -83,7 +83,7 @@ struct Durability: Equatable, Sendable {
         capWrites(at: point)
     }
 
-    func digest(into digest: inout Digest) {
+    package func digest(into digest: inout Digest) {
         digest.combine(durableIndex.rawValue)
         digest.combine(unwritten.rawValue)
         digest.combine(issued)
@@ -96,7 +96,7 @@ struct Durability: Equatable, Sendable {
         for entry in held {
             digest.combine(entry.sequence)
             digest.combine(UInt64(entry.recipient.rawValue))
-            digest.combine(PeerMessage.raft(entry.message).encoded())
+            digest.combine([1] + entry.message.encoded())
         }
     }
 }
@@ -116,7 +116,7 @@ extension Raft {
     public var durableIndex: LogIndex { durability.durableIndex }
 
     /// True when the oldest write under way has taken so long that the disk counts as hung.
-    func isDiskStalled(at now: Instant) -> Bool {
+    package func isDiskStalled(at now: Instant) -> Bool {
         durability.stallTime(configuration).map { now >= $0 } ?? false
     }
 

@@ -76,7 +76,7 @@ extension Raft {
     }
 
     /// True if a member has taken entries of this leader and has answered it lately.
-    func hasAnswered(_ peer: NodeID, _ now: Instant) -> Bool {
+    package func hasAnswered(_ peer: NodeID, _ now: Instant) -> Bool {
         progress.read(peer) {
             $0.match > .zero && $0.lastContact + configuration.electionUpper > now
         } ?? false
@@ -224,7 +224,7 @@ extension RaftMessage {
 
 extension Raft {
     /// Like `Node.holdings`: how many things are under way.
-    var holdings: [(name: StaticString, count: Int)] {
+    package var holdings: [(name: StaticString, count: Int)] {
         [
             ("reads", reads.count),
             ("writes", durability.writes.count),

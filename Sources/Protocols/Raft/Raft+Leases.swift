@@ -29,7 +29,7 @@ struct Leases: Equatable, Sendable {
 extension Raft {
     /// True if this member may answer linearizable reads from a state to which everything up to
     /// `applied` is applied.
-    func mayReadAlone(at applied: LogIndex, _ now: Instant) -> Bool {
+    package func mayReadAlone(at applied: LogIndex, _ now: Instant) -> Bool {
         now < leases.until && applied >= leases.index
             && applied == (role == .leader ? commitIndex : log.lastIndex)
     }

@@ -35,10 +35,10 @@ extension Raft {
     }
 
     /// The members and learners of the newest membership, committed or not, with their directories.
-    var namedMembers: [Member] { memberships[memberships.count - 1].named }
+    public var namedMembers: [Member] { memberships[memberships.count - 1].named }
 
     /// True if this member votes or learns in the newest membership of its log.
-    var isMember: Bool {
+    package var isMember: Bool {
         isVoter || memberships[memberships.count - 1].learners.contains(id)
     }
 

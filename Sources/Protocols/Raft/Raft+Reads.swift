@@ -3,7 +3,7 @@
 /// The leader confirms reads in rounds. A round is a heartbeat with a number, and confirms
 /// every read that began before it. The leader numbers the rounds itself, since identifiers
 /// from followers could collide and confirm each other's reads (etcd raft issue 397).
-struct LeaderReads: Equatable, Sendable {
+package struct LeaderReads: Equatable, Sendable {
     struct Request: Equatable, Sendable {
         var origin: NodeID
         var read: ReadID
@@ -32,7 +32,7 @@ struct LeaderReads: Equatable, Sendable {
     /// The most reads that wait for a round; more are refused.
     static let limit = 65_536
 
-    func digest(into digest: inout Digest) {
+    package func digest(into digest: inout Digest) {
         digest.combine(round)
         for entry in waiting {
             digest.combine(entry.request.read.sequence)

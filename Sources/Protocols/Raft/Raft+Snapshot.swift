@@ -1,16 +1,16 @@
 /// Snapshots: taking them, and sending them in parts (Raft section 7, thesis chapter 5).
 
 /// A snapshot that is arriving, part by part.
-struct IncomingSnapshot: Equatable, Sendable {
+package struct IncomingSnapshot: Equatable, Sendable {
     var point: SnapshotPoint
     var count: Int
-    var chunks: [[UInt8]] = []
+    package var chunks: [[UInt8]] = []
     /// All parts are here and the disk is at work.
     var isSaving = false
 }
 
 /// A snapshot on its way to the member's own disk.
-struct SavingSnapshot: Equatable, Sendable {
+package struct SavingSnapshot: Equatable, Sendable {
     var sequence: UInt64
     var snapshot: Snapshot
     /// The leader that sent it; `nil` for one of the member's own.

@@ -95,7 +95,7 @@ public struct Raft: Machine {
     /// The other members that get the log: voters and learners.
     public internal(set) var others: [NodeID]
     /// True if this member votes.
-    var isVoter = false
+    package var isVoter = false
     /// The memberships that the log names, the last one in force; the others may still be undone.
     var memberships: [LoggedMembers]
     /// The latest term seen.
@@ -116,19 +116,19 @@ public struct Raft: Machine {
     var compactable = LogIndex.zero
 
     // Waiting
-    var prng: Prng
+    package var prng: Prng
     var electionDeadline: Instant
-    var lastLeaderContact: Instant?
+    package var lastLeaderContact: Instant?
     var flushAt: Instant?
     // Durability
-    var durability: Durability
-    var savingSnapshots: [SavingSnapshot] = []
+    package var durability: Durability
+    package var savingSnapshots: [SavingSnapshot] = []
     /// Set while the log may lack entries that the member acknowledged.
     @usableFromInline var repair: Repair?
     // Candidates
-    var votes: SortedMap<NodeID, Bool> = [:]
+    package var votes: SortedMap<NodeID, Bool> = [:]
     // Followers
-    var incoming: IncomingSnapshot?
+    package var incoming: IncomingSnapshot?
     /// True while the leader's log differs from what is committed here.
     public internal(set) var isContradicted = false
     /// The last lost entry that `entriesLost` has reported.
@@ -136,9 +136,9 @@ public struct Raft: Machine {
     /// Up to here the log equals that of the present leader, as its appends have shown.
     var agreed = LogIndex.zero
     /// The highest commit index in an append of the present leader.
-    var leaderCommit = LogIndex.zero
+    package var leaderCommit = LogIndex.zero
     // Leaders
-    var progress: SortedMap<NodeID, Progress> = [:]
+    package var progress: SortedMap<NodeID, Progress> = [:]
     var heartbeatAt: Instant
     /// When to check again whether a majority still answers. Never later than the time at
     /// which it may have stopped.
@@ -146,7 +146,7 @@ public struct Raft: Machine {
     var clock: LeaderClock
     /// The stamp up to which the log is compacted: no new one may fall below it.
     var stampFloor: ClusterTime
-    var reads = LeaderReads()
+    package var reads = LeaderReads()
     var leases = Leases()
     var handover: Handover?
     /// The bytes of uncommitted entries that this leader has appended; 0 in other roles. Entries of
@@ -272,7 +272,7 @@ public struct Raft: Machine {
 
     /// Takes over the stamp and members of a leader's snapshot that has replaced the log.
     /// Must be called before the next step.
-    mutating func restored(stamp: ClusterTime, members: [Member], learners: [Member]) {
+    package mutating func restored(stamp: ClusterTime, members: [Member], learners: [Member]) {
         stampFloor = max(stampFloor, stamp)
         memberships = [LoggedMembers(log.start.index, members, learners)]
         adoptMembership()

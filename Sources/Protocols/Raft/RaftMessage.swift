@@ -161,6 +161,11 @@ public struct ReadID: Hashable, Comparable, Sendable {
     /// Counts up within the boot, from 1.
     public var sequence: UInt64
 
+    package init(boot: Boot, sequence: UInt64) {
+        self.boot = boot
+        self.sequence = sequence
+    }
+
     /// Orders by boot, then by sequence.
     public static func < (a: ReadID, b: ReadID) -> Bool {
         (a.boot, a.sequence) < (b.boot, b.sequence)

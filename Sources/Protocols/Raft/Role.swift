@@ -9,3 +9,14 @@ public enum Role: UInt8, Equatable, Sendable {
     /// Orders entries.
     case leader
 }
+
+/// Role, term and leader; a node logs them when they change.
+public struct Standing: Equatable, Sendable {
+    public let role: Role
+    public let term: Term
+    public let leader: NodeID?
+}
+
+extension Raft {
+    public var standing: Standing { Standing(role: role, term: term, leader: leader) }
+}

@@ -6,21 +6,21 @@
 ///
 /// All registers of a block are in one array. So copying the state copies only a reference,
 /// and the first write after that copies the block's bytes once.
-struct RegisterBlock: Equatable, Sendable {
+package struct RegisterBlock: Equatable, Sendable {
     /// The registers, one after the other.
-    private(set) var bytes: [UInt8] = []
+    package private(set) var bytes: [UInt8] = []
     /// Where each register begins in `bytes`.
     private var offsets: [UInt32] = []
 
     /// How many registers are in it.
-    var count: Int { offsets.count }
+    package var count: Int { offsets.count }
 
     private static let headBytes = 16
     private static let fullBytes = 64 << 10
     /// An estimate of the memory that a register takes besides its bytes, including spare capacity of arrays.
     private static let overhead = 80
 
-    init() {}
+    package init() {}
 
     /// An estimate of the memory in use; follows from the registers alone.
     var byteCount: Int { bytes.count + offsets.count * RegisterBlock.overhead }
@@ -42,7 +42,7 @@ struct RegisterBlock: Equatable, Sendable {
     }
 
     /// Writes a register.
-    mutating func write(_ value: [UInt8], _ version: UInt64, to key: TextKey) {
+    package mutating func write(_ value: [UInt8], _ version: UInt64, to key: TextKey) {
         let (number, isFound) = place(of: key)
         let start = number < offsets.count ? Int(offsets[number]) : bytes.count
         let old = start..<(isFound ? end(of: number) : start)
@@ -67,7 +67,7 @@ struct RegisterBlock: Equatable, Sendable {
     }
 
     /// True when the block has grown so large that it should be split.
-    var isFull: Bool { bytes.count > RegisterBlock.fullBytes && offsets.count > 1 }
+    package var isFull: Bool { bytes.count > RegisterBlock.fullBytes && offsets.count > 1 }
 
     /// Removes about the upper half and returns it. The size of a register is bounded, so
     /// each half fits in a chunk of a snapshot.

@@ -5,7 +5,7 @@
 /// histories. After a snapshot, the first write to a block copies that block.
 public struct Registers: Service {
     /// The blocks by the lowest key that they may contain. For the first block that is the empty key.
-    private(set) var blocks = OrderedMap<TextKey, RegisterBlock>()
+    package private(set) var blocks = OrderedMap<TextKey, RegisterBlock>()
     /// An estimate of the memory in use.
     public private(set) var byteCount = 0
     /// How many registers were written.

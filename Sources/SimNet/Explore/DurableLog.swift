@@ -1,16 +1,14 @@
-import Protocols
-
 /// A log as a reader of a directory has it after a number of writes.
-struct DurableLog: Equatable, Sendable {
+package struct DurableLog: Equatable, Sendable {
     /// Term and vote.
-    var hardState = HardState()
+    package var hardState = HardState()
     /// The entry before the first one.
-    var start = SnapshotPoint.zero
+    package var start = SnapshotPoint.zero
     /// The entries, consecutive.
-    var entries: [Entry] = []
+    package var entries: [Entry] = []
 
     /// An empty log.
-    init() {}
+    package init() {}
 
     /// The log that a start found.
     init(_ durable: DurableState) {
@@ -20,7 +18,7 @@ struct DurableLog: Equatable, Sendable {
     }
 
     /// Takes one more write.
-    mutating func take(_ write: LogWrite) {
+    package mutating func take(_ write: LogWrite) {
         if let hardState = write.hardState { self.hardState = hardState }
         if let point = write.startAfter {
             start = point
@@ -35,7 +33,7 @@ struct DurableLog: Equatable, Sendable {
 
     /// What a start makes of the log and the newest snapshot, joined as `DataDirectory.recover`
     /// joins them; nil when entries are missing between.
-    func joined(with snapshot: Snapshot?) -> DurableState? {
+    package func joined(with snapshot: Snapshot?) -> DurableState? {
         let point = snapshot?.point ?? .zero
         guard point.index >= start.index else { return nil }
         var state = DurableState(hardState: hardState, snapshot: snapshot)

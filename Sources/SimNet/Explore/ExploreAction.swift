@@ -1,5 +1,3 @@
-import Protocols
-
 /// One thing that can happen in a search, packed into 32 bits: kind, member and an argument.
 struct ActionCode: Equatable, Sendable {
     enum Kind: UInt32, Sendable {

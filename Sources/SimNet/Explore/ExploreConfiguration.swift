@@ -1,5 +1,3 @@
-import Protocols
-
 /// What a search must see never happen, by the names in reports.
 public enum ExploreChecker: String, CaseIterable, Sendable {
     /// At most one leader in a term (Raft section 5.2).

@@ -1,5 +1,3 @@
-import Protocols
-
 /// Tries everything that can happen to a few members, breadth first, up to stated bounds.
 ///
 /// ## Overview

@@ -1,5 +1,3 @@
-import Protocols
-
 /// Lets worlds heal: their faults have stopped, so do they elect and serve within a bound?
 ///
 /// ## Overview

@@ -1,5 +1,3 @@
-import Protocols
-
 /// One member's disk as a search sees it: what is durable, and writes that are not yet.
 ///
 /// Writes complete in order. A crash keeps any prefix of those under way, and of a snapshot under

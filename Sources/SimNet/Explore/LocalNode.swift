@@ -1,5 +1,3 @@
-import Protocols
-
 /// What outsiders remember of one member over its crashes; the member itself does not know it.
 struct Ghost: Equatable, Sendable {
     /// The newest term in which it gave its vote away, and to whom.

@@ -1,5 +1,3 @@
-import Protocols
-
 /// What a search asks of a member again and again, read off once: plain numbers only.
 struct NodeFacts: Sendable {
     var role: Role

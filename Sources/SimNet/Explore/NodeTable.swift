@@ -1,5 +1,3 @@
-import Protocols
-
 /// All members' states and messages of a search, each kept once, and every step taken once.
 ///
 /// A member takes the same step however the rest of the world looks. So a state of the world is a

@@ -1,5 +1,3 @@
-import Protocols
-
 /// A short log in a few words, so that logs are compared without a loop: for each index from 1 the
 /// entry's term and what it holds, four bits each.
 struct PackedLog: Equatable, Sendable, CustomStringConvertible {

@@ -1,5 +1,3 @@
-import Protocols
-
 /// Plays actions one by one, for starts and for steps that were written down; not for speed. It
 /// leaves the same messages in flight as the search does.
 struct Stage: Sendable {

@@ -1,5 +1,3 @@
-import Protocols
-
 /// A run written down step by step: which message arrives when, whose time comes, who crashes.
 ///
 /// ## Overview

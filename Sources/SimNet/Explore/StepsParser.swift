@@ -1,5 +1,3 @@
-import Protocols
-
 extension Steps {
     /// True for a text in the steps form: its first word says so.
     public static func isSteps(_ text: String) -> Bool {

@@ -1,5 +1,3 @@
-import Protocols
-
 /// Takes the steps of a run that was written down, and looks at every state as a search does.
 ///
 /// A step that cannot happen is passed over and told: where a bug is mended, the message that it

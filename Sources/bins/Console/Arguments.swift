@@ -1,4 +1,4 @@
-import Protocols
+import ParleyKernel
 
 /// What is wrong with a command line, in words for the person who typed it.
 public struct UsageError: Error {

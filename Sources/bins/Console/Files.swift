@@ -1,5 +1,5 @@
 import Glibc
-import Protocols
+import ParleyKernel
 
 /// Whole files and directories.
 public enum Files {

@@ -1,8 +1,8 @@
 import Protocols
+import SimNet
 import Testing
 
 @testable import parley_bench
-@testable import SimNet
 
 /// The contracts refuse what no world may do. Each test puts one lie into a true trace.
 @Suite("Conformance contracts")

@@ -1,11 +1,11 @@
 import Glibc
+import LiveNet
 import Protocols
+import SimNet
 import Synchronization
 import Testing
 
-@testable import LiveNet
 @testable import parley_bench
-@testable import SimNet
 
 extension Live {
     /// Real data directories obey the contract of the simulated ones, and do nothing that those cannot do.

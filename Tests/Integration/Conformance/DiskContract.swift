@@ -1,7 +1,8 @@
 import Protocols
+import SimNet
 
+@testable import SimExplore
 @testable import parley_bench
-@testable import SimNet
 
 /// What every data directory promises to its node, be it real or simulated; a trace that breaks a
 /// promise is refused.

@@ -1,6 +1,5 @@
 import Protocols
-
-@testable import SimNet
+import SimNet
 
 /// What every link promises to the two nodes at its ends, be it real or simulated; a trace that
 /// breaks a promise is refused.

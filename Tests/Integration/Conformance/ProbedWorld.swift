@@ -1,6 +1,7 @@
 import Protocols
+import SimNet
 
-@testable import SimNet
+@testable import SimWorld
 
 extension World {
     /// A world of `options.nodes` hosts without nodes, clients and faults; all hosts are down.

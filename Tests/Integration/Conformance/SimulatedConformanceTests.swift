@@ -1,8 +1,8 @@
 import Protocols
+import SimNet
 import Testing
 
 @testable import parley_bench
-@testable import SimNet
 
 /// The simulated disk keeps the contract of every data directory.
 @Suite("Conformance of the simulated disk")

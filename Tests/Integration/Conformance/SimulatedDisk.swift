@@ -1,7 +1,8 @@
 import Protocols
+import SimNet
 
+@testable import SimWorld
 @testable import parley_bench
-@testable import SimNet
 
 /// A disk script driven through the simulated disk of one host.
 struct SimulatedDisk: Follower {

@@ -1,6 +1,7 @@
 import Protocols
+import SimNet
 
-@testable import SimNet
+@testable import SimWorld
 
 /// A link script driven through the simulated network of two hosts.
 struct SimulatedLink: Follower {

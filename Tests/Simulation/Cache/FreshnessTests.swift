@@ -1,7 +1,8 @@
 import Protocols
+import SimNet
 import Testing
 
-@testable import SimNet
+@testable import SimServices
 
 @Suite("Freshness: what clients read of the cache")
 struct FreshnessTests {

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
 
 @Suite("Idempotency keys")
 struct IdempotencyKeysTests {
@@ -18,7 +19,7 @@ struct IdempotencyKeysTests {
     @Test(
         "a request that was done is not done again for ten minutes, and one that was not is tried")
     func repeated() throws {
-        var services = Services()
+        var services = Services.empty
         var entry = applied(5, seconds: 0)
         #expect(version(services.apply(batch("x", "k"), &entry)) == 5)
         entry = applied(6, seconds: 1)
@@ -38,7 +39,7 @@ struct IdempotencyKeysTests {
     @Test(
         "a slot remembers its latest request, and refuses earlier ones", arguments: ["", "web/a:"])
     func slots(_ owner: String) {
-        var services = Services()
+        var services = Services.empty
         for number in UInt64(1)...12 {
             var entry = applied(number)
             let request = batch("x", "\(owner)parley-slot/s/\(number)")
@@ -55,7 +56,7 @@ struct IdempotencyKeysTests {
         "keys that only look like slots are plain keys",
         arguments: ["parley-slot/s/0", "parley-slot/s/+", "parley-slot/s/t/", "my-parley-slot/s/"])
     func plainKeys(_ prefix: String) {
-        var services = Services()
+        var services = Services.empty
         var entry = applied(1)
         for number in [2, 1] {
             #expect(version(services.apply(batch("x", "\(prefix)\(number)"), &entry)) == 1)
@@ -64,7 +65,7 @@ struct IdempotencyKeysTests {
 
     @Test("before version 11 a slot's keys are plain keys, and afterwards they are replaced")
     func slotsDuringUpdate() {
-        var services = Services()
+        var services = Services.empty
         var old = Applied(
             index: LogIndex(1), stamp: .zero, epoch: 0, version: 10, ticket: .noCommand,
             limits: StateLimits(), effects: [], firstEffect: 0)

@@ -1,6 +1,9 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyChat
+@testable import ParleyCore
+@testable import ParleyNode
 
 @Suite("Rooms are deleted in all clusters or in none")
 struct DeletionTests {

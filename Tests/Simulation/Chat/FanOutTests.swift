@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyChatAgent
 
 extension FanOut {
     /// The places of the connections that are behind.

@@ -1,8 +1,9 @@
+import Protocols
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
 
-@testable import Protocols
+@testable import ParleyChat
 
 @Suite("History limits that travel through the log")
 struct HistoryLimitTests {

@@ -1,8 +1,11 @@
+import Protocols
 import SimCodecs
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import ParleyChatAgent
+@testable import ParleyNode
+@testable import SimWorld
 
 @Suite("Node: idle members")
 struct PresenceTests {
@@ -300,14 +303,14 @@ struct PresenceEndTests {
         #expect(world.clients.count == 200)
         let core = world.hosts.indices.filter { world.hosts[$0].isCore }.map { world.nodes[$0] }
         var checker = Presence(drift: 0)
-        try checker.finished(world.clients, core)
+        try checker.finished(world.clients.flatMap(\.seats), core)
         #expect(checker.exercised == 10 * core.count)
         #expect(throws: Violation.self) {
-            try checker.finished(Array(world.clients.dropFirst()), core)
+            try checker.finished(world.clients.dropFirst().flatMap(\.seats), core)
         }
         #expect(throws: Violation.self) {
             let young = World(seed: 1, mix: .hour)
-            try checker.finished(world.clients, young.nodes)
+            try checker.finished(world.clients.flatMap(\.seats), young.nodes)
         }
     }
 }

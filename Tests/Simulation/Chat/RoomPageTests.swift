@@ -1,7 +1,6 @@
 import EdgeCodecs
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Room lists: lookup, permissions and pages")
 struct RoomPageTests {

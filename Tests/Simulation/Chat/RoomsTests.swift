@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Rooms")
 struct RoomsTests {
@@ -198,7 +197,7 @@ struct RoomsTests {
         }
         _ = driver.openNode(boot: 2)
         let left = driver.effects.compactMap { effect in
-            if case .chat(.member(let room, let event, _)) = effect, event.kind == .left {
+            if case .member(let room, let event, _)? = effect.chatNews, event.kind == .left {
                 "\(event.user) \(room == roomID(1) ? 1 : 2)"
             } else {
                 nil
@@ -314,14 +313,14 @@ struct RoomsTests {
                 #expect(driver.state.members(of: roomID(room)) == now.sorted())
                 var changes: [String] = []
                 for effect in driver.effects {
-                    switch effect {
-                    case .chat(.member(roomID(room), let event, _)) where event.kind == .joined:
+                    switch effect.chatNews {
+                    case .member(roomID(room), let event, _)? where event.kind == .joined:
                         changes.append("+" + event.user)
                         #expect(event.memberCount == now.count)
-                    case .chat(.member(roomID(room), let event, _)):
+                    case .member(roomID(room), let event, _)?:
                         changes.append("-" + event.user)
                         #expect(event.memberCount >= now.count)
-                    case .chat, .outcome, .nodeSessionOpened, .nodeSessionEnded: break
+                    default: break
                     }
                 }
                 let expected =

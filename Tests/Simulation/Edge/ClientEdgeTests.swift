@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// Drives one connection and collects its effects.
 private struct Driver {

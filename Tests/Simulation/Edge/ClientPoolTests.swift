@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyWeb
 
 private func id(_ number: Int) -> ConnectionID {
     ConnectionID(slot: UInt32(number), generation: 1)

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyEdge
 
 /// Takes the place of the codecs and the node. The path of a request says what it asks for.
 private struct TestCodec: ConversationCodec {

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// The result of parsing some input.
 private struct Parsed: Equatable {

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyWeb
 
 /// The result of parsing some input: the requests, and the error if there was one.
 private struct Parsed: Equatable {

@@ -1,7 +1,6 @@
 import EdgeCodecs
+import Protocols
 import Testing
-
-@testable import Protocols
 
 private typealias Input = WebSocketParser.Input
 

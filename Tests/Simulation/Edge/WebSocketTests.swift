@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyWeb
 
 private typealias Input = WebSocketParser.Input
 

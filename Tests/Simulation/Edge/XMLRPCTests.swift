@@ -1,6 +1,8 @@
 import EdgeCodecs
-@testable import Protocols
+import Protocols
 import Testing
+
+@testable import ParleyXMLRPC
 
 private func read(_ text: String, limits: RPCLimits = RPCLimits()) -> RPCDocument? {
     try? XMLRPCReader.document(Array(text.utf8), limits: limits)

@@ -1,4 +1,4 @@
-@testable import Protocols
+import Protocols
 
 /// Several clusters on one clock, with calls that the test can delay or lose.
 struct FederationNet {

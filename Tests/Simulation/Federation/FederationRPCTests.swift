@@ -1,7 +1,6 @@
 import EdgeCodecs
+import Protocols
 import Testing
-
-@testable import Protocols
 
 private let room = UniqueID(high: 1, low: 2)
 private let message = UniqueID(high: 3, low: 4)

@@ -1,6 +1,9 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyChat
+@testable import ParleyChatAgent
+@testable import ParleyNode
 
 @Suite("Rooms between clusters")
 struct FederationTests {

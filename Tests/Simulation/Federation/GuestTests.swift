@@ -1,6 +1,10 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyChat
+@testable import ParleyChatAgent
+@testable import ParleyCore
+@testable import ParleyNode
 
 @Suite("Guests whom a room's host has lost sight of")
 struct GuestTests {

@@ -1,7 +1,6 @@
 import EdgeCodecs
+import Protocols
 import Testing
-
-@testable import Protocols
 
 private func element(_ method: String, _ params: [RPCValue]) -> RPCValue {
     .structure([

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyImageAgent
 
 /// A message under way.
 private struct Letter: Hashable {

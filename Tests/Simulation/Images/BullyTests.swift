@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// Members with links that the test can cut.
 private struct Town {

@@ -1,7 +1,9 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import ParleyImageAgent
+@testable import ParleyImages
 
 @Suite("Images: owners, narrow rights and shares")
 struct ImageOwnerTests {
@@ -23,7 +25,7 @@ struct ImageOwnerTests {
         #expect(net.error(of: make("a"), ann) == nil)
         #expect(net.ask(1, ben, append("a")) == [.told(.images(.failed(.forbidden)))])
         _ = net.ask(1, ann, append("a"))
-        _ = net.ask(1, ann, .images(.piece([1, 2, 3], hash: ImageFiles.hash(of: [1, 2, 3]))))
+        _ = net.ask(1, ann, .images(.piece([1, 2, 3], hash: imageHash(of: [1, 2, 3]))))
         #expect(net.ask(1, ann, .images(.finish)) == [.told(.images(.safe(3, isWhole: true)))])
         let restored = try ReplicatedState(snapshotChunks: net[2].state.snapshotChunks())
         #expect(restored == net[2].state && restored.images["a"]?.owner == "web/ann")

@@ -1,7 +1,10 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import ParleyImageAgent
+@testable import ParleyNode
+@testable import SimWorld
 
 @Suite("Images: from pieces to files on a majority")
 struct ImagesTests {
@@ -22,7 +25,7 @@ struct ImagesTests {
 
     private func piece(_ range: Range<Int>) -> ClientRequest {
         let bytes = Array(content[range])
-        return .images(.piece(bytes, hash: ImageFiles.hash(of: bytes)))
+        return .images(.piece(bytes, hash: imageHash(of: bytes)))
     }
 
     private func piece(_ range: Range<Int>, from client: ConnectionID) -> NodeEvent {
@@ -363,7 +366,7 @@ struct ImagesTests {
         #expect(net.ask(id, reader, read, for: 6_000) == [.told(.images(.bytes(content)))])
         #expect(net.ask(id, reader, read) == [.told(.images(.bytes(content)))])
         // Images are the seventh service of the list.
-        let agent = net[id].agents.rest.rest.rest.rest.rest.rest.first
+        let agent = net[id].agents.rest.first
         let checks = agent.files.filter {
             if case .check = $0.value { true } else { false }
         }

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Text as people save it")
 struct SavedTextTests {

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyKernel
 
 @Suite("TimerHeap")
 struct TimerHeapTests {

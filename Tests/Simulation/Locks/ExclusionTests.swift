@@ -1,7 +1,8 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import SimServices
 
 @Suite("Exclusion: what clients are told of locks")
 struct ExclusionTests {

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyLocks
 
 private typealias Table = ServiceLog<Locks>
 
@@ -358,7 +359,7 @@ struct LocksTests {
         let refused = ServerMessage.serviceFailed(service: Locks.number, key: "b", .stateFull)
         #expect(net.ask(3, bob, .lock("b", .acquire(wish))) == [.told(refused)])
         _ = net.ask(3, bob, .lock("a", .release(fence: nil)))
-        #expect(net[1].state.services.rest.rest.first.table.isEmpty)
+        #expect(net[1].state.services.state(of: Locks.self)!.table.isEmpty)
     }
 
     @Test("who leaves while there is no leader has left the queue when there is one again")
@@ -379,11 +380,11 @@ struct LocksTests {
         // Longer than the timeout of other requests.
         net.run(8_000)
         #expect(!net.hasSpun)
-        let before = net[net.leader].state.services.rest.rest.first.table
+        let before = net[net.leader].state.services.state(of: Locks.self)!.table
         #expect(before[TextKey("a")]?.waiters.count == 1)
         net.heal()
         net.run(4_000)
-        let after = net[net.leader].state.services.rest.rest.first.table
+        let after = net[net.leader].state.services.state(of: Locks.self)!.table
         #expect(after[TextKey("a")]?.waiters.count == 0)
     }
 

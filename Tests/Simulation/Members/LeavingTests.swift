@@ -1,7 +1,8 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import SimWorld
 
 /// What becomes of the uploads of leaving members, and what delays their leaving.
 @Suite("Members: removed and replaced while uploads are paused")
@@ -17,7 +18,7 @@ struct LeavingTests {
         let client = net.connectClient(node)
         _ = net.ask(node, client, .images(.append(id: id, at: 0, isChecked: false)))
         let bytes = Array(content[..<count])
-        _ = net.ask(node, client, .images(.piece(bytes, hash: ImageFiles.hash(of: bytes))))
+        _ = net.ask(node, client, .images(.piece(bytes, hash: imageHash(of: bytes))))
         net.step(node, .disconnected(client))
         net.run(100)
     }
@@ -27,7 +28,7 @@ struct LeavingTests {
         let client = net.connectClient(node)
         _ = net.ask(node, client, .images(.append(id: id, at: 60, isChecked: false)))
         let bytes = Array(content[60...])
-        _ = net.ask(node, client, .images(.piece(bytes, hash: ImageFiles.hash(of: bytes))))
+        _ = net.ask(node, client, .images(.piece(bytes, hash: imageHash(of: bytes))))
         guard
             net.ask(node, client, .images(.finish)) == [
                 .told(.images(.safe(100, isWhole: true)))
@@ -96,7 +97,7 @@ struct LeavingTests {
         var waits = 0
         for start in stride(from: 10, to: 100, by: 5) {
             let bytes = Array(content[start..<start + 5])
-            let piece = ClientRequest.images(.piece(bytes, hash: ImageFiles.hash(of: bytes)))
+            let piece = ClientRequest.images(.piece(bytes, hash: imageHash(of: bytes)))
             guard net.ask(leader, client, piece, for: 20).isEmpty else { continue }
             waits += 1
             let count = net.heard(leader, client).count

@@ -1,7 +1,6 @@
+import Protocols
+import SimNet
 import Testing
-
-@testable import Protocols
-@testable import SimNet
 
 @Suite("Members: added, removed and replaced")
 struct MembersTests {

@@ -1,4 +1,4 @@
-@testable import Protocols
+import Protocols
 
 extension NodeNet {
     /// A cluster of the newest version that needs tokens.

@@ -1,6 +1,8 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
+@testable import ParleyServiceKit
 
 /// A closed cluster of three, with one connection for each request.
 private struct ClosedNet {

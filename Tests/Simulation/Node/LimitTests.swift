@@ -1,6 +1,8 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyChatAgent
+@testable import ParleyCore
 
 @Suite("Node: limits of what clients may do")
 struct LimitTests {

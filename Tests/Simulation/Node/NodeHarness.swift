@@ -1,5 +1,7 @@
-@testable import Protocols
-@testable import SimNet
+import Protocols
+import SimNet
+
+@testable import SimWorld
 
 /// Nodes 1...n on one clock, with instant disks, links that the test can cut, and clients whose
 /// messages are recorded.

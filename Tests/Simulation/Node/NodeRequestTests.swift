@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Node: requests and their outcomes")
 struct NodeRequestTests {

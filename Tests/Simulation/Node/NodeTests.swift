@@ -1,6 +1,8 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
+@testable import ParleyNode
 
 @Suite("Node: how a cluster begins")
 struct NodeStartTests {

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 private func decode(_ bytes: [UInt8]) -> Result<PeerMessage, DecodeError> {
     do throws(DecodeError) {

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
 
 @Suite("Peering: with whom a node speaks, and when a cluster begins")
 struct PeeringTests {

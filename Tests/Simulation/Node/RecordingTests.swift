@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
 
 /// Three nodes on one clock with instant disks. Each is recorded as on a live node.
 struct RecordedNet {

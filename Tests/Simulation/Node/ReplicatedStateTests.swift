@@ -1,6 +1,8 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyChat
+@testable import ParleyCore
 
 @Suite("Replicated state")
 struct ReplicatedStateTests {
@@ -85,7 +87,7 @@ struct ReplicatedStateTests {
         #expect(old.state.rollingDigest == driver.state.rollingDigest)
         driver.apply(.clusterVersion, ClusterVersionPayload(clusterVersion: Locks.since).encoded())
         #expect(driver.run(session, 2, lock) != refused)
-        #expect(driver.state.services.rest.rest.first.byteCount > 0)
+        #expect(driver.state.services.state(of: Locks.self)!.byteCount > 0)
     }
 
     @Test("after a restore no session gets the number of one that was opened after the backup")

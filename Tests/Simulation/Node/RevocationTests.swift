@@ -1,6 +1,8 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
+@testable import ParleyNode
 
 @Suite("Revocations")
 struct RevocationTests {

@@ -1,6 +1,8 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
+@testable import ParleyNode
 
 /// A service only for these tests: names that clients hold for a while, one after the other.
 private struct Holds: Service {
@@ -69,7 +71,7 @@ private struct Holds: Service {
 
 @Suite("Services")
 struct ServicesTests {
-    private typealias Both = With<Registers, With<Holds, NoService>>
+    private let both = ServiceTable([Registers.self, Holds.self])
 
     private static func hold(_ key: String, seconds: UInt64) -> ServiceMessage {
         ServiceMessage(Holds.self, key, command: seconds)
@@ -83,36 +85,36 @@ struct ServicesTests {
 
     @Test("a call goes to the service whose number it bears, and changes nothing else")
     func calls() throws {
-        var services = Both()
+        var services = both
         var entry = applied(seconds: 1)
         #expect(try services.apply(Self.write, &entry) == .done(Self.written(1)))
         _ = try services.apply(Self.hold("a", seconds: 5), &entry)
-        #expect(services.first["k"].version == 1)
-        #expect(services.rest.first.held["a"]?.end == .zero + .seconds(6))
+        #expect(services.state(of: Registers.self)?["k"].version == 1)
+        #expect(services.state(of: Holds.self)?.held["a"]?.end == .zero + .seconds(6))
         let query = ServiceMessage(Holds.self, "a", query: Nothing())
         #expect(services.answer(query, at: .zero) == (.zero + .seconds(6) as ClusterTime).encoded())
     }
 
     @Test("what no service knows is refused, and never reaches the log")
     func unknown() {
-        var services = Services()
+        var services = Services.empty
         var entry = applied()
         #expect(throws: Refusal.malformed) {
             try services.apply(Self.hold("a", seconds: 5), &entry)
         }
         #expect(!Services.traits(of: Self.hold("a", seconds: 5)).isSound)
         #expect(Services.since(Holds.number) == .max)
-        #expect(Both.since(Holds.number) == 7)
-        #expect(Both.traits(of: Self.hold("a", seconds: 5)).isSound)
-        #expect(!Both.traits(of: Self.hold("a", seconds: 0)).isSound)
+        #expect(both.since(Holds.number) == 7)
+        #expect(both.traits(of: Self.hold("a", seconds: 5)).isSound)
+        #expect(!both.traits(of: Self.hold("a", seconds: 0)).isSound)
         var garbled = Self.write
         garbled.body = [9]
-        #expect(!Both.traits(of: garbled).isSound)
+        #expect(!both.traits(of: garbled).isSound)
     }
 
     @Test("what ends by itself ends in its time, and who has waited is answered then")
     func waiting() throws {
-        var services = Both()
+        var services = both
         #expect(services.nextExpiry == nil)
         var entry = applied(1)
         _ = try services.apply(Self.hold("a", seconds: 5), &entry)
@@ -129,9 +131,22 @@ struct ServicesTests {
         #expect(services.nextExpiry == .zero + .seconds(7))
     }
 
+    @Test("the table's size and next expiry follow every change of a service")
+    func summaries() throws {
+        var services = both
+        var entry = applied()
+        _ = try services.apply(Self.hold("a", seconds: 5), &entry)
+        services.change(Holds.self) { _ = try? $0.apply(2, to: "b", &entry) }
+        #expect(services.byteCount == 2 && services.nextExpiry == .zero + .seconds(2))
+        entry = applied(2, seconds: 9)
+        services.expire(&entry)
+        #expect(services.byteCount == 0 && services.nextExpiry == nil)
+        #expect(services.state(of: Locks.self) == nil)
+    }
+
     @Test("a batch is done as a whole or not at all, and nothing in it waits")
     func batches() throws {
-        var services = Both()
+        var services = both
         var entry = applied()
         let guarded = ServiceMessage(
             Registers.self, "k", command: .compareAndSet(expectedVersion: 1, value: [2]))
@@ -149,7 +164,9 @@ struct ServicesTests {
         #expect(
             services.apply(Batch([Self.write, Self.hold("a", seconds: 1)]), &entry)
                 == .refused(at: 1, .malformed))
-        #expect(services.first["k"].version == 2 && services.rest.first.held["a"]?.waiting == [])
+        #expect(
+            services.state(of: Registers.self)?["k"].version == 2
+                && services.state(of: Holds.self)?.held["a"]?.waiting == [])
     }
 
     @Test("a request is judged once, by all of its commands")
@@ -187,7 +204,7 @@ struct ServicesTests {
 
     @Test("a snapshot has the services that the cluster's version knows, one after the other")
     func snapshot() throws {
-        var services = Both()
+        var services = both
         var entry = applied()
         _ = try services.apply(Self.hold("a", seconds: 5), &entry)
         _ = try services.apply(Self.write, &entry)
@@ -198,7 +215,7 @@ struct ServicesTests {
             writer.item { $0.bytes = $0.bytes.prefix(1) + [UInt8](repeating: 0, count: 8) }
             while parts.writeNext(to: &writer) {}
             var reader = try SnapshotReader(writer.finish())
-            var copy = Both()
+            var copy = both
             var numbers: [UInt8] = []
             while !reader.stream.isAtEnd {
                 let service = try reader.stream.byte()
@@ -207,17 +224,17 @@ struct ServicesTests {
                     try copy.restore(kind, of: service, from: &reader, at: .zero)
                 }
             }
-            #expect(
-                numbers == (version == 7 ? [Registers.number, Holds.number] : [Registers.number]))
-            #expect(copy.first == services.first)
-            #expect(copy.rest.first.held.keys.sorted() == (version == 7 ? ["a"] : []))
+            let known = [Chat.number, Registers.number] + (version == 7 ? [Holds.number] : [])
+            #expect(numbers == known)
+            #expect(copy.state(of: Registers.self) == services.state(of: Registers.self))
+            #expect(copy.state(of: Holds.self)?.held.keys.sorted() == (version == 7 ? ["a"] : []))
         }
     }
 
     @Test("a message says what it means")
     func texts() {
         #expect("\(Self.write)" == "register k: set(value: [1])")
-        #expect(Both.text(of: Self.hold("a", seconds: 5)) == "hold a: 5")
+        #expect(Holds.describe(Self.hold("a", seconds: 5)) == "hold a: 5")
         #expect("\(Self.hold("a", seconds: 5))" == "service 200, a: 1 bytes")
     }
 }

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
 
 @Suite("State snapshots")
 struct StateSnapshotTests {

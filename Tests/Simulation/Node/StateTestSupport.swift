@@ -1,4 +1,6 @@
-@testable import Protocols
+import Protocols
+
+@testable import ParleyCore
 
 /// Applies operations to a state as a log would, with its own stamps and indexes.
 struct StateDriver {

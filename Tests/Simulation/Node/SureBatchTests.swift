@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyCore
 
 @Suite("batches that need no way back")
 struct SureBatchTests {
@@ -33,7 +34,7 @@ struct SureBatchTests {
         var sure = 0
         for seed in 1...3_000 as ClosedRange<UInt64> {
             var prng = Prng(seed: seed)
-            var services = Services()
+            var services = Services.empty
             for index in 1...4 as ClosedRange<UInt64> {
                 let before = services
                 var entry = applied(index)

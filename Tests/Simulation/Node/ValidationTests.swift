@@ -1,7 +1,8 @@
+import EdgeCodecs
+import Protocols
 import Testing
 
-@testable import EdgeCodecs
-@testable import Protocols
+@testable import ParleyNode
 
 private func send(_ body: String, to queue: String = "jobs") -> ServiceMessage {
     .queue(queue, .send(NewMessage(Array(body.utf8))))

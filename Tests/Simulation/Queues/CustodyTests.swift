@@ -1,7 +1,8 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import SimServices
 
 @Suite("Custody: what clients are told of messages")
 struct CustodyTests {

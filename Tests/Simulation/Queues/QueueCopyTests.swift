@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyQueues
 
 /// The few Redis commands that the copy needs, on values in memory.
 private struct ModelRedis {

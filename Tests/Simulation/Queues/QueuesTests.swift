@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyNode
 
 private typealias Table = ServiceLog<Queues>
 

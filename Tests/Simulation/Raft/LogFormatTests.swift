@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyLog
 
 @Suite("Write-ahead log")
 struct LogFormatTests {

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// Recovery of a log with a damaged end. The mark beside the log says how much was synced.
 @Suite("Write-ahead log: damage in what was synced last")

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyLog
 
 /// What a log should have after each of its batches, calculated without the storage format.
 private struct LogModel {

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 /// Messages that only a broken member sends have no effect, crash nothing, and are reported to the operator.
 @Suite("Faulty peers")

@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyRaft
 
 @Suite("Raft: what is durable")
 struct RaftDurabilityTests {

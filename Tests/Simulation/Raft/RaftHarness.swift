@@ -1,4 +1,6 @@
-@testable import Protocols
+import Protocols
+
+@testable import ParleyRaft
 
 // Helpers for the tests of consensus: short names, one member whose inputs all come from the test
 // (`Solo`), and a small network of members with instant disks (`RaftNet`).

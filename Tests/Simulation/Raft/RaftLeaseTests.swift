@@ -1,6 +1,7 @@
+import Protocols
 import Testing
 
-@testable import Protocols
+@testable import ParleyRaft
 
 @Suite("Raft: members that read alone for a while")
 struct RaftLeaseTests {

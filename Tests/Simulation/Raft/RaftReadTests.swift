@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Raft: linearizable reads (thesis 6.4)")
 struct RaftReadTests {

@@ -1,5 +1,7 @@
-@testable import Protocols
+import Protocols
 import Testing
+
+@testable import ParleyRaft
 
 /// A member whose log may lack entries that it acknowledged. `Raft+Repair.swift` has the rules.
 @Suite("Raft: repair after a damaged end of the log")

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Raft: replication, the follower's part")
 struct RaftFollowerTests {

@@ -1,6 +1,5 @@
+import Protocols
 import Testing
-
-@testable import Protocols
 
 @Suite("Raft: snapshots")
 struct RaftSnapshotTests {

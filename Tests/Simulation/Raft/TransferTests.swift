@@ -1,5 +1,5 @@
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
 
 /// Leadership transfers that an operator orders, in the simulated world.

@@ -1,6 +1,8 @@
 import Protocols
-@testable import SimNet
+import SimNet
 import Testing
+
+@testable import SimServices
 
 /// A history in short form.
 private struct Story {

@@ -1,5 +1,5 @@
-@testable import Protocols
-@testable import SimNet
+import Protocols
+import SimNet
 
 // Short forms of messages about registers.
 
@@ -40,6 +40,6 @@ extension Outcome {
 
 extension ReplicatedState {
     func register(_ key: String) -> RegisterValue {
-        services.rest.first[key]
+        services.state(of: Registers.self)![key]
     }
 }

@@ -1,7 +1,9 @@
 import Protocols
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
+
+@testable import SimWorld
 
 private let one = NodeID(1)
 private let two = NodeID(2)

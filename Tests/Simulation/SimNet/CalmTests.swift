@@ -1,7 +1,8 @@
 import Protocols
+import SimNet
 import Testing
 
-@testable import SimNet
+@testable import SimWorld
 
 /// What the world notices without faults, and when time does not advance.
 @Suite("Calm, time and endless runs")

@@ -1,5 +1,5 @@
 import Protocols
-@testable import SimNet
+import SimNet
 import Testing
 
 private let room = UniqueID(high: 1, low: 1)

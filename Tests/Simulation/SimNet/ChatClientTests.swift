@@ -1,7 +1,9 @@
 import Protocols
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
+
+@testable import SimClients
 
 /// What a simulated chat client may request when it does not know the outcome of a join.
 @Suite("A simulated chat client")

@@ -1,7 +1,10 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import ParleyRaft
+@testable import SimModels
+@testable import SimWorld
 
 /// A replica in any state that a test needs, also in a wrong one.
 struct FakeReplica: Replica {

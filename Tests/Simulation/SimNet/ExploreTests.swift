@@ -1,7 +1,8 @@
 import Protocols
+import SimNet
 import Testing
 
-@testable import SimNet
+@testable import SimExplore
 
 /// Exhaustive searches within small bounds.
 @Suite struct ExploreTests {

@@ -1,7 +1,9 @@
 import Protocols
 import SimCodecs
-@testable import SimNet
+import SimNet
 import Testing
+
+@testable import SimWorld
 
 /// Invalid input in the simulated world is refused, and everything else continues.
 @Suite("Junk and forgery")

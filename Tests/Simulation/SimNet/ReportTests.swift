@@ -2,9 +2,10 @@ import CReport
 import EdgeCodecs
 import Protocols
 import SimCodecs
+import SimNet
 import Testing
 
-@testable import SimNet
+@testable import SimWorld
 
 /// The page with the report of a run has complete data, is reproducible, and loads nothing.
 @Suite struct ReportTests {

@@ -1,7 +1,8 @@
+import Protocols
+import SimNet
 import Testing
 
-@testable import Protocols
-@testable import SimNet
+@testable import SimModels
 
 extension ToldStage {
     /// Two clients use each service once or twice, and query it.

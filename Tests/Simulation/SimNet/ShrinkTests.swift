@@ -3,6 +3,7 @@ import SimCodecs
 import Testing
 
 @testable import SimNet
+@testable import SimWorld
 
 /// What shrinking keeps, and how small the result is. The runs are kept for a mark, which takes the
 /// place of a failing checker, or for an invented property.

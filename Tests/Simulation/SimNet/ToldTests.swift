@@ -1,7 +1,6 @@
+import Protocols
+import SimNet
 import Testing
-
-@testable import Protocols
-@testable import SimNet
 
 /// A cluster of one node whose effects pass through `lie` before the checker sees them.
 struct ToldStage {

@@ -1,6 +1,9 @@
-@testable import Protocols
-@testable import SimNet
+import Protocols
+import SimNet
 import Testing
+
+@testable import ParleyCore
+@testable import SimServices
 
 /// One correct server that clients reach under the name of any node. The network breaks connections
 /// and loses requests and answers, and sometimes the server cannot serve.
@@ -43,7 +46,7 @@ private struct Bench {
 
     var houses: [UniqueID: House] = [:]
     var roomOrder: [UniqueID] = []
-    var services = Services()
+    var services = Services.empty
     /// How many commands the services have received.
     var asked: UInt64 = 0
     var outcomes: [String: ServerMessage] = [:]

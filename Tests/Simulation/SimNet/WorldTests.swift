@@ -1,7 +1,9 @@
 import Protocols
+import SimNet
 import Testing
 
-@testable import SimNet
+@testable import SimCore
+@testable import SimWorld
 
 /// What a simulated disk may do to files, and what it must not do.
 @Suite struct DiskTests {

@@ -1,0 +1,208 @@
+import CUV
+import Glibc
+
+/// Why there is no connection.
+public enum ConnectError: Error, Equatable, Sendable, CustomStringConvertible {
+    /// The resolver does not know the name; a libuv code.
+    case unknownHost(Int32)
+    /// No address of the host accepted the connection; the libuv code of the last attempt.
+    case refused(Int32)
+    /// Resolving the name or connecting took too long.
+    case timedOut
+
+    /// A short text for the log.
+    public var description: String {
+        switch self {
+        case .unknownHost(let code): "unknown host: \(uvReason(code))"
+        case .refused(let code): uvReason(code)
+        case .timedOut: "no answer in time"
+        }
+    }
+}
+
+/// Opens one TCP connection: resolves the name, then tries its addresses one after the other. Each of the
+/// two steps has its own time limit.
+///
+/// A numeric address skips the resolver: libuv runs only two lookups at a time, so a silent name server
+/// delays all lookups behind them.
+///
+/// It keeps itself alive until it calls the completion. That happens once, in a later turn of the loop,
+/// and never after `cancel`.
+public final class Connector {
+    private let loop: Loop
+    private let timer: Timer
+    private var completion: ((Result<Stream, ConnectError>) -> Void)?
+    private let source: sockaddr_storage?
+    private let limit: Int64
+    /// The host and the port.
+    private let name: String
+    /// The lookup that waits for the resolver, if there is one.
+    private(set) var lookup: UnsafeMutablePointer<uv_getaddrinfo_t>?
+    private var addresses: [sockaddr_storage] = []
+    private let avoided: [String]
+    /// The IP addresses that were tried, in order. The last one is that of the connection, if there is one.
+    public private(set) var tried: [String] = []
+    private var attempt: Stream?
+    private var lastError = UV_ECONNREFUSED.rawValue
+
+    /// Starts to connect to `host`, a name or a numeric address. `source` is a numeric address of this
+    /// machine to connect from: each one has its own range of ports, so more addresses allow more
+    /// connections. The lookup may take `limitMilliseconds` as well, unless `lookupMilliseconds` is set.
+    /// IP addresses in `avoided` are tried after all others, in the order of that list.
+    @discardableResult
+    public init(
+        loop: Loop, host: String, port: UInt16, source: String? = nil,
+        limitMilliseconds: Int64 = 5000, lookupMilliseconds: Int64? = nil,
+        avoiding avoided: [String] = [],
+        completion: @escaping (Result<Stream, ConnectError>) -> Void
+    ) {
+        self.loop = loop
+        self.completion = completion
+        self.source = source.map { text in
+            guard let address = SocketAddress.numeric(text) else {
+                preconditionFailure("\(text) is no numeric address")
+            }
+            return address
+        }
+        self.avoided = avoided
+        limit = limitMilliseconds
+        name = "\(host):\(port)"
+        timer = Timer(loop: loop)
+        allow(lookupMilliseconds ?? limit)
+        resolve(host, port)
+    }
+
+    /// True if the host has an address that is neither tried nor avoided.
+    public var hasFreshAddress: Bool {
+        addresses.contains { !avoided.contains(SocketAddress.text($0)) }
+    }
+
+    /// Restarts the time limit. The timer's closure keeps the connector alive.
+    private func allow(_ milliseconds: Int64) {
+        timer.start(milliseconds: milliseconds) { self.finish(.failure(.timedOut)) }
+    }
+
+    /// Gives up; the completion is not called.
+    public func cancel() {
+        completion = nil
+        cleanUp()
+    }
+
+    private func resolve(_ host: String, _ port: UInt16) {
+        if let address = SocketAddress.numeric(host, port: port) {
+            return connect(to: [address])
+        }
+        if let known = loop.lateHosts.removeValue(forKey: name),
+            loop.now - known.at < .seconds(30), !known.addresses.isEmpty
+        {
+            return connect(to: known.addresses)
+        }
+        let request = UnsafeMutablePointer<uv_getaddrinfo_t>.allocate(capacity: 1)
+        request.pointee.data = Unmanaged.passRetained(self).toOpaque()
+        var hints = SocketAddress.hints
+        let status = uv_getaddrinfo(
+            loop.raw, request,
+            { request, status, list in
+                let connector = Unmanaged<Connector>.fromOpaque(request!.pointee.data)
+                    .takeRetainedValue()
+                connector.lookup = nil
+                request!.deallocate()
+                let addresses = SocketAddress.list(list)
+                uv_freeaddrinfo(list)
+                if status == 0, connector.completion == nil {
+                    connector.loop.lateHosts[connector.name] = (connector.loop.now, addresses)
+                }
+                connector.onResolved(status, addresses)
+            }, host, String(port), &hints)
+        guard status != 0 else {
+            lookup = request
+            return
+        }
+        Unmanaged<Connector>.fromOpaque(request.pointee.data).release()
+        request.deallocate()
+        failLater(.unknownHost(status))
+    }
+
+    /// Fails from a timer, because the completion must be called in a later turn.
+    private func failLater(_ error: ConnectError) {
+        timer.start(milliseconds: 0) { self.finish(.failure(error)) }
+    }
+
+    private func onResolved(_ status: Int32, _ addresses: [sockaddr_storage]) {
+        guard completion != nil, !timer.isClosed else { return }
+        guard status == 0, !addresses.isEmpty else {
+            finish(.failure(.unknownHost(status)))
+            return
+        }
+        connect(to: addresses)
+    }
+
+    private func connect(to addresses: [sockaddr_storage]) {
+        allow(limit)
+        func rank(_ address: sockaddr_storage) -> Int {
+            avoided.firstIndex(of: SocketAddress.text(address)) ?? -1
+        }
+        // `tryNext` takes addresses from the end.
+        self.addresses = addresses.sorted { rank($0) < rank($1) }.reversed()
+        tryNext()
+    }
+
+    private func tryNext() {
+        guard let address = addresses.popLast() else {
+            failLater(.refused(lastError))
+            return
+        }
+        tried.append(SocketAddress.text(address))
+        let stream = Stream(loop: loop)
+        attempt = stream
+        let bound = source.map { SocketAddress.with($0) { uv_tcp_bind(stream.rawTCP, $0, 0) } } ?? 0
+        guard bound == 0 else {
+            onConnected(bound)
+            return
+        }
+        let request = UnsafeMutablePointer<uv_connect_t>.allocate(capacity: 1)
+        request.pointee.data = Unmanaged.passRetained(self).toOpaque()
+        let status = SocketAddress.with(address) {
+            uv_tcp_connect(request, stream.rawTCP, $0) { request, status in
+                let connector = Unmanaged<Connector>.fromOpaque(request!.pointee.data)
+                    .takeRetainedValue()
+                request!.deallocate()
+                connector.onConnected(status)
+            }
+        }
+        guard status != 0 else { return }
+        Unmanaged<Connector>.fromOpaque(request.pointee.data).release()
+        request.deallocate()
+        onConnected(status)
+    }
+
+    private func onConnected(_ status: Int32) {
+        // libuv also calls back for an attempt that was closed after a cancel or a timeout.
+        guard completion != nil, !timer.isClosed, let stream = attempt else { return }
+        attempt = nil
+        guard status == 0 else {
+            lastError = status
+            stream.close()
+            tryNext()
+            return
+        }
+        stream.configure()
+        finish(.success(stream))
+    }
+
+    private func finish(_ result: Result<Stream, ConnectError>) {
+        guard let completion else { return }
+        self.completion = nil
+        cleanUp()
+        completion(result)
+    }
+
+    private func cleanUp() {
+        attempt?.close()
+        attempt = nil
+        timer.close()
+        // Removes a lookup that has not started from libuv's queue. Its callback is called in any case.
+        lookup?.withMemoryRebound(to: uv_req_t.self, capacity: 1) { _ = uv_cancel($0) }
+        lookup = nil
+    }
+}

@@ -1,0 +1,2 @@
+@_exported import LiveCodecs
+@_exported import ParleyLog

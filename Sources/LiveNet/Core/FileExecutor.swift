@@ -1,0 +1,276 @@
+import Glibc
+
+/// Performs file operations in one directory with plain POSIX calls; used by one thread at a time.
+///
+/// It decides nothing: which bytes go where and what is synced when comes from `Protocols`.
+package final class FileExecutor {
+    /// The most files that stay open for writing; the oldest is closed first.
+    private static let maximumOpenFiles = 4
+
+    private let path: String
+    private let directory: Int32
+    private let lock: Int32
+    private var isClosed = false
+    private var open: [(name: String, descriptor: Int32)] = []
+    /// Large deleted files whose space is not freed yet, each with the length that is left.
+    private var deleted: [(descriptor: Int32, length: Int)] = []
+
+    /// Called after each step, on the thread that performed it.
+    package var watcher: (@Sendable (FileOperation) -> Void)?
+    /// Syncs so far, of files and of the directory.
+    package private(set) var syncs: UInt64 = 0
+    /// Bytes written so far.
+    package private(set) var bytesWritten: UInt64 = 0
+
+    /// Opens the directory, making it if need be, and locks it against other processes for as long
+    /// as the executor lives.
+    ///
+    /// - Parameter isReader: true if nothing will be written; a read-only file system is accepted then.
+    package init(path: String, isReader: Bool = false) throws(StorageError) {
+        try Self.makeDirectories(path)
+        let directory = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard directory >= 0 else { throw .unreadable(path: path, code: errno) }
+        var lock = openat(directory, DataFile.lockName, O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
+        if lock < 0, errno == EROFS, isReader {
+            // A node may still write to the directory through another mount, so take its lock. Without a
+            // lock file there is no such node.
+            lock = openat(directory, DataFile.lockName, O_RDONLY | O_CLOEXEC)
+            if lock < 0, errno == ENOENT {
+                lock = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+            }
+        }
+        guard lock >= 0 else {
+            let code = errno
+            Glibc.close(directory)
+            throw .unreadable(path: path, code: code)
+        }
+        guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
+            let code = errno
+            let process = Self.readProcess(lock)
+            Glibc.close(lock)
+            Glibc.close(directory)
+            guard code == EWOULDBLOCK else { throw .unreadable(path: path, code: code) }
+            throw .inUse(path: path, process: process)
+        }
+        self.path = path
+        self.directory = directory
+        self.lock = lock
+        // The process id is for operators. If it cannot be written, for example because the disk is full,
+        // that is no reason to stop.
+        ftruncate(lock, 0)
+        let text = Array("\(getpid())\n".utf8)
+        pwrite(lock, text, text.count, 0)
+    }
+
+    deinit { close() }
+
+    /// Closes all files and releases the lock; safe to call again, nothing else may follow.
+    package func close() {
+        guard !isClosed else { return }
+        isClosed = true
+        for file in open { Glibc.close(file.descriptor) }
+        open = []
+        for file in deleted { Glibc.close(file.descriptor) }
+        deleted = []
+        // Closing its descriptor is what releases the lock.
+        Glibc.close(lock)
+        Glibc.close(directory)
+    }
+
+    /// Performs steps in order, up to the first that fails.
+    package func perform(_ operations: [FileOperation]) throws(StorageFailure) {
+        for operation in operations { try perform(operation) }
+    }
+
+    /// Performs one step.
+    func perform(_ operation: FileOperation) throws(StorageFailure) {
+        switch operation {
+        case .create(let name):
+            closeFile(name)
+            _ = try openFile(name, O_CREAT | O_TRUNC, "create")
+        case .append(let name, let bytes):
+            try append(bytes, to: name)
+        case .overwrite(let name, let bytes):
+            // Not with O_APPEND: Linux would ignore the offset and append.
+            let file = try openFile(name, 0, "open", mode: 0)
+            let wrote = pwrite(file, bytes, bytes.count, 0)
+            if wrote != bytes.count { throw failure("write", name) }
+        case .truncate(let name, let length):
+            let file = try openFile(name, 0, "open")
+            if ftruncate(file, off_t(length)) != 0 { throw failure("truncate", name) }
+        case .sync(let name):
+            let file = try openFile(name, 0, "open")
+            if fdatasync(file) != 0 { throw failure("sync", name) }
+            syncs += 1
+        case .rename(let from, let to):
+            closeFile(from)
+            closeFile(to)
+            if renameat(directory, from, directory, to) != 0 { throw failure("rename", from) }
+        case .delete(let name):
+            closeFile(name)
+            if freesLater { keepSpace(of: name) }
+            // A file that is already gone is no error.
+            if unlinkat(directory, name, 0) != 0 && errno != ENOENT {
+                throw failure("delete", name)
+            }
+        case .syncDirectory:
+            if fsync(directory) != 0 { throw failure("sync the directory", "") }
+            syncs += 1
+        }
+        watcher?(operation)
+    }
+
+    /// Writes a file's content over itself. After a failed sync Linux marks the pages as clean, and the
+    /// next sync skips them. Writing them again marks them as dirty, so that they reach the disk.
+    package func rewrite(_ name: String) throws(StorageFailure) {
+        guard let bytes = content(of: name) else { return }
+        let file = try openFile(name, 0, "open", mode: 0)
+        let isDone = bytes.withUnsafeBytes { bytes in
+            complete(bytes.count) {
+                pwrite(file, bytes.baseAddress! + $0, bytes.count - $0, off_t($0))
+            }
+        }
+        guard isDone else { throw failure("write", name) }
+        bytesWritten += UInt64(bytes.count)
+        // This descriptor has no O_APPEND, so later appends must not use it.
+        closeFile(name)
+    }
+
+    private func append(_ bytes: [UInt8], to name: String) throws(StorageFailure) {
+        let file = try openFile(name, 0, "open")
+        let isDone = bytes.withUnsafeBytes { bytes in
+            complete(bytes.count) { write(file, bytes.baseAddress! + $0, bytes.count - $0) }
+        }
+        guard isDone else { throw failure("write", name) }
+        bytesWritten += UInt64(bytes.count)
+    }
+
+    // MARK: Deleted files
+
+    /// The bytes of a deleted file that are freed at a time.
+    private static let freedLength = 4 << 20
+
+    /// True while deleted files take space.
+    var hasSpaceToFree: Bool { !deleted.isEmpty }
+
+    /// Frees some of the space of deleted files. Call it when their deletion is durable. Freeing a
+    /// gigabyte at once would delay the log by a tenth of a second or more.
+    func freeSpace() {
+        guard let file = deleted.last else { return }
+        let length = max(0, file.length - Self.freedLength)
+        if length > 0, ftruncate(file.descriptor, off_t(length)) == 0 {
+            deleted[deleted.count - 1].length = length
+        } else {
+            Glibc.close(file.descriptor)
+            deleted.removeLast()
+        }
+    }
+
+    /// True if the space of large deleted files is freed in steps, by `freeSpace`. False during the
+    /// start, which needs that space at once.
+    var freesLater = false
+
+    /// Opens a large file before it is deleted: its space is freed only when the last descriptor is closed.
+    private func keepSpace(of name: String) {
+        let file = openat(directory, name, O_WRONLY | O_CLOEXEC)
+        guard file >= 0 else { return }
+        var status = stat()
+        if fstat(file, &status) == 0, status.st_size > Self.freedLength {
+            deleted.append((file, Int(status.st_size)))
+        } else {
+            Glibc.close(file)
+        }
+    }
+
+    /// The names of the plain files in the directory.
+    package func names() throws(StorageError) -> [String] {
+        let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard copy >= 0 else { throw .unreadable(path: path, code: errno) }
+        guard let stream = fdopendir(copy) else {
+            let code = errno
+            Glibc.close(copy)
+            throw .unreadable(path: path, code: code)
+        }
+        defer { closedir(stream) }
+        var names: [String] = []
+        while true {
+            errno = 0
+            guard let entry = readdir(stream) else {
+                guard errno == 0 else { throw .unreadable(path: path, code: errno) }
+                return names
+            }
+            let name = withUnsafePointer(to: &entry.pointee.d_name) {
+                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
+            }
+            if name != "." && name != ".." { names.append(name) }
+        }
+    }
+
+    /// The error number of the last file that could not be opened for reading.
+    package private(set) var readError: Int32?
+
+    /// The content of a file; `nil` when it cannot be read.
+    package func content(of name: String) -> [UInt8]? {
+        let file = openat(directory, name, O_RDONLY | O_CLOEXEC)
+        guard file >= 0 else {
+            readError = errno
+            return nil
+        }
+        defer { Glibc.close(file) }
+        var status = stat()
+        guard fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
+        let size = Int(status.st_size)
+        var isWhole = false
+        let bytes = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+            isWhole = complete(size) { read(file, buffer.baseAddress! + $0, size - $0) }
+            count = isWhole ? size : 0
+        }
+        return isWhole ? bytes : nil
+    }
+
+    private func openFile(
+        _ name: String, _ flags: Int32, _ step: StaticString, mode: Int32 = O_APPEND
+    ) throws(StorageFailure) -> Int32 {
+        if let file = open.first(where: { $0.name == name }) { return file.descriptor }
+        let descriptor = openat(directory, name, O_WRONLY | O_CLOEXEC | mode | flags, 0o640)
+        guard descriptor >= 0 else { throw failure(step, name) }
+        if open.count == Self.maximumOpenFiles { Glibc.close(open.removeFirst().descriptor) }
+        open.append((name, descriptor))
+        return descriptor
+    }
+
+    private func closeFile(_ name: String) {
+        guard let place = open.firstIndex(where: { $0.name == name }) else { return }
+        Glibc.close(open.remove(at: place).descriptor)
+    }
+
+    private func failure(_ step: StaticString, _ name: String) -> StorageFailure {
+        let code = errno
+        return StorageFailure(
+            step: name.isEmpty ? "\(step)" : "\(step) \(name)", directory: path, code: code)
+    }
+
+    /// Makes the directory and those above it.
+    package static func makeDirectories(_ path: String) throws(StorageError) {
+        var made = ""
+        for part in path.split(separator: "/", omittingEmptySubsequences: false) {
+            made += part
+            if !made.isEmpty && mkdir(made, 0o750) != 0 && errno != EEXIST {
+                // mkdir may also fail for a parent directory that exists, for example on a read-only file system.
+                let code = errno
+                var status = stat()
+                guard stat(made, &status) == 0 else {
+                    throw .cannotCreate(path: path, code: code)
+                }
+            }
+            made += "/"
+        }
+    }
+
+    private static func readProcess(_ lock: Int32) -> Int32? {
+        var text = [UInt8](repeating: 0, count: 16)
+        let count = pread(lock, &text, text.count, 0)
+        let digits = text.prefix(max(0, count)).prefix { $0 >= 48 && $0 <= 57 }
+        return Int32(String(decoding: digits, as: UTF8.self))
+    }
+}

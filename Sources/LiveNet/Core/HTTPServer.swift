@@ -1,0 +1,171 @@
+import Glibc
+
+/// An HTTP server as seen by a command-line program: a blocking client that opens a new connection for each request.
+public struct HTTPServer {
+    /// Its address.
+    public let endpoint: Endpoint
+    /// The authorities that its certificate is checked against; nil for a connection without TLS.
+    public let trust: TLSContext?
+    /// The path under which a proxy serves it, without a slash at its end; mostly empty.
+    public let prefix: String
+    /// The one address of the host to connect to; nil for the first that accepts.
+    private var ip: String?
+
+    /// Names a server.
+    public init(_ endpoint: Endpoint, trust: TLSContext? = nil, prefix: String = "") {
+        self.endpoint = endpoint
+        self.trust = trust
+        self.prefix = prefix
+    }
+
+    /// The same server once for each address that its name has now; none if the lookup fails. The name is still used
+    /// for the Host field and the certificate.
+    public func eachAddress() -> [HTTPServer] {
+        var hints = SocketAddress.hints
+        var list: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else { return [] }
+        defer { freeaddrinfo(list) }
+        let ips = SocketAddress.list(list).map { SocketAddress.text($0) }
+        // The text of a link-local address lacks its interface.
+        guard ips.count > 1, !ips.contains(where: { $0.hasPrefix("fe80:") }) else { return [self] }
+        return ips.map { ip in
+            var server = self
+            server.ip = ip
+            return server
+        }
+    }
+
+    /// Why there is no answer.
+    public enum Failure: Error, Equatable, CustomStringConvertible {
+        /// The request was not done, or doing it twice is harmless: it can be retried.
+        case unavailable(String)
+        /// The connection broke or timed out after the request was sent. The outcome is unknown.
+        case unknown(String)
+
+        /// What went wrong, in a few words.
+        public var reason: String {
+            switch self {
+            case .unavailable(let why), .unknown(let why): why
+            }
+        }
+
+        /// The outcome of the request, for people.
+        public var description: String {
+            switch self {
+            case .unavailable: "no node could do it: \(reason)"
+            case .unknown: "nobody knows whether it was done: \(reason)"
+            }
+        }
+    }
+
+    /// Sends a request and returns the answer, whatever its status.
+    public func ask(
+        _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],
+        within time: Interval
+    ) throws -> HTTPResponse {
+        let socket = try connect(time)
+        defer { close(socket) }
+        // These requests can be retried, here or at another node.
+        let isRepeatable = method != "POST" && method != "DELETE"
+        let head =
+            "\(method) \(prefix)\(path) HTTP/1.1\r\nHost: \(endpoint)\r\nUser-Agent: parley\r\nConnection: close\r\n"
+            + fields.pairs.map { "\($0.name): \($0.value)\r\n" }.joined()
+            + "Content-Length: \(body.count)\r\n\r\n"
+        // The limit is high because a backup holds the whole state.
+        var parser = HTTP1ResponseParser(
+            limits: HTTP1Limits(maximumBodyBytes: 1 << 36), isForHead: method == "HEAD")
+        func failure(_ why: String) -> Failure { isRepeatable ? .unavailable(why) : .unknown(why) }
+        let session = trust.map { TLSSession($0, host: endpoint.host) }
+        /// What is still to be sent, before encryption.
+        var plain = Array(head.utf8) + body
+        func speak() throws {
+            session?.seal(&plain)
+            var rest = (session?.output ?? plain)[...]
+            if session == nil { plain = [] }
+            while !rest.isEmpty {
+                let count = rest.withUnsafeBytes {
+                    send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
+                }
+                guard count > 0 else { throw failure("the connection broke") }
+                rest = rest.dropFirst(count)
+            }
+        }
+        try speak()
+        var buffer = [UInt8](repeating: 0, count: 64 << 10)
+        while true {
+            let count = recv(socket, &buffer, buffer.count, 0)
+            if count < 0, errno == EINTR { continue }
+            guard count >= 0 else {
+                throw failure(errno == EAGAIN ? "no answer in time" : "the connection broke")
+            }
+            var bytes = Array(buffer[..<count])
+            if let session, count > 0 {
+                do { bytes = try bytes.withUnsafeBytes { try session.open($0) } } catch {
+                    // `plain` is not empty before the handshake is done: the node has not received the request.
+                    throw plain.isEmpty ? failure("\(error)") : .unavailable("\(error)")
+                }
+                try speak()
+            }
+            do {
+                if !bytes.isEmpty { parser.feed(bytes) }
+                if let response = try count > 0 ? parser.next() : parser.end() { return response }
+            } catch {
+                throw failure("the answer is not valid HTTP: \(error.explanation)")
+            }
+            if count == 0 { throw failure("the connection ended before the answer") }
+        }
+    }
+
+    /// Throws if no connection can be made. Sends no request.
+    public func reach(within time: Interval) throws { close(try connect(time)) }
+
+    private func connect(_ time: Interval) throws -> Int32 {
+        var hints = addrinfo()
+        hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+        var list: UnsafeMutablePointer<addrinfo>?
+        guard getaddrinfo(ip ?? endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else {
+            throw Failure.unavailable("there is no such host")
+        }
+        defer { freeaddrinfo(list) }
+        var why = "there is no such host"
+        var next = list
+        while let address = next?.pointee {
+            next = address.ai_next
+            let socket = Glibc.socket(address.ai_family, address.ai_socktype, address.ai_protocol)
+            guard socket >= 0 else { continue }
+            // Linux applies the send timeout to connecting as well.
+            var limit = timeval(
+                tv_sec: Int(time.milliseconds / 1_000),
+                tv_usec: Int(time.milliseconds % 1_000) * 1_000)
+            let size = socklen_t(MemoryLayout<timeval>.size)
+            setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &limit, size)
+            var limitToConnect = limit
+            limitToConnect.tv_sec = min(limit.tv_sec, 3)
+            setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limitToConnect, size)
+            // An answer may take an hour, so the timeout is long. Keep-alive probes detect a dead machine after 25 s.
+            for (level, name, value) in [
+                (SOL_SOCKET, SO_KEEPALIVE, 1), (Int32(IPPROTO_TCP), TCP_KEEPIDLE, 10),
+                (Int32(IPPROTO_TCP), TCP_KEEPINTVL, 5), (Int32(IPPROTO_TCP), TCP_KEEPCNT, 3),
+            ] as [(Int32, Int32, Int32)] {
+                var value = value
+                setsockopt(socket, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
+            }
+            if Glibc.connect(socket, address.ai_addr, address.ai_addrlen) == 0 {
+                setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
+                return socket
+            }
+            why = String(cString: strerror(errno))
+            close(socket)
+        }
+        throw Failure.unavailable(why)
+    }
+}
+
+extension HTTPResponse {
+    /// What an error says for people: the `detail` of a problem, or else the status.
+    public var detail: String {
+        let reader = JSONReader(maximumBytes: 64 << 20)
+        try? reader.parse(body)
+        return reader.string("detail") ?? "HTTP status \(status.code)"
+    }
+}

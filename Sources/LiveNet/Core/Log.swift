@@ -1,0 +1,320 @@
+import Glibc
+import Synchronization
+
+/// The severity of a log line.
+public enum LogLevel: UInt8, Comparable, Sendable, CaseIterable {
+    /// Details, for example to follow one message through the program.
+    case debug
+    /// Normal events.
+    case info
+    /// Something is wrong, but the program handles it.
+    case warning
+    /// Something failed.
+    case error
+
+    /// Orders by severity.
+    public static func < (a: LogLevel, b: LogLevel) -> Bool { a.rawValue < b.rawValue }
+
+    /// Reads the value of `LOG_LEVEL`, upper or lower case; `nil` for anything else.
+    public init?(_ text: String) {
+        switch text.lowercased() {
+        case "debug", "trace": self = .debug
+        case "info", "": self = .info
+        case "warning", "warn": self = .warning
+        case "error", "critical": self = .error
+        default: return nil
+        }
+    }
+
+    /// The name in a line.
+    var name: StaticString {
+        switch self {
+        case .debug: "DEBUG"
+        case .info: "INFO"
+        case .warning: "WARNING"
+        case .error: "ERROR"
+        }
+    }
+}
+
+/// The form of a log line.
+public enum LogFormat: Sendable {
+    /// `time LEVEL message key=value`
+    case text
+    /// One JSON object.
+    case json
+
+    /// Reads the value of `LOG_FORMAT`; `nil` for anything else.
+    public init?(_ text: String) {
+        switch text.lowercased() {
+        case "text", "": self = .text
+        case "json": self = .json
+        default: return nil
+        }
+    }
+}
+
+/// The value of one field of a log line; literals and interpolations make one.
+public enum LogValue: Equatable, Sendable, ExpressibleByStringInterpolation,
+    ExpressibleByIntegerLiteral, ExpressibleByBooleanLiteral
+{
+    /// A text.
+    case text(String)
+    /// A whole number.
+    case number(Int64)
+    /// A truth value.
+    case flag(Bool)
+
+    /// Makes a text.
+    public init(stringLiteral value: String) { self = .text(value) }
+    /// Makes a number.
+    public init(integerLiteral value: Int64) { self = .number(value) }
+    /// Makes a truth value.
+    public init(booleanLiteral value: Bool) { self = .flag(value) }
+    /// Makes a number from any integer; one over 63 bits is written as text.
+    public static func int(_ value: some BinaryInteger) -> LogValue {
+        Int64(exactly: value).map { .number($0) } ?? .text("\(value)")
+    }
+}
+
+/// The fields of a log line in the order in which they are written.
+public struct LogFields: Sendable, ExpressibleByDictionaryLiteral {
+    package var fields: [(StaticString, LogValue)]
+
+    /// Makes fields.
+    public init(dictionaryLiteral elements: (StaticString, LogValue)...) { fields = elements }
+}
+
+/// Why the log file cannot be opened.
+public struct LogFileError: Error, Equatable, Sendable, CustomStringConvertible {
+    /// The path as given.
+    public let path: String
+    /// The kernel's error number.
+    public let code: Int32
+
+    /// One line that names the variable, the path and the reason.
+    public var description: String {
+        "LOG_FILE=\(path) cannot be opened for appending: \(reason(code)); "
+            + "name a file in a directory that this user may write to"
+    }
+}
+
+/// Writes one line per event with a single `write`, so that lines of several processes do not mix.
+///
+/// Fields of a line below the level are never evaluated. A line that cannot be written is lost, without
+/// an error. This includes lines to a pipe that is full because nothing reads it: the node must not wait.
+/// A log file reserves some disk space, so that errors can still be written when the disk is full.
+public final class Log: Sendable {
+    /// Lines below it are not written.
+    public let level: LogLevel
+    private let format: LogFormat
+    private let descriptor: Int32
+    /// The name of the file; nil if the log writes elsewhere.
+    private let path: String?
+    /// A file without a name that holds the space for errors; -1 where there is none.
+    private let reserve: Int32
+    private static let reservedBytes: off_t = 64 << 10
+    /// How many lines were dropped because the reader of the log was too slow.
+    private let unread = Atomic(0)
+
+    /// Makes a log that writes to a descriptor, standard error by default; it is not closed.
+    public init(level: LogLevel = .info, format: LogFormat = .text, descriptor: Int32 = 2) {
+        self.level = level
+        self.format = format
+        self.descriptor = descriptor
+        path = nil
+        reserve = -1
+    }
+
+    /// Makes a log that appends to a file, for the life of the process.
+    public init(level: LogLevel, format: LogFormat, file path: String) throws(LogFileError) {
+        descriptor = try Self.openFile(path)
+        self.level = level
+        self.format = format
+        self.path = path
+        reserve = Self.reserveSpace(beside: path)
+    }
+
+    private static func openFile(_ path: String) throws(LogFileError) -> Int32 {
+        let file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o640)
+        guard file >= 0 else { throw LogFileError(path: path, code: errno) }
+        return file
+    }
+
+    /// Opens the file again by its path: after logrotate has renamed the old file, this makes a new one.
+    public func reopen() {
+        guard let path else { return }
+        do throws(LogFileError) {
+            let file = try Self.openFile(path)
+            dup2(file, descriptor)
+            _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+            close(file)
+        } catch {
+            self.error("the log goes on in the old file: \(error)")
+        }
+    }
+
+    /// Reserves space on the file system of the log. The kernel frees it when the process ends, even after a crash.
+    private static func reserveSpace(beside path: String) -> Int32 {
+        let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+        let unnamed: Int32 = 0o20000000 | O_DIRECTORY  // O_TMPFILE, a macro that Swift cannot read
+        let file = Glibc.open(directory, unnamed | O_RDWR | O_CLOEXEC, 0o600)
+        if file >= 0 { posix_fallocate(file, 0, reservedBytes) }
+        return file
+    }
+
+    /// Writes a debug line.
+    @inline(__always)
+    public func debug(
+        _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
+    ) {
+        if level <= .debug { write(.debug, message(), fields()) }
+    }
+
+    /// Writes an info line.
+    @inline(__always)
+    public func info(
+        _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
+    ) {
+        if level <= .info { write(.info, message(), fields()) }
+    }
+
+    /// Writes a warning.
+    @inline(__always)
+    public func warning(
+        _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
+    ) {
+        if level <= .warning { write(.warning, message(), fields()) }
+    }
+
+    /// Writes an error.
+    @inline(__always)
+    public func error(
+        _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
+    ) {
+        if level <= .error { write(.error, message(), fields()) }
+    }
+
+    /// Writes a line whatever the level.
+    public func write(_ level: LogLevel, _ message: String, _ fields: LogFields) {
+        var reader = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        guard poll(&reader, 1, level == .error ? 100 : 0) > 0 else {
+            unread.add(1, ordering: .relaxed)
+            return
+        }
+        let lost = unread.exchange(0, ordering: .relaxed)
+        if lost > 0 {
+            write(
+                .warning, "lines are missing here: nobody read the log in time",
+                ["lines": .number(Int64(lost))])
+        }
+        let line = Self.line(level, message, fields, at: .now, format: format)
+        var offset = 0
+        while offset < line.count {
+            let wrote = line.withUnsafeBytes {
+                Glibc.write(descriptor, $0.baseAddress! + offset, line.count - offset)
+            }
+            if wrote < 0 && errno == EINTR { continue }
+            if wrote < 0, errno == ENOSPC, level == .error, freeReserve() { continue }
+            guard wrote > 0 else { return }
+            offset += wrote
+        }
+    }
+
+    /// Frees the space kept for errors; false when there is none left.
+    private func freeReserve() -> Bool {
+        var status = stat()
+        guard fstat(reserve, &status) == 0, status.st_size > 0 else { return false }
+        return ftruncate(reserve, 0) == 0
+    }
+
+    /// The bytes of one line, newline included.
+    static func line(
+        _ level: LogLevel, _ message: String, _ fields: LogFields, at time: WallTime,
+        format: LogFormat
+    ) -> [UInt8] {
+        var line =
+            switch format {
+            case .json: jsonLine(level, message, fields, at: time)
+            case .text: textLine(level, message, fields, at: time)
+            }
+        // Terminals interpret U+0080 to U+009F as control characters, like ESC. In UTF-8 they are C2 80 to C2 9F.
+        for place in line.indices.dropLast() where line[place] == 0xC2 && line[place + 1] < 0xA0 {
+            line[place] = UInt8(ascii: "?")
+            line[place + 1] = UInt8(ascii: "?")
+        }
+        return line
+    }
+
+    private static func jsonLine(
+        _ level: LogLevel, _ message: String, _ fields: LogFields, at time: WallTime
+    ) -> [UInt8] {
+        var json = JSONWriter()
+        json.beginObject()
+        json.field("time", iso8601(time))
+        json.field("level", level.name)
+        json.field("message", message)
+        for (key, value) in fields.fields {
+            json.key(key)
+            switch value {
+            case .text(let text): json.value(text)
+            case .number(let number): json.value(number)
+            case .flag(let flag): json.value(flag)
+            }
+        }
+        json.endObject()
+        return json.bytes + [UInt8(ascii: "\n")]
+    }
+
+    private static func textLine(
+        _ level: LogLevel, _ message: String, _ fields: LogFields, at time: WallTime
+    ) -> [UInt8] {
+        var line: [UInt8] = []
+        line.reserveCapacity(160)
+        line.append(contentsOf: iso8601(time).utf8)
+        line.append(UInt8(ascii: " "))
+        level.name.withUTF8Buffer { line.append(contentsOf: $0) }
+        line.append(UInt8(ascii: " "))
+        appendPrintable(message, to: &line)
+        for (key, value) in fields.fields {
+            line.append(UInt8(ascii: " "))
+            key.withUTF8Buffer { line.append(contentsOf: $0) }
+            line.append(UInt8(ascii: "="))
+            switch value {
+            case .number(let number): line.append(contentsOf: String(number).utf8)
+            case .flag(let flag): line.append(contentsOf: (flag ? "true" : "false").utf8)
+            case .text(let text): appendValue(text, to: &line)
+            }
+        }
+        line.append(UInt8(ascii: "\n"))
+        return line
+    }
+
+    /// Quotes a value that could be misread as several fields.
+    private static func appendValue(_ text: String, to line: inout [UInt8]) {
+        let plain = text.utf8.allSatisfy { $0 > 0x20 && $0 != 0x22 && $0 != 0x3D && $0 != 0x7F }
+        if plain && !text.isEmpty {
+            line.append(contentsOf: text.utf8)
+        } else {
+            var json = JSONWriter()
+            json.value(text)
+            line.append(contentsOf: json.bytes)
+        }
+    }
+
+    /// Replaces control characters with spaces, so that a newline in a name cannot forge a log line.
+    private static func appendPrintable(_ text: String, to line: inout [UInt8]) {
+        for byte in text.utf8 { line.append(byte < 0x20 || byte == 0x7F ? 0x20 : byte) }
+    }
+}
+
+/// The time in UTC with milliseconds, as ISO 8601 and RFC 3339 write it.
+public func iso8601(_ time: WallTime) -> String {
+    // The offset is always +00:00.
+    CivilTime(time).text.dropLast(6) + "Z"
+}
+
+/// The system's text for an error number.
+package func reason(_ code: Int32) -> String {
+    strerror(code).map { String(cString: $0) } ?? "error \(code)"
+}

@@ -1,0 +1,65 @@
+import Glibc
+
+/// Bytes that several streams send without copying them.
+///
+/// They take memory once, so only one of the streams that wait to send them counts them in its
+/// `heldBytes`: the payer. When it has sent them or closes, the next one pays. Used on one loop only.
+package final class SharedPayload {
+    let bytes: [UInt8]
+    /// The streams that have claimed the payload, in that order; nil for those that are done.
+    private var holders: [Stream?] = []
+    /// The payer's index in `holders`.
+    private var payer = 0
+
+    package init(_ bytes: [UInt8]) { self.bytes = bytes }
+
+    /// Notes that a stream waits to send the payload. Returns the ticket for `release`.
+    func claim(by stream: Stream) -> Int {
+        if holders.isEmpty { stream.pay(bytes.count) }
+        holders.append(stream)
+        return holders.count - 1
+    }
+
+    /// Notes that a stream does not need the payload any more.
+    func release(_ ticket: Int) {
+        let stream = holders[ticket]
+        holders[ticket] = nil
+        guard ticket == payer else { return }
+        stream?.pay(-bytes.count)
+        guard let next = holders[payer...].firstIndex(where: { $0 != nil }) else {
+            (holders, payer) = ([], 0)
+            return
+        }
+        payer = next
+        holders[next]?.pay(bytes.count)
+    }
+}
+
+/// Finds equal responses among those that wait to be sent, so that many readers of one large value
+/// share one copy of it.
+package struct RecentPayloads {
+    /// Shorter responses are not worth the comparison.
+    package static let minimumLength = 32 << 10
+    private static let capacity = 16
+
+    private struct Entry {
+        weak var payload: SharedPayload?
+    }
+
+    private var entries: [Entry] = []
+
+    package init() {}
+
+    /// A payload with these bytes: one that a stream still holds, or a new one.
+    package mutating func payload(_ bytes: [UInt8]) -> SharedPayload {
+        entries.removeAll { $0.payload == nil }
+        for entry in entries {
+            guard let known = entry.payload, known.bytes.count == bytes.count else { continue }
+            if memcmp(known.bytes, bytes, bytes.count) == 0 { return known }
+        }
+        if entries.count == Self.capacity { entries.removeFirst() }
+        let payload = SharedPayload(bytes)
+        entries.append(Entry(payload: payload))
+        return payload
+    }
+}

@@ -1,0 +1,639 @@
+import CUV
+import Glibc
+
+/// Why a stream is closed.
+public enum StreamEnd: Equatable, Sendable, CustomStringConvertible {
+    /// This side closed it, at once or after flushing.
+    case closedHere
+    /// The other side did not close its half of the connection in time.
+    case lingeredTooLong
+    /// Reading or writing failed; a libuv error code such as `UV_ECONNRESET`.
+    case failed(Int32)
+    /// The TLS handshake failed, or a later TLS record was invalid.
+    case notEncrypted(TLSError)
+
+    /// A short text for the log.
+    public var description: String {
+        switch self {
+        case .closedHere: "closed here"
+        case .lingeredTooLong: "the other side did not close in time"
+        case .failed(let code): uvReason(code)
+        case .notEncrypted(let error): error.description
+        }
+    }
+}
+
+/// Receives the events of one stream. Called only on the loop's thread.
+public protocol StreamHandler: AnyObject {
+    /// Bytes arrived. The buffer belongs to the loop and is valid only during the call.
+    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer)
+    /// The other side will send nothing more; this side still may.
+    func streamReachedEnd(_ stream: Stream)
+    /// `bytes` could not be sent yet. Called after each flush that leaves some, and once with 0 when the
+    /// last of them are sent.
+    func stream(_ stream: Stream, backlog bytes: Int)
+    /// The last call: the stream is closed.
+    func stream(_ stream: Stream, closed end: StreamEnd)
+    /// Called after every flush, which may have changed the memory that the stream holds.
+    func streamDidFlush(_ stream: Stream)
+}
+
+extension StreamHandler {
+    /// Does nothing.
+    public func streamDidFlush(_ stream: Stream) {}
+}
+
+/// A connection on its way from one loop to another.
+package struct Socket {
+    fileprivate let descriptor: Int32
+    fileprivate let tls: TLSSession?
+}
+
+/// One TCP connection.
+///
+/// ## Overview
+/// All streams of the loop read into one shared buffer. Writes are gathered until the loop's turn ends;
+/// then one system call sends as much as the kernel accepts. The rest waits in the stream as its backlog.
+/// The stream sets no limit to it: the handler learns the size and decides.
+///
+/// ## Function
+/// Short writes are copied into one buffer, which is borrowed from the loop while there is something to send. A
+/// long payload is kept by reference, so that a fan-out of one payload to many streams copies nothing. When the
+/// socket accepts no more, libuv gets a small copy of the next bytes (the head) and waits until the socket accepts
+/// them; then the stream tries to send the rest. So no pointer into an array outlives the call that borrows it.
+///
+/// The stream holds its handler until `closed` was called.
+public final class Stream: Handle {
+    /// Payloads from this length on are kept by reference instead of being copied (measured: up to
+    /// here the copy costs less than the reference count and the longer system call).
+    package static let sharedPayloadLength = 2048
+    /// The most bytes that are copied for libuv when the socket accepts no more.
+    private static let headLength = 4096
+    /// The most bytes of long payloads that are encrypted at a time.
+    private static let sealedLength = 64 << 10
+    /// The most parts that go into one system call.
+    private static let maximumParts = 64
+
+    /// Bytes that wait to be sent, oldest part first.
+    private struct Part {
+        var bytes: [UInt8]
+        var sent: Int
+        /// True if the buffer is borrowed from the loop and must be given back.
+        var isBorrowed: Bool
+        /// Set if other streams may send the same bytes, with the ticket once this stream has claimed them.
+        var shared: SharedPayload?
+        var ticket: Int?
+        var count: Int { bytes.count - sent }
+        /// The memory that the part takes until its last byte is sent, without shared bytes.
+        var ownBytes: Int { MemoryLayout<Part>.stride + (shared == nil ? bytes.capacity : 0) }
+    }
+
+    private let tcp: UnsafeMutablePointer<uv_tcp_t>
+    private var handler: (any StreamHandler)?
+    /// Gathers short writes.
+    private var tail: [UInt8] = []
+    /// Bytes to send before `tail`. Empty unless a long payload was written or the socket accepts no more.
+    private var parts: [Part] = []
+    private var partBytes = 0
+    /// The length of the copy that libuv is sending; 0 if there is none.
+    private var headInFlight = 0
+    private var isDirty = false
+    private var isReading = false
+    private var reportedBacklog = false
+    private var isEnding = false
+    private var isShutDown = false
+    private var isLingering = false
+    private var sawEnd = false
+    private var linger: Timer?
+    /// The TLS session; nil while the connection is not encrypted.
+    private var tls: TLSSession?
+    /// Bytes to encrypt next.
+    private var plain: [UInt8] = []
+    /// Payloads to encrypt after `plain`. Each stream needs its own encrypted copy of a long payload, so
+    /// it is encrypted piece by piece, as the socket accepts the bytes.
+    private var later: [Part] = []
+    private var laterBytes = 0
+    /// The memory of `parts` and `later`, with the shared payloads that this stream pays for.
+    private var retainedBytes = 0
+    /// How many of those parts have a shared payload and no ticket.
+    private var unclaimed = 0
+    /// A server's certificate, for clients that use TLS; nil once the first byte has shown whether this client does.
+    package var certificate: TLSContext?
+    private var end = StreamEnd.closedHere
+
+    /// Makes a stream that is not connected yet.
+    override init(loop: Loop) {
+        tcp = .allocate(capacity: 1)
+        super.init(loop: loop)
+        must(uv_tcp_init(loop.raw, tcp), "uv_tcp_init")
+        adopt(tcp)
+    }
+
+    /// Goes on with a connection that another stream has released.
+    package convenience init(loop: Loop, _ socket: Socket) {
+        self.init(loop: loop)
+        tls = socket.tls
+        must(uv_tcp_open(tcp, socket.descriptor), "uv_tcp_open")
+    }
+
+    /// Closes the stream and not its connection; the handler hears nothing more. Returns nil, and the connection
+    /// ends, if what was written cannot be sent at once or no descriptor is left.
+    package func release() -> Socket? {
+        handler = nil
+        flush()
+        defer { close() }
+        var own: uv_os_fd_t = -1
+        guard !isClosed, backlog == 0, uv_fileno(asHandle(tcp), &own) == 0 else { return nil }
+        let descriptor = fcntl(own, F_DUPFD_CLOEXEC, 0)
+        return descriptor < 0 ? nil : Socket(descriptor: descriptor, tls: tls)
+    }
+
+    var rawTCP: UnsafeMutablePointer<uv_tcp_t> { tcp }
+    private var rawStream: UnsafeMutablePointer<uv_stream_t> {
+        UnsafeMutableRawPointer(tcp).assumingMemoryBound(to: uv_stream_t.self)
+    }
+
+    /// Sets the handler and starts to read.
+    public func start(_ handler: any StreamHandler) {
+        self.handler = handler
+        resumeReading()
+    }
+
+    /// Bytes written here that the kernel has not taken.
+    public var backlog: Int { partBytes + tail.count + headInFlight + plain.count + laterBytes }
+
+    /// The memory that unsent bytes take. A shared payload counts for only one of its streams.
+    package var heldBytes: Int { retainedBytes + tail.count + headInFlight + plain.count }
+    /// The memory of the TLS session, if there is one.
+    package var sessionBytes: Int { tls?.heldBytes ?? 0 }
+    /// True while the socket accepts no more bytes.
+    package var isStalled: Bool { headInFlight > 0 }
+
+    /// Starts TLS as the client; call it right after connecting.
+    public func encrypt(_ context: TLSContext, host: String) {
+        tls = TLSSession(context, host: host)
+        markDirty()
+    }
+
+    // MARK: - Reading
+
+    /// Stops reading. TCP flow control then slows down the other side.
+    public func pauseReading() {
+        guard isReading, !isClosed else { return }
+        isReading = false
+        uv_read_stop(rawStream)
+    }
+
+    /// Reads again.
+    public func resumeReading() {
+        guard !isReading, !isClosed, !sawEnd else { return }
+        isReading = true
+        let status = uv_read_start(
+            rawStream,
+            { handle, _, buffer in
+                let loop = Loop.of(handle!.pointee.loop)
+                buffer!.pointee = uv_buf_init(loop.readBuffer, UInt32(Loop.readBufferSize))
+            },
+            { raw, count, _ in Stream.owner(of: raw).onRead(count) })
+        if status != 0 { fail(status) }
+    }
+
+    private func onRead(_ count: Int) {
+        if count > 0 {
+            guard !isLingering else { return }
+            let bytes = UnsafeRawBufferPointer(start: loop.readBuffer, count: count)
+            if let certificate {
+                if TLSSession.begins(bytes[0]) { tls = TLSSession(certificate) }
+                self.certificate = nil
+            }
+            guard let tls else {
+                handler?.stream(self, received: bytes)
+                return
+            }
+            onSealed(bytes, tls)
+        } else if count == Int(UV_EOF.rawValue) {
+            onEnd()
+        } else if count < 0 {
+            fail(Int32(count))
+        }
+    }
+
+    private func onEnd() {
+        isReading = false
+        sawEnd = true
+        uv_read_stop(rawStream)
+        if isLingering {
+            if isShutDown { finish(.closedHere) }
+        } else {
+            handler?.streamReachedEnd(self)
+        }
+    }
+
+    private func onSealed(_ bytes: UnsafeRawBufferPointer, _ tls: TLSSession) {
+        do throws(TLSError) {
+            let plain = try tls.open(bytes)
+            markDirty()
+            plain.withUnsafeBytes { if !$0.isEmpty { handler?.stream(self, received: $0) } }
+            // A stream that was released must not touch the session any more.
+            if !isClosed, !sawEnd, tls.hasEnded { onEnd() }
+        } catch {
+            // Send the TLS alert, which tells the other side the reason.
+            flush()
+            close()
+            end = .notEncrypted(error)
+        }
+    }
+
+    // MARK: - Writing
+
+    /// Queues bytes; they go out at the end of the loop's turn. Ignored once the stream is ending.
+    public func write(_ bytes: [UInt8]) {
+        guard mayWrite, !bytes.isEmpty else { return }
+        if tls != nil {
+            if later.isEmpty, bytes.count < Self.sharedPayloadLength {
+                plain += bytes
+            } else {
+                sealLater(bytes)
+            }
+        } else if bytes.count >= Self.sharedPayloadLength {
+            sealTail()
+            append(Part(bytes: bytes, sent: 0, isBorrowed: false))
+        } else {
+            borrowTail()
+            tail.append(contentsOf: bytes)
+        }
+        markDirty()
+    }
+
+    /// Queues bytes that other streams may send, too. They count from the next flush or `claimShared` on.
+    package func write(shared payload: SharedPayload) {
+        guard mayWrite, payload.bytes.count >= Self.sharedPayloadLength else {
+            return write(payload.bytes)
+        }
+        let part = Part(bytes: payload.bytes, sent: 0, isBorrowed: false, shared: payload)
+        unclaimed += 1
+        if tls != nil {
+            appendLater(part)
+        } else {
+            sealTail()
+            append(part)
+        }
+        markDirty()
+    }
+
+    /// Lets `body` append to the stream's own buffer, which saves a copy. Ignored, and `body` not
+    /// called, once the stream is ending.
+    public func write(_ body: (inout [UInt8]) -> Void) {
+        guard mayWrite else { return }
+        if tls != nil {
+            guard !later.isEmpty else {
+                body(&plain)
+                return markDirty()
+            }
+            var bytes: [UInt8] = []
+            body(&bytes)
+            sealLater(bytes)
+        } else {
+            borrowTail()
+            body(&tail)
+        }
+        markDirty()
+    }
+
+    private var mayWrite: Bool { !isClosed && !isEnding }
+
+    private func sealLater(_ bytes: [UInt8]) {
+        appendLater(Part(bytes: bytes, sent: 0, isBorrowed: false))
+    }
+
+    private func appendLater(_ part: Part) {
+        later.append(part)
+        laterBytes += part.count
+        retainedBytes += part.ownBytes
+    }
+
+    private func append(_ part: Part) {
+        parts.append(part)
+        partBytes += part.count
+        retainedBytes += part.ownBytes
+    }
+
+    /// Stops counting a part that is about to be removed.
+    private func forget(_ part: Part) {
+        retainedBytes -= part.ownBytes
+        guard let shared = part.shared else { return }
+        if let ticket = part.ticket { shared.release(ticket) } else { unclaimed -= 1 }
+    }
+
+    /// Claims the shared payloads that still wait. Most are sent by the first flush and never claimed.
+    package func claimShared() {
+        func claim(_ queue: inout [Part]) {
+            for index in queue.indices.reversed() {
+                guard unclaimed > 0 else { return }
+                guard let shared = queue[index].shared, queue[index].ticket == nil else { continue }
+                queue[index].ticket = shared.claim(by: self)
+                unclaimed -= 1
+            }
+        }
+        claim(&later)
+        claim(&parts)
+    }
+
+    /// Begins to count a shared payload, or stops if `bytes` is negative.
+    func pay(_ bytes: Int) {
+        retainedBytes += bytes
+        // The flush tells the handler.
+        if bytes > 0, !isClosed { markDirty() }
+    }
+
+    /// Moves the next piece from `later` to `plain`. Returns false if earlier bytes still wait to be
+    /// sent, or if `later` is empty.
+    private func takeLater() -> Bool {
+        guard headInFlight == 0, plain.isEmpty, !later.isEmpty else { return false }
+        var done = 0
+        while done < later.count, plain.count < Self.sealedLength {
+            let part = later[done]
+            let end = part.sent + min(part.count, Self.sealedLength - plain.count)
+            plain += part.bytes[part.sent..<end]
+            later[done].sent = end
+            if end == part.bytes.count { done += 1 }
+        }
+        laterBytes -= plain.count
+        for index in 0..<done { forget(later[index]) }
+        later.removeFirst(done)
+        if later.isEmpty { later = [] }
+        return true
+    }
+
+    private func borrowTail() {
+        if tail.capacity == 0 { tail = loop.takeBuffer() }
+    }
+
+    private func sealTail() {
+        guard !tail.isEmpty else { return }
+        append(Part(bytes: tail, sent: 0, isBorrowed: true))
+        tail = []
+    }
+
+    /// Reports the backlog after the next flush, even if it is 0.
+    public func reportFlush() {
+        reportedBacklog = true
+        // While libuv is sending a copy, there is nothing to flush: `onHeadSent` goes on.
+        if headInFlight == 0 { markDirty() }
+    }
+
+    private func markDirty() {
+        guard !isDirty else { return }
+        isDirty = true
+        loop.addDirty(self)
+    }
+
+    /// Sends what the kernel takes; called by the loop at the end of a turn.
+    package func flush() {
+        isDirty = false
+        guard !isClosed else { return }
+        repeat {
+            if let tls { seal(tls) }
+            if headInFlight == 0 && partBytes + tail.count > 0 {
+                let status = parts.isEmpty ? sendTail() : sendParts()
+                if status < 0 {
+                    fail(status)
+                    return
+                }
+            }
+        } while takeLater()
+        if tls?.hasFailed == true { return fail(UV_EPROTO.rawValue) }
+        if unclaimed > 0 { claimShared() }
+        let backlog = backlog
+        if backlog > 0 || reportedBacklog {
+            reportedBacklog = backlog > 0
+            handler?.stream(self, backlog: backlog)
+        }
+        handler?.streamDidFlush(self)
+        // Look again: the handler may have written more in the calls above, or closed the stream.
+        if isEnding && !isClosed && self.backlog == 0 { shutDownWriting() }
+    }
+
+    private func seal(_ tls: TLSSession) {
+        tls.seal(&plain)
+        if isEnding, plain.isEmpty, later.isEmpty { tls.end() }
+        let sealed = tls.output
+        if !sealed.isEmpty { append(Part(bytes: sealed, sent: 0, isBorrowed: false)) }
+    }
+
+    /// The usual case: one buffer, one call, all of it taken.
+    private func sendTail() -> Int32 {
+        let taken = tail.withUnsafeMutableBytes { bytes in
+            var buffer = uv_buf_init(
+                bytes.baseAddress!.assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
+            return uv_try_write(rawStream, &buffer, 1)
+        }
+        if taken == tail.count {
+            loop.giveBack(&tail)
+            return 0
+        }
+        if taken < 0 && taken != UV_EAGAIN.rawValue { return taken }
+        let sent = max(0, Int(taken))
+        sealTail()
+        parts[0].sent = sent
+        partBytes -= sent
+        return waitForRoom()
+    }
+
+    private func sendParts() -> Int32 {
+        sealTail()
+        while partBytes > 0 {
+            let number = min(parts.count, Self.maximumParts)
+            let taken = withUnsafeTemporaryAllocation(of: uv_buf_t.self, capacity: number) {
+                sendParts(number, buffers: $0, at: 0)
+            }
+            if taken < 0 && taken != UV_EAGAIN.rawValue { return taken }
+            if taken <= 0 { return waitForRoom() }
+            dropSent(Int(taken))
+        }
+        return 0
+    }
+
+    /// Borrows one part at each level of the recursion, so that all pointers are valid during the system call.
+    private func sendParts(
+        _ number: Int, buffers: UnsafeMutableBufferPointer<uv_buf_t>, at position: Int
+    ) -> Int32 {
+        if position == number {
+            return uv_try_write(rawStream, buffers.baseAddress, UInt32(number))
+        }
+        let part = parts[position]
+        return part.bytes.withUnsafeBytes { bytes in
+            let start = UnsafeMutableRawPointer(mutating: bytes.baseAddress! + part.sent)
+            buffers[position] = uv_buf_init(
+                start.assumingMemoryBound(to: CChar.self), UInt32(part.count))
+            return sendParts(number, buffers: buffers, at: position + 1)
+        }
+    }
+
+    private func dropSent(_ sent: Int) {
+        partBytes -= sent
+        var rest = sent
+        var done = 0
+        while rest > 0 {
+            let count = parts[done].count
+            if rest < count {
+                parts[done].sent += rest
+                break
+            }
+            rest -= count
+            done += 1
+        }
+        for position in 0..<done {
+            forget(parts[position])
+            if parts[position].isBorrowed { loop.giveBack(&parts[position].bytes) }
+        }
+        parts.removeFirst(done)
+        if parts.isEmpty { parts = [] }
+    }
+
+    /// Gives libuv a copy of the next bytes. It waits until the socket accepts them.
+    private func waitForRoom() -> Int32 {
+        let part = parts[0]
+        let count = min(part.count, Self.headLength)
+        let size = MemoryLayout<uv_write_t>.stride
+        let memory = UnsafeMutableRawPointer.allocate(byteCount: size + count, alignment: 16)
+        let request = memory.bindMemory(to: uv_write_t.self, capacity: 1)
+        let copy = (memory + size).bindMemory(to: CChar.self, capacity: count)
+        part.bytes.withUnsafeBytes {
+            (memory + size).copyMemory(from: $0.baseAddress! + part.sent, byteCount: count)
+        }
+        var buffer = uv_buf_init(copy, UInt32(count))
+        let status = uv_write(request, rawStream, &buffer, 1) { request, status in
+            let stream = Stream.owner(of: request!.pointee.handle)
+            UnsafeMutableRawPointer(request!).deallocate()
+            stream.onHeadSent(status)
+        }
+        guard status == 0 else {
+            memory.deallocate()
+            return status
+        }
+        headInFlight = count
+        dropSent(count)
+        return 0
+    }
+
+    private func onHeadSent(_ status: Int32) {
+        headInFlight = 0
+        guard !isClosed else { return }
+        guard status == 0 else {
+            fail(status)
+            return
+        }
+        // The flush at the end of this turn sends the rest.
+        markDirty()
+    }
+
+    // MARK: - Ending
+
+    /// Sends what is queued, then shuts down the sending side. Reading goes on.
+    public func endWriting() {
+        guard mayWrite else { return }
+        isEnding = true
+        markDirty()
+    }
+
+    /// Sends what is queued, shuts down the sending side, waits for the other side to do the same, then closes.
+    ///
+    /// If this side closed at once while the other side still sends, the kernel would reset the
+    /// connection, and the last bytes could be lost (RFC 1122 section 4.2.2.13). Bytes that arrive
+    /// meanwhile are discarded. The wait ends after `milliseconds`. A slow reader gets more time: the
+    /// stream stays open until the reader has taken no bytes for `patience`.
+    public func closeAfterFlush(within milliseconds: Int64 = 2000, patience: Interval = .zero) {
+        guard !isClosed, !isLingering else { return }
+        isLingering = true
+        linger = Timer(loop: loop)
+        awaitEnd(milliseconds, patience, left: backlog, tookAt: loop.now)
+        if isShutDown && sawEnd {
+            finish(.closedHere)
+            return
+        }
+        endWriting()
+        resumeReading()
+    }
+
+    private func awaitEnd(
+        _ milliseconds: Int64, _ patience: Interval, left: Int, tookAt: Instant
+    ) {
+        linger?.start(milliseconds: milliseconds) { [unowned self] in
+            let tookAt = backlog < left ? loop.now : tookAt
+            guard left > 0, loop.now - tookAt < patience else { return finish(.lingeredTooLong) }
+            awaitEnd(milliseconds, patience, left: backlog, tookAt: tookAt)
+        }
+    }
+
+    /// Closes at once; what is queued is lost.
+    public override func close() {
+        linger?.close()
+        linger = nil
+        super.close()
+    }
+
+    private func shutDownWriting() {
+        guard !isShutDown else { return }
+        isShutDown = true
+        let request = UnsafeMutablePointer<uv_shutdown_t>.allocate(capacity: 1)
+        let status = uv_shutdown(request, rawStream) { request, status in
+            let stream = Stream.owner(of: request!.pointee.handle)
+            request!.deallocate()
+            guard !stream.isClosed else { return }
+            if status != 0 {
+                stream.fail(status)
+            } else if stream.isLingering && stream.sawEnd {
+                stream.finish(.closedHere)
+            }
+        }
+        if status != 0 {
+            request.deallocate()
+            fail(status)
+        }
+    }
+
+    private func finish(_ end: StreamEnd) {
+        guard !isClosed else { return }
+        self.end = end
+        close()
+    }
+
+    private func fail(_ code: Int32) { finish(.failed(code)) }
+
+    /// Closes at once, and frees what is queued now instead of in a later turn.
+    package func discard() {
+        close()
+        for part in parts + later { forget(part) }
+        (parts, later, tail, plain) = ([], [], [], [])
+        (partBytes, laterBytes) = (0, 0)
+    }
+
+    override func didClose() {
+        discard()
+        let handler = self.handler
+        self.handler = nil
+        handler?.stream(self, closed: end)
+    }
+
+    // MARK: - The socket
+
+    /// Turns off Nagle's algorithm and turns on keep-alive. Errors are ignored: they mean that the
+    /// connection is already broken.
+    func configure() {
+        uv_tcp_nodelay(tcp, 1)
+        uv_tcp_keepalive(tcp, 1, 60)
+    }
+
+    /// The other side's address as text, such as `127.0.0.1:8080`; `nil` when it is gone.
+    public var peerAddress: String? {
+        guard !isClosed else { return nil }
+        return SocketAddress.text { uv_tcp_getpeername(tcp, $0, $1) }
+    }
+
+    /// This side's address of the connection.
+    package var ownAddress: String? {
+        guard !isClosed else { return nil }
+        return SocketAddress.text { uv_tcp_getsockname(tcp, $0, $1) }
+    }
+}

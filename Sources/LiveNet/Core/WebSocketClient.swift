@@ -1,0 +1,320 @@
+/// How a client's connection ended.
+public enum WebSocketEnd: Equatable, Sendable, CustomStringConvertible {
+    /// There was no connection.
+    case notConnected(ConnectError)
+    /// The server did not answer the WebSocket handshake correctly, or not in time.
+    case refused(String)
+    /// One side closed it; 1005 stands for a close without a code.
+    case closed(WebSocketCloseCode, reason: String)
+    /// The connection broke, or the server sent something that is not WebSocket.
+    case lost(String)
+
+    /// A short text for people.
+    public var description: String {
+        switch self {
+        case .notConnected(let error): "cannot connect: \(error)"
+        case .refused(let why): "refused: \(why)"
+        case .closed(let code, let reason):
+            "closed with \(code.rawValue)" + (reason.isEmpty ? "" : " (\(reason))")
+        case .lost(let why): "connection lost: \(why)"
+        }
+    }
+}
+
+/// Receives the events of one client's connection. Called only on the loop's thread.
+public protocol WebSocketClientHandler: AnyObject {
+    /// The connection is open: messages may be sent.
+    func webSocketOpened(_ client: WebSocketClient)
+    /// A complete message arrived, text or binary.
+    func webSocket(_ client: WebSocketClient, received message: [UInt8])
+    /// A text lies whole in the read buffer, and is valid only during the call; its UTF-8 is not checked. Returns
+    /// true if that is enough. Otherwise the text arrives as usual.
+    func webSocket(_ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer) -> Bool
+    /// The last call. It comes exactly once, even if the connection never opened.
+    func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd)
+}
+
+extension WebSocketClientHandler {
+    /// All messages are copied and checked.
+    public func webSocket(
+        _ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer
+    ) -> Bool { false }
+}
+
+/// The client's side of one WebSocket connection (RFC 6455), from connecting to its end.
+///
+/// ## Overview
+/// It answers pings. It does not reconnect: make another client. It keeps itself alive while it connects
+/// and while it is open, and retains its handler until `ended` was called.
+public final class WebSocketClient: StreamHandler {
+    private enum State {
+        case connecting
+        /// The request was sent; the value is the answer so far.
+        case upgrading([UInt8])
+        case open
+        /// Our close frame was sent.
+        case closing
+        case over
+    }
+
+    /// Where it connects to.
+    public let url: WebSocketURL
+    private let loop: Loop
+    private var handler: (any WebSocketClientHandler)?
+    private var state = State.connecting
+    private var stream: Stream?
+    private var connector: Connector?
+    private var parser: WebSocketParser
+    private let offersCompression: Bool
+    private let trust: TLSContext?
+    private var prng: Prng
+    private var key = ""
+    private let timer: Timer
+    /// When bytes were last received.
+    public private(set) var lastHeard: Instant
+    /// The IP addresses that were tried, in order. The last one is that of the connection, if there was one.
+    public private(set) var triedAddresses: [String] = []
+    /// True if the host has an address that was neither tried nor avoided.
+    public private(set) var hasFreshAddress = false
+    /// Ticks of `watchForSilence` since bytes were last received.
+    private var silentTicks = 0
+
+    /// Starts to connect. `limitMilliseconds` is the time limit until the connection is open. Messages
+    /// are compressed if the server accepts the offer; `maximumMessageBytes` is the limit for the
+    /// uncompressed message. With `trust` the connection is encrypted, whatever the URL says. IP addresses in
+    /// `avoided` are tried after all others.
+    public init(
+        loop: Loop, url: WebSocketURL, source: String? = nil, limitMilliseconds: Int64 = 5000,
+        maximumMessageBytes: Int = 16 << 20, offersCompression: Bool = true,
+        trust: TLSContext? = nil, avoiding avoided: [String] = [],
+        handler: any WebSocketClientHandler
+    ) {
+        self.loop = loop
+        self.url = url
+        self.handler = handler
+        self.offersCompression = offersCompression
+        self.trust = trust
+        parser = WebSocketParser(role: .client, maximumMessageBytes: maximumMessageBytes)
+        // Masks must be unpredictable, to protect proxies (RFC 6455, 10.3), so the system seeds them.
+        var system = SystemRandomNumberGenerator()
+        prng = Prng(seed: system.next())
+        lastHeard = loop.now
+        timer = Timer(loop: loop)
+        timer.start(milliseconds: limitMilliseconds) { self.onTimeout() }
+        connector = Connector(
+            loop: loop, host: url.host, port: url.port, source: source,
+            limitMilliseconds: limitMilliseconds, avoiding: avoided
+        ) { self.onConnected($0) }
+    }
+
+    /// True while messages may be sent.
+    public var isOpen: Bool {
+        if case .open = state { true } else { false }
+    }
+
+    /// Bytes written here that the kernel has not taken.
+    public var backlog: Int { stream?.backlog ?? 0 }
+
+    /// Sends one text message, which must be UTF-8; ignored unless the connection is open.
+    public func send(text: [UInt8]) {
+        guard isOpen else { return }
+        if parser.allowsCompression, let deflated = loop.deflate.deflated(text) {
+            stream?.write(
+                WebSocketFrame.encoded(.text, deflated, isCompressed: true, mask: nextMask()))
+        } else {
+            stream?.write(WebSocketFrame.encoded(.text, text, mask: nextMask()))
+        }
+    }
+
+    /// Sends a close frame and waits up to two seconds for the answer. Then `ended` is called.
+    public func close(_ code: WebSocketCloseCode = .normal) {
+        switch state {
+        case .open:
+            stream?.write(WebSocketFrame.close(code, mask: nextMask()))
+            state = .closing
+            timer.start(milliseconds: 2000) { self.onTimeout() }
+        case .connecting, .upgrading:
+            finish(.closed(code, reason: ""))
+        case .closing, .over:
+            break
+        }
+    }
+
+    /// Closes the connection at once, for example if the server seems to be dead. Then `ended` is called.
+    public func abandon(_ why: String) { finish(.lost(why)) }
+
+    /// From now on, pings a server that is silent for 1.5 s, and abandons it after 3.5 s. A frozen process keeps its
+    /// connections open, so nothing else shows that it is gone. Ignored unless the connection is open.
+    public func watchForSilence() {
+        guard isOpen else { return }
+        // Ticks are counted instead of time: while this process is suspended or blocked, it hears nothing either.
+        timer.start(milliseconds: 250, repeating: 250) { [self] in
+            silentTicks += 1
+            if silentTicks == 6 {
+                stream?.write(WebSocketFrame.encoded(.ping, [], mask: nextMask()))
+            }
+            if silentTicks == 14 { abandon("no answer to a ping") }
+        }
+    }
+
+    private func releaseConnector() {
+        guard let connector else { return }
+        (triedAddresses, hasFreshAddress) = (connector.tried, connector.hasFreshAddress)
+        self.connector = nil
+    }
+
+    private func nextMask() -> WebSocketMask {
+        WebSocketMask(UInt32(truncatingIfNeeded: prng.next()))
+    }
+
+    // MARK: - Events
+
+    private func onConnected(_ result: Result<Stream, ConnectError>) {
+        releaseConnector()
+        switch result {
+        case .failure(let error): finish(.notConnected(error))
+        case .success(let stream):
+            guard case .connecting = state else {
+                stream.close()
+                return
+            }
+            self.stream = stream
+            state = .upgrading([])
+            key = WebSocketHandshake.key(drawing: &prng)
+            stream.start(self)
+            if let trust { stream.encrypt(trust, host: url.host) }
+            stream.write(
+                WebSocketHandshake.request(
+                    host: url.authority, target: url.target, key: key,
+                    offersCompression: offersCompression))
+        }
+    }
+
+    private func onTimeout() {
+        switch state {
+        case .connecting: finish(.notConnected(.timedOut))
+        case .upgrading: finish(.refused("no answer to the handshake in time"))
+        case .closing: finish(.closed(.noStatus, reason: "the server did not answer the close"))
+        case .open, .over: break
+        }
+    }
+
+    /// Bytes came.
+    public func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
+        lastHeard = loop.now
+        silentTicks = 0
+        switch state {
+        case .upgrading(var reply):
+            reply.append(contentsOf: bytes)
+            state = .upgrading(reply)
+            readReply(reply)
+        case .open, .closing:
+            var rest = bytes[...]
+            if parser.isBetweenMessages { offerInPlace(&rest) }
+            parser.feed(Array(rest))
+            readMessages()
+        case .connecting, .over:
+            break
+        }
+    }
+
+    /// Offers the handler the plain texts at the front, so that a load program is not slower than the server.
+    private func offerInPlace(_ bytes: inout Slice<UnsafeRawBufferPointer>) {
+        guard let handler else { return }
+        while isOpen, bytes.count >= 4, bytes.first == 0x81 {
+            let start = bytes.startIndex
+            let short = Int(bytes[start + 1])
+            let length = short == 126 ? Int(bytes[start + 2]) << 8 | Int(bytes[start + 3]) : short
+            let text = bytes.dropFirst(short == 126 ? 4 : 2)
+            guard short <= 126, length <= text.count,
+                handler.webSocket(self, takesInPlace: .init(rebasing: text.prefix(length)))
+            else { return }
+            bytes = text.dropFirst(length)
+        }
+    }
+
+    private func readReply(_ bytes: [UInt8]) {
+        do {
+            guard let reply = try UpgradeReply.read(bytes) else { return }
+            guard
+                WebSocketHandshake.accepts(
+                    reply, key: key, offeredCompression: offersCompression)
+            else {
+                finish(
+                    .refused("the server answers \(reply.status.code) \(reply.status.reason)"))
+                return
+            }
+            parser = WebSocketParser(
+                role: .client, maximumMessageBytes: parser.maximumMessageBytes,
+                allowsCompression: WebSocketHandshake.agreesToCompression(reply))
+            state = .open
+            timer.stop()
+            handler?.webSocketOpened(self)
+            parser.feed(reply.rest)
+            readMessages()
+        } catch {
+            finish(.refused("the answer is not HTTP: \(error.explanation)"))
+        }
+    }
+
+    private func readMessages() {
+        do throws(WebSocketError) {
+            while let input = try parser.next() {
+                switch input {
+                case .text(let message), .binary(let message):
+                    guard isOpen else { continue }
+                    handler?.webSocket(self, received: message)
+                case .compressed(let kind, let bytes):
+                    guard isOpen else { continue }
+                    let limit = parser.maximumMessageBytes
+                    handler?.webSocket(
+                        self, received: try loop.deflate.inflated(bytes, as: kind, limit: limit))
+                case .ping(let payload):
+                    guard isOpen else { continue }
+                    stream?.write(WebSocketFrame.encoded(.pong, payload, mask: nextMask()))
+                case .pong: break
+                case .close(let code, let reason):
+                    if isOpen { stream?.write(WebSocketFrame.close(code, mask: nextMask())) }
+                    finish(.closed(code ?? .noStatus, reason: reason))
+                    return
+                }
+            }
+        } catch {
+            stream?.write(
+                WebSocketFrame.close(
+                    error.closeCode, reason: error.explanation, mask: nextMask()))
+            finish(.lost("the server breaks the protocol: \(error.explanation)"))
+        }
+    }
+
+    /// The server will send nothing more.
+    public func streamReachedEnd(_ stream: Stream) {
+        finish(.lost("the server closed the connection"))
+    }
+
+    /// Ignored: the owner can read `backlog`.
+    public func stream(_ stream: Stream, backlog bytes: Int) {}
+
+    /// The stream is gone.
+    public func stream(_ stream: Stream, closed end: StreamEnd) {
+        finish(.lost(end.description))
+    }
+
+    private func finish(_ end: WebSocketEnd) {
+        if case .over = state { return }
+        let wasUpgraded =
+            switch state {
+            case .open, .closing: true
+            case .connecting, .upgrading, .over: false
+            }
+        state = .over
+        timer.close()
+        connector?.cancel()
+        releaseConnector()
+        if wasUpgraded { stream?.closeAfterFlush(within: 500) } else { stream?.close() }
+        stream = nil
+        let handler = self.handler
+        self.handler = nil
+        handler?.webSocket(self, ended: end)
+    }
+}

@@ -1,0 +1,227 @@
+import COpenSSL
+
+/// Decides whether a token is genuine, and returns the rights that it gives.
+///
+/// ## Overview
+/// A token is a JWT (RFC 7519). A backend signs with a key that is derived from the cluster's key and
+/// the backend's name; an identity provider signs with its private key, and the node has the public
+/// ones. The issuer that the token names decides the key, and the key decides the algorithm; the
+/// token's header only selects among the issuer's keys (RFC 8725, 3.1).
+///
+/// ## Function
+/// Verified tokens are remembered until a provider's keys change. Equal tokens give the same `Access`. Not thread-safe.
+public final class AccessKeys {
+    /// The length of the longest token, in bytes.
+    public static let maximumLength = 16 << 10
+    /// The number of entries that `read` and `write` may have each.
+    public static let maximumEntries = 100
+    /// What the `aud` of a token must name, unless its issuer has another audience.
+    public static let audience = "parley"
+
+    private let cluster: EncryptionKey?
+    /// The identity providers by their `iss`.
+    public let issuers: [String: Issuer]
+    private let reader = JSONReader(maximumBytes: maximumLength)
+    private var remembered = RememberedTokens()
+    /// The sum of the providers' `keyVersion` when `remembered` was begun.
+    private var keyVersions = 0
+
+    /// Takes the cluster's key, and the identity providers by their `iss`. `EncryptionKey.none`
+    /// is no key: everybody knows it.
+    public init(cluster: EncryptionKey?, issuers: [String: Issuer] = [:]) {
+        self.cluster = cluster == EncryptionKey.none ? nil : cluster
+        self.issuers = issuers
+    }
+
+    /// The rights that a token gives, if it is genuine and valid at this time.
+    public func access(in token: String, at now: WallTime) throws(TokenError) -> Access {
+        try access(in: Array(token.utf8), at: now)
+    }
+
+    /// The rights that a token gives, if it is genuine and valid at this time.
+    public func access(in token: [UInt8], at now: WallTime) throws(TokenError) -> Access {
+        guard token.count <= Self.maximumLength else { throw .tooLong }
+        let versions = issuers.values.reduce(0) { $0 + $1.keyVersion }
+        if versions != keyVersions { (remembered, keyVersions) = (RememberedTokens(), versions) }
+        let access: Access
+        if let known = remembered.access(in: token) {
+            access = known
+        } else {
+            access = try verified(token, at: now)
+            remembered.add(token, access)
+        }
+        guard !access.isOver(at: now) else { throw .expired(access.expires, now: now) }
+        return access
+    }
+
+    // MARK: Verifying
+
+    private func verified(_ token: [UInt8], at now: WallTime) throws(TokenError) -> Access {
+        let parts = token.split(
+            separator: UInt8(ascii: "."), maxSplits: 3, omittingEmptySubsequences: false)
+        guard parts.count == 3 else { throw .malformed }
+        guard !token.contains(where: { $0 <= 0x20 || $0 == 0x22 || $0 == 0x27 }) else {
+            throw .wrapped
+        }
+        guard let signature = Base64URL.decode(parts[2]) else { throw .malformed }
+        try parse(parts[0])
+        let (algorithm, keyID) = (reader.string("alg"), reader.string("kid"))
+        guard reader.kind("crit") == .missing else { throw .critical }
+        let claims = try parse(parts[1])
+        guard let name = try text("iss") else { throw .missing("iss") }
+
+        let signed = token[..<parts[1].endIndex]
+        if let issuer = issuers[name] {
+            try issuer.verify(signed, signature, algorithm: algorithm, keyID: keyID)
+            return try access(of: issuer, JSONObject(claims), at: now)
+        }
+        // Only identity providers have URLs as names, or sign with a private key.
+        let isAsymmetric = ["RS", "PS", "ES", "Ed"].contains(algorithm?.prefix(2))
+        guard !isAsymmetric, algorithm == "HS256" || !name.contains("/") else {
+            throw .unknownIssuer(name, similar: similarIssuer(to: name))
+        }
+        guard let cluster else { throw .noClusterKey(issuer: name) }
+        guard algorithm == "HS256" else { throw .algorithm(expected: "HS256") }
+        let code = hmacSHA256(key: Array(Self.key(of: name, cluster: cluster).utf8), signed)
+        guard signature.count == code.count, CRYPTO_memcmp(signature, code, 32) == 0 else {
+            throw name.contains("://")
+                ? .unknownIssuer(name, similar: similarIssuer(to: name)) : .signature(issuer: name)
+        }
+        // The key of a backend is only for this service, so its tokens need no audience.
+        if reader.kind("aud") != .missing { try checkAudience([Self.audience]) }
+        return try access(
+            issuer: name, user: try text("sub"), write: try scopes("write"),
+            read: try scopes("read"), at: now)
+    }
+
+    /// Reads the claims of a provider's token whose signature is right.
+    private func access(
+        of issuer: Issuer, _ claims: JSONObject, at now: WallTime
+    ) throws(TokenError) -> Access {
+        let policy = issuer.policy
+        try checkAudience(policy.audiences)
+        let user = policy.userClaim == nil ? try text("sub") : try policy.user(in: claims)
+        if let (write, read) = try policy.permissions(for: claims) {
+            return try access(issuer: issuer.name, user: user, write: write, read: read, at: now)
+        }
+        let (write, read) = (try scopes("write"), try scopes("read"))
+        return try access(issuer: issuer.name, user: user, write: write, read: read, at: now)
+    }
+
+    private func access(
+        issuer: String, user: String?, write: [Scope], read: [Scope], at now: WallTime
+    ) throws(TokenError) -> Access {
+        guard let expires = try time("exp") else { throw .missing("exp") }
+        let latest = now.milliseconds + Access.leeway.milliseconds
+        if let start = try time("nbf"), start.milliseconds > latest {
+            throw .early(from: start, now: now)
+        }
+        // An `iat` that cannot be right counts as missing, so that it does not evade a revocation.
+        let issued = (try? time("iat")).flatMap { $0.milliseconds <= latest ? $0 : nil }
+        let access = Access(
+            issuer: issuer, user: user, issued: issued, expires: expires, write: write, read: read)
+        // Callers can be revoked by their names, which have to fit.
+        guard access.caller.utf8.count <= TextRules.maximumName else {
+            throw .invalid(
+                "iss", mustBe: "at most \(TextRules.maximumName) bytes long together with `sub`")
+        }
+        return access
+    }
+
+    private func checkAudience(_ expected: [String]) throws(TokenError) {
+        let audiences = reader.strings("aud") ?? reader.string("aud").map { [$0] } ?? []
+        guard audiences.contains(where: expected.contains) else {
+            throw .audience(expected: expected)
+        }
+    }
+
+    private func similarIssuer(to name: String) -> String? {
+        func folded(_ name: String) -> [Substring] {
+            name.lowercased().split(separator: "/").filter { $0 != "http:" && $0 != "https:" }
+        }
+        return issuers.keys.sorted().first { folded($0) == folded(name) }
+    }
+
+    /// Parses the header or the claims into `reader`, and returns their JSON.
+    @discardableResult
+    private func parse(_ part: ArraySlice<UInt8>) throws(TokenError) -> [UInt8] {
+        guard let json = Base64URL.decode(part) else { throw .malformed }
+        do { try reader.parse(json) } catch { throw .malformed }
+        guard reader.root == .object else { throw .malformed }
+        return json
+    }
+
+    /// A claim that is a text; nil if it is absent or empty.
+    private func text(_ claim: StaticString) throws(TokenError) -> String? {
+        guard reader.kind(claim) != .missing else { return nil }
+        guard let text = reader.string(claim) else {
+            throw .invalid("\(claim)", mustBe: "a string")
+        }
+        return text.unlessEmpty
+    }
+
+    /// A claim that is a time: seconds since 1970, perhaps with a fraction (RFC 7519, section 2). A
+    /// year beyond 9999 is refused, because it comes from milliseconds.
+    private func time(_ claim: StaticString) throws(TokenError) -> WallTime? {
+        guard reader.kind(claim) != .missing else { return nil }
+        guard let seconds = reader.double(claim), (0..<253_402_300_800).contains(seconds) else {
+            throw .invalid("\(claim)", mustBe: "in seconds since 1970")
+        }
+        return WallTime(milliseconds: Int64(seconds * 1000))
+    }
+
+    /// The entries of `read` or `write`: a list, or one text with spaces between them, as identity
+    /// providers write it. Entries that cannot be understood give no right.
+    private func scopes(_ claim: StaticString) throws(TokenError) -> [Scope] {
+        var entries: [String] = []
+        switch reader.kind(claim) {
+        case .missing, .null: return []
+        case .string:
+            entries = reader.string(claim)!.split(separator: " ").map(String.init)
+        case .array:
+            reader.forEach(claim) {
+                entries.append(reader.rootString ?? "")
+                return entries.count <= Self.maximumEntries
+            }
+        default: throw .invalid("\(claim)", mustBe: "a list such as [\"room:tea\"]")
+        }
+        guard entries.count <= Self.maximumEntries else {
+            throw .invalid("\(claim)", mustBe: "a list of at most \(Self.maximumEntries) entries")
+        }
+        return entries.compactMap(Scope.init)
+    }
+
+    // MARK: Signing
+
+    /// The key with which an issuer signs (HS256): 64 hexadecimal digits. The text itself is the key,
+    /// not the bytes that it stands for, because any JWT library takes a text.
+    public static func key(of issuer: String, cluster: EncryptionKey) -> String {
+        hexText(
+            hkdfSHA256(
+                key: cluster.bytes, salt: [], info: Array("access \(issuer)".utf8), length: 32))
+    }
+
+    /// Makes a token and signs it for an issuer.
+    public static func token(
+        issuer: String, user: String? = nil, read: [Scope] = [], write: [Scope] = [],
+        issued: WallTime? = nil, expires: WallTime, cluster: EncryptionKey
+    ) -> String {
+        var claims = JSONWriter()
+        claims.beginObject()
+        claims.field("iss", issuer)
+        if let user { claims.field("sub", user) }
+        if let issued { claims.field("iat", issued.milliseconds / 1000) }
+        claims.field("exp", expires.milliseconds / 1000)
+        if !read.isEmpty { claims.field("read", read.map(\.description)) }
+        if !write.isEmpty { claims.field("write", write.map(\.description)) }
+        claims.endObject()
+        return token(claims: claims.bytes, key: key(of: issuer, cluster: cluster))
+    }
+
+    /// Signs claims, a JSON object, with the key of an issuer (HS256).
+    public static func token(claims: [UInt8], key: String) -> String {
+        let header = Array(#"{"alg":"HS256","typ":"JWT"}"#.utf8)
+        let signed = "\(Base64URL.encode(header)).\(Base64URL.encode(claims))"
+        return "\(signed).\(Base64URL.encode(hmacSHA256(key: Array(key.utf8), signed.utf8)))"
+    }
+}

@@ -1,0 +1,33 @@
+/// How clients show their tokens over WebSocket. In an address the token would end up in logs.
+///
+/// ```
+/// {"type": "authenticate", "data": {"token": "eyJ..."}}
+/// {"type": "authenticated", "data": {"expires_in": 3600, "user": "ann"}}
+/// {"type": "authenticate_error", "data": {"error": "...", "error_code": "UNAUTHENTICATED"}}
+/// ```
+extension ChatJSON {
+    /// The token in the message that was parsed last; nil if that is another message.
+    public static func token(in reader: JSONReader) -> String? {
+        guard reader.string("type") == "authenticate" else { return nil }
+        return reader.string("data", "token") ?? reader.string("token") ?? ""
+    }
+
+    /// The answer to a token that counts; nil for a node that wants none.
+    public static func authenticated(_ access: Access?, at now: WallTime) -> [UInt8] {
+        let rest = access.map { max(0, $0.expires.milliseconds - now.milliseconds) / 1_000 }
+        var text: [UInt8] = []
+        text.text(#"{"type":"authenticated","data":{"expires_in":"#, rest)
+        text.text(#","user":"#, access?.user)
+        text.text("}}")
+        return text
+    }
+
+    /// The answer to a token that does not count.
+    public static func notAuthenticated(_ why: String) -> [UInt8] {
+        var text: [UInt8] = []
+        text.text(#"{"type":"authenticate_error","data":{"error":"#, why)
+        text.text(#","error_code":"#, RequestError.unauthenticated.code)
+        text.text("}}")
+        return text
+    }
+}

@@ -1,0 +1,66 @@
+/// The token that came with a request, as it was sent.
+public struct HTTPToken: Equatable, Sendable {
+    /// The token.
+    public let text: String
+    /// It stood in the address, which ends up in logs and histories.
+    public let isInAddress: Bool
+
+    /// Makes a token.
+    public init(text: String, isInAddress: Bool) {
+        self.text = text
+        self.isInAddress = isInAddress
+    }
+}
+
+extension HTTPRequest {
+    /// The token that `takeToken` would return.
+    public var token: HTTPToken? {
+        var request = self
+        return request.takeToken()
+    }
+
+    /// The token of a request; nil if there is none. One in the address is taken out of it, because it says nothing
+    /// about what is asked for.
+    ///
+    /// ```
+    /// Authorization: Bearer TOKEN            programs (RFC 6750)
+    /// Authorization: Basic base64(x:TOKEN)   URLs with a password, as for Python's ServerProxy (RFC 7617)
+    /// GET /images/1?access_token=TOKEN       pages: their images come without header fields
+    /// ```
+    mutating func takeToken() -> HTTPToken? {
+        let inAddress = takeTokenInAddress()
+        guard let field = fields["authorization"] else { return inAddress }
+        let parts = field.split(separator: " ", maxSplits: 1)
+        guard parts.count == 2 else { return HTTPToken(text: field, isInAddress: false) }
+        let value = String(parts[1].drop { $0 == " " })
+        guard parts[0].lowercased() == "basic" else {
+            return HTTPToken(text: value, isInAddress: false)
+        }
+        let pair = Base64.decode(value.utf8) ?? []
+        let password = pair.drop { $0 != UInt8(ascii: ":") }.dropFirst()
+        return HTTPToken(text: String(decoding: password, as: UTF8.self), isInAddress: false)
+    }
+
+    private mutating func takeTokenInAddress() -> HTTPToken? {
+        guard method == .get || method == .head,
+            let mark = target.utf8.firstIndex(of: UInt8(ascii: "?"))
+        else { return nil }
+        let name = "access_token="
+        var parameters = target[target.utf8.index(after: mark)...].split(separator: "&")
+        guard let place = parameters.firstIndex(where: { $0.hasPrefix(name) }) else { return nil }
+        let token = parameters.remove(at: place).dropFirst(name.count)
+        let rest = parameters.joined(separator: "&")
+        target = target[..<mark] + (rest.isEmpty ? "" : "?" + rest)
+        return HTTPToken(text: String(token), isInAddress: true)
+    }
+
+    /// True for what a node tells everybody: whether it serves, what can be asked, and its console.
+    public var isForEverybody: Bool {
+        if method == .options { return true }
+        guard method == .get || method == .head else { return false }
+        let path = target.prefix { $0 != "?" }
+        let name = path.count > 1 && path.last == "/" ? path.dropLast() : path
+        return ["/", "/health", "/ready", "/openapi.yaml"].contains(String(name))
+            || path.hasPrefix("/clients/")
+    }
+}

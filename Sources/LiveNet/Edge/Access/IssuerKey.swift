@@ -1,0 +1,184 @@
+import COpenSSL
+
+/// Why a file or a JWKS URL gives no key of an identity provider, and what would be right.
+public enum IssuerKeyError: String, Error, Equatable, Sendable, CustomStringConvertible {
+    /// Neither PEM nor JSON with keys.
+    case missing =
+        "holds neither a JWK set nor a public key in PEM, which begins with -----BEGIN PUBLIC KEY-----"
+    /// A certificate.
+    case certificate =
+        "holds a certificate: take the key out with openssl x509 -pubkey -noout -in FILE"
+    /// A private key, which only the identity provider may have.
+    case secret = "holds a private key: take the public one with openssl pkey -pubout -in FILE"
+    /// A JWK with private parameters, or a symmetric one.
+    case secretJWK = "holds a JWK with a secret: only public keys belong here"
+    /// Another kind of key.
+    case unsupported =
+        "must be an Ed25519 key (EdDSA), a P-256 key (ES256) or an RSA key of 2048 bits or more (RS256)"
+    /// A key that cannot be decoded.
+    case damaged = "holds a key that is damaged or cut off"
+    /// It begins like JSON.
+    case notJSON = "is not valid JSON, as a JWK set must be"
+    /// A JWK set without a key for signatures.
+    case empty = "is a JWK set without a key for signatures"
+    /// The provider's metadata (OpenID Connect Discovery, section 3).
+    case discovery = "is a discovery document: use the URL in its jwks_uri"
+    /// More than `KeySet.maximumCount`.
+    case tooMany = "holds more than 100 keys"
+
+    /// What is wrong, to be written after the name of the file.
+    public var description: String { rawValue }
+}
+
+/// The public key of an identity provider. The kind of key decides the algorithm (RFC 8725, 3.1).
+final class IssuerKey: Equatable, @unchecked Sendable {
+    /// What the header of a token must name as `alg` (RFC 7518, RFC 8037).
+    enum Algorithm: String {
+        case eddsa = "EdDSA"
+        case es256 = "ES256"
+        case rs256 = "RS256"
+    }
+
+    /// The `kid`. A key without one, such as a key from PEM, is tried for every token.
+    let id: String?
+    let algorithm: Algorithm
+    /// Never changed, so that threads may share it.
+    private let raw: OpaquePointer
+
+    /// Reads one block of a PEM file.
+    convenience init(pem: PastedText.PEMBlock) throws(IssuerKeyError) {
+        guard pem.label.hasSuffix("PUBLIC KEY") else {
+            throw pem.label.hasSuffix("PRIVATE KEY")
+                ? .secret : pem.label.hasSuffix("CERTIFICATE") ? .certificate : .missing
+        }
+        let key = Array(pem.text.utf8).withUnsafeBytes {
+            let source = BIO_new_mem_buf($0.baseAddress, Int32($0.count))
+            defer { BIO_free(source) }
+            return PEM_read_bio_PUBKEY(source, nil, { _, _, _, _ in -1 }, nil)
+        }
+        try self.init(owning: key, id: nil)
+    }
+
+    /// Reads a SubjectPublicKeyInfo in DER (RFC 5280, 4.1).
+    convenience init(der: [UInt8], id: String?) throws(IssuerKeyError) {
+        let key = der.withUnsafeBufferPointer {
+            var start = $0.baseAddress
+            return d2i_PUBKEY(nil, &start, $0.count)
+        }
+        try self.init(owning: key, id: id)
+    }
+
+    private init(owning key: OpaquePointer?, id: String?) throws(IssuerKeyError) {
+        // The queue belongs to the thread: an error left in it would fail an unrelated TLS connection.
+        defer { ERR_clear_error() }
+        guard let key else { throw .damaged }
+        guard let algorithm = Self.algorithm(of: key) else {
+            EVP_PKEY_free(key)
+            throw .unsupported
+        }
+        self.id = id
+        self.algorithm = algorithm
+        raw = key
+    }
+
+    static func == (a: IssuerKey, b: IssuerKey) -> Bool {
+        defer { ERR_clear_error() }
+        return a.id == b.id && EVP_PKEY_eq(a.raw, b.raw) == 1
+    }
+
+    deinit { EVP_PKEY_free(raw) }
+
+    private static func algorithm(of key: OpaquePointer) -> Algorithm? {
+        if EVP_PKEY_is_a(key, "ED25519") == 1 { return .eddsa }
+        if EVP_PKEY_is_a(key, "RSA") == 1 { return EVP_PKEY_get_bits(key) >= 2048 ? .rs256 : nil }
+        var group = [CChar](repeating: 0, count: 32)
+        let hasGroup = EVP_PKEY_get_group_name(key, &group, group.count, nil) == 1
+        return hasGroup && strcmp(group, "prime256v1") == 0 ? .es256 : nil
+    }
+
+    /// True if the signature of a token is that of `bytes` with this key.
+    func signed(_ bytes: ArraySlice<UInt8>, _ signature: [UInt8]) -> Bool {
+        guard let signature = algorithm == .es256 ? Self.der(signature) : signature else {
+            return false
+        }
+        let context = EVP_MD_CTX_new()
+        defer {
+            EVP_MD_CTX_free(context)
+            ERR_clear_error()
+        }
+        // Ed25519 hashes by itself.
+        let hash = algorithm == .eddsa ? nil : Algorithms.sha256
+        return EVP_DigestVerifyInit(context, nil, hash, nil, raw) == 1
+            && bytes.withUnsafeBufferPointer {
+                EVP_DigestVerify(context, signature, signature.count, $0.baseAddress, $0.count)
+            } == 1
+    }
+
+    /// Both numbers of an ES256 signature as OpenSSL takes them. In a token they stand side by side,
+    /// with 32 bytes each (RFC 7518, 3.4).
+    private static func der(_ signature: [UInt8]) -> [UInt8]? {
+        guard signature.count == 64 else { return nil }
+        return DER.sequence(DER.integer(signature[..<32]) + DER.integer(signature[32...]))
+    }
+}
+
+/// Writes the few values of ASN.1 that keys and signatures consist of (X.690).
+enum DER {
+    static func sequence(_ content: [UInt8]) -> [UInt8] { value(0x30, content) }
+
+    static func bitString(_ bytes: [UInt8]) -> [UInt8] { value(3, [0] + bytes) }
+
+    /// A number that is not negative, from its big-endian bytes.
+    static func integer(_ bytes: some Collection<UInt8>) -> [UInt8] {
+        let digits = Array(bytes.drop { $0 == 0 })
+        // A number that begins with a set bit would be negative.
+        return value(2, digits.first ?? 0xFF >= 0x80 ? [0] + digits : digits)
+    }
+
+    private static func value(_ tag: UInt8, _ content: [UInt8]) -> [UInt8] {
+        guard content.count >= 0x80 else { return [tag, UInt8(content.count)] + content }
+        let length = withUnsafeBytes(of: content.count.bigEndian) { Array($0.drop { $0 == 0 }) }
+        return [tag, 0x80 | UInt8(length.count)] + length + content
+    }
+}
+
+/// HMAC with SHA-256 (RFC 2104): 32 bytes.
+public func hmacSHA256(key: [UInt8], _ bytes: some Collection<UInt8>) -> [UInt8] {
+    let bytes = Array(bytes)
+    return [UInt8](unsafeUninitializedCapacity: 32) { code, count in
+        let result = EVP_Q_mac(
+            nil, "HMAC", nil, "SHA2-256", nil, key, key.count, bytes, bytes.count, code.baseAddress,
+            32, &count)
+        precondition(result != nil && count == 32, "libcrypto cannot compute HMAC-SHA256")
+    }
+}
+
+/// Base64 as tokens have it: `-` and `_` for `+` and `/`, and no padding (RFC 4648, section 5).
+enum Base64URL {
+    static func encode(_ bytes: [UInt8]) -> String {
+        let text = Base64.encode(bytes).utf8.compactMap { character -> UInt8? in
+            switch character {
+            case UInt8(ascii: "+"): UInt8(ascii: "-")
+            case UInt8(ascii: "/"): UInt8(ascii: "_")
+            case UInt8(ascii: "="): nil
+            default: character
+            }
+        }
+        return String(decoding: text, as: UTF8.self)
+    }
+
+    /// The bytes; nil if `encode` would write them in another way.
+    static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
+        let plain = text.map { character -> UInt8 in
+            switch character {
+            case UInt8(ascii: "-"): UInt8(ascii: "+")
+            case UInt8(ascii: "_"): UInt8(ascii: "/")
+            default: character
+            }
+        }
+        guard let bytes = Base64.decode(plain), encode(bytes).utf8.elementsEqual(text) else {
+            return nil
+        }
+        return bytes
+    }
+}

@@ -1,0 +1,93 @@
+/// Maps the claims of an identity provider's tokens to a user and permissions.
+public struct IssuerPolicy: Sendable {
+    /// Other values of `iss` that mean the same provider.
+    public var aliases: [String] = []
+    /// A token's `aud` must name one of these, because providers sign tokens for many services.
+    public var audiences = [AccessKeys.audience]
+    /// The claim that names the user. With nil it is `sub`, which may be missing.
+    public var userClaim: String?
+    /// A token gets the permissions of all rules that apply. With nil, it gets those in its own `read` and `write`.
+    public var rules: [Rule]?
+
+    /// Makes the policy of a provider whose tokens are made for Parley.
+    public init() {}
+
+    /// Gives permissions to the tokens that meet all conditions.
+    public struct Rule: Sendable {
+        let conditions: [Condition]
+        let write: [Scope]
+        let read: [Scope]
+
+        /// Makes a rule. Without conditions it applies to every token.
+        public init(when conditions: [Condition], write: [Scope], read: [Scope]) {
+            self.conditions = conditions
+            self.write = write
+            self.read = read
+        }
+    }
+
+    /// Demands that a claim, or one of its elements, matches one of the patterns.
+    public struct Condition: Sendable {
+        let path: [String]
+        let patterns: [String]
+
+        /// `path` is the claim's name, followed by those inside it. A pattern that ends with `*` is a prefix.
+        public init(path: [String], patterns: [String]) {
+            precondition(!path.isEmpty, "a condition names a claim")
+            self.path = path
+            self.patterns = patterns
+        }
+
+        func isMet(by claims: JSONObject) -> Bool {
+            let parent = path.dropLast().reduce(Optional(claims)) { $0?.object($1) }
+            var values = parent?.values(path[path.count - 1]) ?? []
+            // Only scopes are lists with spaces (RFC 8693, 4.2). Users may choose other claims, such as a name.
+            if path == ["scope"] || path == ["scp"] {
+                values = values.flatMap { $0.split(separator: " ").map(String.init) }
+            }
+            return patterns.contains { pattern in
+                pattern.utf8.last == UInt8(ascii: "*")
+                    ? values.contains { $0.utf8.starts(with: pattern.utf8.dropLast()) }
+                    : values.contains { $0.utf8.elementsEqual(pattern.utf8) }
+            }
+        }
+    }
+
+    /// The value of `userClaim`.
+    func user(in claims: JSONObject) throws(TokenError) -> String {
+        let claim = userClaim ?? "sub"
+        guard claims.has(claim) else { throw .missing(claim) }
+        guard let user = claims.string(claim), !user.isEmpty else {
+            throw .invalid(claim, mustBe: "a string")
+        }
+        guard claim != "email" || !Self.hasUnverifiedEmail(claims) else {
+            throw .invalid("email_verified", mustBe: "true")
+        }
+        return user
+    }
+
+    /// What the rules give a token; nil if there are no rules. Throws if none applies.
+    func permissions(
+        for claims: JSONObject
+    ) throws(TokenError) -> (write: [Scope], read: [Scope])? {
+        guard let rules else { return nil }
+        let isUnverified = Self.hasUnverifiedEmail(claims)
+        let applying = rules.filter { rule in
+            rule.conditions.allSatisfy {
+                $0.isMet(by: claims) && !(isUnverified && $0.path == ["email"])
+            }
+        }
+        guard !applying.isEmpty else {
+            // Entra ID replaces more than 200 groups with one of these claims.
+            throw .noRule(
+                lacksGroups: claims.has("hasgroups")
+                    || claims.object("_claim_names")?.has("groups") == true)
+        }
+        return (applying.flatMap(\.write), applying.flatMap(\.read))
+    }
+
+    /// Anybody can enter any address at some providers (OpenID Connect Core, 5.1).
+    private static func hasUnverifiedEmail(_ claims: JSONObject) -> Bool {
+        claims.has("email_verified") && claims.values("email_verified") != ["true"]
+    }
+}

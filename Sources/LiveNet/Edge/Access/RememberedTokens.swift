@@ -1,0 +1,64 @@
+import COpenSSL
+import Glibc
+
+/// Tokens that were verified, because every HTTP request brings one.
+///
+/// There are two generations. When the young one is full, it becomes the old one, and the old one is
+/// forgotten. A token that is found in the old one moves to the young one.
+struct RememberedTokens {
+    /// Half of what may be remembered.
+    private static let most = (tokens: 5000, bytes: 4 << 20)
+
+    private var young: [Token: Access] = [:]
+    private var old: [Token: Access] = [:]
+    /// The approximate memory of the young ones.
+    private var bytes = 0
+
+    /// The rights that a token gave; nil if it is not remembered.
+    mutating func access(in token: [UInt8]) -> Access? {
+        let token = Token(bytes: token)
+        if let access = young[token] { return access }
+        guard let access = old.removeValue(forKey: token) else { return nil }
+        add(token, access)
+        return access
+    }
+
+    mutating func add(_ token: [UInt8], _ access: Access) { add(Token(bytes: token), access) }
+
+    private mutating func add(_ token: Token, _ access: Access) {
+        let entries = access.read.count + access.write.count
+        let size = 2 * token.bytes.count + entries * MemoryLayout<Scope>.stride + 200
+        if young.count == Self.most.tokens || bytes + size > Self.most.bytes {
+            (old, young, bytes) = (young, [:], 0)
+        }
+        young[token] = access
+        bytes += size
+    }
+
+    private struct Token: Hashable {
+        /// The last characters; in an HS256 token they are the signature.
+        private static let secret = 43
+
+        let bytes: [UInt8]
+
+        /// The signature is as good as random, so that a part of it is enough.
+        func hash(into hasher: inout Hasher) {
+            bytes.withUnsafeBytes { hasher.combine(bytes: .init(rebasing: $0.suffix(16))) }
+        }
+
+        /// Comparing takes equally long for every wrong signature, so that nobody can guess one
+        /// character by character.
+        static func == (a: Token, b: Token) -> Bool {
+            let count = a.bytes.count
+            guard count == b.bytes.count, count >= secret else { return false }
+            return a.bytes.withUnsafeBytes { a in
+                b.bytes.withUnsafeBytes { b in
+                    let start = count - secret
+                    return CRYPTO_memcmp(a.baseAddress! + start, b.baseAddress! + start, secret)
+                        == 0
+                        && memcmp(a.baseAddress!, b.baseAddress!, start) == 0
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,144 @@
+/// Revocations over HTTP, for operators.
+///
+/// ```
+/// GET    /access/revoked             {"revoked": [{"name": "web/ann"}]}
+/// POST   /access/revoked/web%2Fann   the tokens of ann count no more
+///                                    with ?issued_before=now, only those that exist already
+/// DELETE /access/revoked/web%2Fann   they count again
+/// ```
+public enum RevocationEdge: ServiceEdge {
+    /// The number of the service.
+    public static var service: UInt8 { Revocations.number }
+    /// The name of its messages over WebSocket.
+    public static var name: String { "revocation" }
+
+    /// Operators list, make and take back revocations.
+    public static let routes = [
+        HTTPRoute(
+            "access.list", .get, "/access/revoked", "The callers whose tokens do not count",
+            answers: [HTTPAnswerForm(200, "all of them", #"{"revoked": [{"name": "web/ann"}]}"#)]
+        ) { _ in ServiceMessage(Revocations.self, "", query: Nothing()) },
+        HTTPRoute(
+            "access.revoke", .post, "/access/revoked/{name}",
+            "Revoke the tokens of a user, as web/ann, or of a whole issuer, as web",
+            [
+                "issued_before":
+                    "now, or seconds since 1970: only tokens whose iat is not later, or missing"
+            ], body: .unread
+        ) { request throws(HTTPProblem) in
+            try checkName(request.key)
+            return ServiceMessage(Revocations.self, request.key, command: try revocation(request))
+        },
+        HTTPRoute(
+            "access.allow", .delete, "/access/revoked/{name}", "Let them count again",
+            answers: [
+                HTTPAnswerForm(200, "done"), HTTPAnswerForm(404, "they were not revoked"),
+            ]
+        ) { ServiceMessage(Revocations.self, $0.key, command: RevocationCommand.allow) },
+    ]
+
+    private static func revocation(
+        _ request: RouteRequest
+    ) throws(HTTPProblem) -> RevocationCommand {
+        guard let text = request["issued_before"] else { return .revoke }
+        let now = WallTime.now
+        if text == "now" { return .revokeIssued(before: now) }
+        let latest = Double(now.milliseconds + Access.leeway.milliseconds) / 1_000
+        guard let seconds = Double(text), (0...latest).contains(seconds) else {
+            throw .invalid(
+                "issued_before",
+                "issued_before must be now, or a time in the past in seconds since 1970.")
+        }
+        return .revokeIssued(before: WallTime(milliseconds: Int64((seconds * 1_000).rounded())))
+    }
+
+    /// Throws if the name cannot be that of a caller, whichever issuers there are.
+    private static func checkName(_ name: String) throws(HTTPProblem) {
+        // A user's name may be anything that its issuer has signed, and must be revocable.
+        let last = name.utf8.contains(UInt8(ascii: "/")) ? nil : name.unicodeScalars.last
+        let ends = [name.unicodeScalars.first, last].compactMap { $0 }
+        let reason: String
+        if ends.contains(where: { $0.properties.isWhitespace || PastedText.isInvisible($0) }) {
+            reason = "it begins or ends with a space or an invisible character"
+        } else if name == "*" {
+            reason = "there are no wildcards. An issuer's name alone stands for all its users"
+        } else if name.hasPrefix("/") {
+            reason = "the issuer is missing, as in web/ann"
+        } else if name.utf8.drop(while: { $0 != UInt8(ascii: "/") }).count == 1 {
+            reason = "the user is missing, as in web/ann. Without the slash it is the whole issuer"
+        } else {
+            return
+        }
+        throw matchesNobody(name, reason)
+    }
+
+    /// The problem if a message revokes a URL that belongs to none of these identity providers; else nil.
+    public static func problem(
+        with message: ServiceMessage, issuers: [String: Issuer]
+    ) -> HTTPProblem? {
+        for command in message.batch?.commands ?? [message]
+        where command.service == service && !command.isQuery {
+            guard command.command(to: Revocations.self) != .allow else { continue }
+            let name = command.key
+            func belongs(to issuer: String) -> Bool {
+                let base = issuer.hasSuffix("/") ? String(issuer.dropLast()) : issuer
+                return name == issuer || name == base
+                    || name.utf8.starts(with: (base + "/").utf8) && name != base + "/"
+            }
+            let known = Set(issuers.values.map(\.name)).sorted()
+            // The user of a backend may be a URL, too: web/spiffe://example.org/job.
+            let scheme = name.utf8.prefix { $0 != UInt8(ascii: "/") }.dropLast()
+            let isURL = name.utf8.dropFirst(scheme.count).starts(with: "://".utf8)
+            // Any other name may be that of a backend, and nodes have no list of those.
+            guard !known.contains(where: belongs),
+                isURL || issuers.keys.contains(where: belongs)
+            else { continue }
+            return matchesNobody(
+                name,
+                "it must be ISSUER or ISSUER/USER, and ACCESS_ISSUERS has "
+                    + (known.isEmpty ? "no issuer" : known.joined(separator: ", ")))
+        }
+        return nil
+    }
+
+    private static func matchesNobody(_ name: String, _ reason: String) -> HTTPProblem {
+        .invalid("name", "No token can match \(name.debugDescription): \(reason).")
+    }
+
+    /// The HTTP request for a message.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        switch message.command(to: Revocations.self) {
+        case .revoke?: return HTTPRequest(.post, "access", "revoked", message.key)
+        case .revokeIssued(let time)?:
+            var request = HTTPRequest(.post, "access", "revoked", message.key)
+            request.target += "?issued_before=\(secondsText(.milliseconds(time.milliseconds)))"
+            return request
+        case .allow?: return HTTPRequest(.delete, "access", "revoked", message.key)
+        case nil: return HTTPRequest(.get, "access", "revoked")
+        }
+    }
+
+    /// The list, or the answer to a change.
+    public static func response(
+        _ answer: ServiceMessage, in context: AnswerContext
+    ) -> HTTPResponse {
+        switch answer.answer(of: Revocations.self) {
+        case .names(let names, let times)?:
+            .json {
+                $0.field("revoked", objects: Array(zip(names, times))) { writer, revoked in
+                    writer.field("name", revoked.0)
+                    if let time = revoked.1 { writer.field("issued_before", time) }
+                }
+            }
+        case .done?: .json { $0.field("status", "done") }
+        case .absent?:
+            HTTPProblem(.notFound, "Not revoked", "The tokens of \(answer.key) count.").response
+        case .full?:
+            HTTPProblem(
+                HTTPStatus(507), "Too many revocations",
+                "Take back old ones, or revoke a whole issuer and sign with another."
+            ).response
+        case nil: HTTPProblem(.outcomeUnknown).response
+        }
+    }
+}

@@ -1,0 +1,32 @@
+extension Scope {
+    /// The kinds that a permission can be about.
+    public static let kinds = [
+        "room", "lock", "queue", "cache", "register", "image", Images.ownScope, Images.byIDScope,
+        "peer", "user", "node",
+    ]
+
+    /// Why an entry would give no permission, and what would be right.
+    public struct Mistake: Error, CustomStringConvertible {
+        /// One line.
+        public let description: String
+    }
+
+    /// Reads an entry that an operator has written. In a token, one without a meaning is ignored.
+    public init(checking text: String) throws(Mistake) {
+        let forms =
+            "give lock:a for one, lock*:a for all that begin with a, lock*: for all, or * for "
+            + "everything"
+        guard let scope = Scope(text), !scope.name.hasSuffix("*") else {
+            throw Mistake(description: forms)
+        }
+        guard scope.kind == "*" || Self.kinds.contains(scope.kind) else {
+            throw Mistake(
+                description: "there is no '\(scope.kind)', only "
+                    + Self.kinds.joined(separator: ", "))
+        }
+        guard scope.isPrefix || !scope.name.isEmpty else {
+            throw Mistake(description: "the name is missing; \(forms)")
+        }
+        self = scope
+    }
+}

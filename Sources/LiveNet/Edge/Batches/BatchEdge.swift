@@ -1,0 +1,193 @@
+/// Several requests over HTTP that are done together or not at all.
+///
+/// ```
+/// POST /batch
+/// {"operations": [
+///     {"method": "PUT",  "path": "/lock/report?token=17&ttl=600"},
+///     {"method": "POST", "path": "/cache/report", "body": {"data": "done"}, "if_match": 12},
+///     {"method": "POST", "path": "/queue/jobs/ack", "body": {"receipt": "8-9"}}]}
+/// ```
+///
+/// This batch does nothing if the lock has another owner by now, if the value was written meanwhile, or
+/// if another worker has the message.
+public enum BatchEdge: ServiceEdge {
+    /// The number of requests for several commands.
+    public static var service: UInt8 { 0 }
+    /// The name of its messages over WebSocket.
+    public static var name: String { "batch" }
+
+    /// There is one route.
+    public static let routes = [
+        HTTPRoute(
+            "batch", .post, "/batch",
+            "Do several operations or none",
+            body: .object(
+                #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),
+            answers: [
+                HTTPAnswerForm(200, "all is done", #"{"status": "all done", "answers": [{}]}"#),
+                HTTPAnswerForm(409, "nothing is done: an operation could not be"),
+                HTTPAnswerForm(422, "the Idempotency-Key came with another request"),
+            ], request: commands)
+    ]
+
+    /// The most operations of a batch that take locks or messages (`Batch.isSound`).
+    private static let mostTaking = 8
+
+    private static func commands(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try asked.parseObject("{\"operations\": [...]}")
+        let reader = asked.reader
+        let texts = reader.map("operations") { reader.rootText }
+        guard let operations = texts, !operations.isEmpty else {
+            throw HTTPProblem(
+                .badRequest, "No operations",
+                "\"operations\" must be a list of 1 to \(Batch.maximumCount) operations.")
+        }
+        guard operations.count <= Batch.maximumCount else {
+            throw HTTPProblem(
+                .badRequest, "Too many operations",
+                "A batch has at most \(Batch.maximumCount) operations, and this one has "
+                    + "\(operations.count).")
+        }
+        var commands: [ServiceMessage] = []
+        for (place, operation) in operations.enumerated() {
+            commands.append(try command(operation, place, asked))
+        }
+        let taking = commands.count { Services.traits(of: $0).gives }
+        guard taking <= mostTaking else {
+            throw HTTPProblem(
+                .badRequest, "Too many operations",
+                "At most \(mostTaking) operations of a batch can take a lock or messages, and here "
+                    + "\(taking) do.")
+        }
+        return ServiceMessage(Batch(commands))
+    }
+
+    /// Reads one operation as if it were a request of its own. Besides `method`, `path` and `body` it may
+    /// have conditions and parameters.
+    private static func command(
+        _ text: [UInt8], _ place: Int, _ asked: RouteRequest
+    ) throws(HTTPProblem) -> ServiceMessage {
+        func wrong(_ why: String) -> HTTPProblem {
+            HTTPProblem(.badRequest, "Invalid operation", "Operation \(place): \(why)")
+        }
+        var parts: [String: SaidName] = [:]
+        var others: [SaidName] = []
+        for part in SaidName.all(in: text) ?? [] where !part.isNull {
+            let meaning = FieldNames.meaning(of: part.name, among: ["method", "path", "body"])
+            guard case .known(let name) = meaning else {
+                // `headers` has what would be the header fields of a request of its own.
+                let fields = part.name == "headers" ? SaidName.all(in: part.value) : nil
+                others += fields ?? [part]
+                continue
+            }
+            guard parts.updateValue(part, forKey: name) == nil else {
+                throw wrong("\"\(name)\" is there twice.")
+            }
+        }
+        let path = parts["path"]?.text ?? ""
+        guard let method = parts["method"].flatMap({ HTTPMethod(rawValue: $0.text.uppercased()) }),
+            !path.isEmpty, let target = try? HTTPTarget(path)
+        else { throw wrong("it needs a \"method\" such as POST and a \"path\".") }
+        let request = HTTPRequest(
+            method: method, target: path, body: parts["body"]?.value ?? [])
+        let found: ServiceRequest?
+        do throws(HTTPProblem) {
+            found = try ServiceRoutes.ask(request, target, asked.reader, others).asked
+        } catch {
+            throw wrong(error.detail)
+        }
+        guard let found, !found.message.isQuery, found.message.batch == nil else {
+            throw wrong(
+                ServiceRoutes.advice(method, target)
+                    ?? "\(method.name) \(path) changes no lock, queue or value.")
+        }
+        // A proxy that blocks `/members` would not block a batch.
+        guard found.message.service != Members.number else {
+            throw wrong("members are changed one at a time, at /members.")
+        }
+        guard Services.traits(of: found.message).patience == .zero else {
+            throw wrong("nothing in a batch can wait.")
+        }
+        asked.names.list += found.ignored.map { "operations[\(place)].\($0)" }
+        return found.message
+    }
+
+    /// The HTTP request for a message.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        guard let batch = message.batch else { return nil }
+        var writer = JSONWriter()
+        writer.beginObject()
+        let operations = batch.commands.compactMap { edge(of: $0.service).httpRequest(for: $0) }
+        writer.field("operations", objects: operations) { writer, operation in
+            writer.field("method", operation.method.name)
+            writer.field("path", operation.target)
+            if !operation.body.isEmpty {
+                writer.key("body")
+                writer.raw(operation.body)
+            }
+            writer.key("headers")
+            writer.beginObject()
+            for (name, value) in operation.fields.pairs {
+                writer.key(name)
+                writer.value(value)
+            }
+            writer.endObject()
+        }
+        writer.endObject()
+        var request = HTTPRequest(.post, "batch", body: writer.bytes)
+        if let key = batch.key { request.fields.append("Idempotency-Key", key) }
+        return operations.count == batch.commands.count ? request : nil
+    }
+
+    /// The response of each operation, or that of the one that stopped the batch.
+    public static func response(
+        _ answer: ServiceMessage, in context: AnswerContext
+    ) -> HTTPResponse {
+        let commands = context.request.batch?.commands ?? []
+        func single(_ answer: ServiceMessage, _ place: Int) -> HTTPResponse {
+            var context = context
+            if commands.indices.contains(place) { context.request = commands[place] }
+            return edge(of: answer.service).response(answer, in: context)
+        }
+        func stopped(_ place: Int, _ response: HTTPResponse) -> HTTPResponse {
+            HTTPProblem(
+                .conflict, "Nothing was done",
+                "Operation \(place) could not be done, so none was. \"answer\" says why."
+            ).response {
+                $0.field("operation", place)
+                $0.key("answer")
+                $0.raw(response.body)
+            }
+        }
+        switch answer.batchAnswer {
+        case .done(let answers)?:
+            return .json {
+                $0.field("status", "all done")
+                $0.key("answers")
+                $0.beginArray()
+                for (place, answer) in answers.enumerated() {
+                    let body = single(answer, place).body
+                    // The response to the removal of an image is 204, without a body.
+                    if body.isEmpty { $0.null() } else { $0.raw(body) }
+                }
+                $0.endArray()
+            }
+        case .stopped(let place, let answer)?: return stopped(place, single(answer, place))
+        case .refused(let place, let refusal)?:
+            return stopped(place, HTTPProblem(RequestError(refusal)).response)
+        case .keyReused?:
+            return HTTPProblem(
+                HTTPStatus(422), "Key used before",
+                "The Idempotency-Key came with another request in the last ten minutes, or its slot with a "
+                    + "later one."
+            ).response
+        case .tooManyKeys?:
+            return HTTPProblem(
+                HTTPStatus(429), "Too many keys",
+                "100,000 requests with an Idempotency-Key are remembered, each for ten minutes. Keys of the "
+                    + "form parley-slot/NAME/NUMBER replace each other, and have no such limit."
+            ).response
+        case nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+}

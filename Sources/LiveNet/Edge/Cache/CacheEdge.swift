@@ -1,0 +1,149 @@
+/// The cache over HTTP, below `/cache/{key}`. The entity tag is the version.
+///
+/// ```
+/// POST /cache/page?ttl=60  {"data": "hello"}   200 ETag: "17" {"status": "data updated", ...}
+/// GET  /cache/page                             200 ETag: "17" {"data": "hello", ...}
+/// ```
+public enum CacheEdge: ServiceEdge {
+    /// The number of the cache.
+    public static var service: UInt8 { Cache.number }
+    /// The name of its messages over WebSocket.
+    public static var name: String { "cache" }
+
+    /// Values are read, written and removed.
+    public static let routes = [
+        HTTPRoute(
+            "cache.get", .get, "/cache/{key}", "Read a value", fields: HTTPRoute.known,
+            answers: [
+                HTTPAnswerForm(
+                    200, "the value",
+                    #"{"key": "page", "data": null, "source": "cache (LRU)", "version": 17}"#,
+                    fields: ["ETag", "Age"]),
+                HTTPAnswerForm(304, "it is still the one of If-None-Match", type: nil),
+                HTTPAnswerForm(404, "there is no value"),
+            ]
+        ) { .cached($0.key) },
+        HTTPRoute(
+            "cache.set", .post, "/cache/{key}", "Write a value",
+            ["ttl": "the value ends after so many seconds; never if missing"],
+            fields: HTTPRoute.conditions, body: .object(#"{"data": "any JSON value"}"#),
+            answers: [
+                HTTPAnswerForm(
+                    200, "it is written",
+                    #"{"status": "data updated", "key": "page", "new_data": null, "version": 17}"#,
+                    fields: ["ETag"]),
+                HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
+            ], request: write),
+        HTTPRoute(
+            "cache.delete", .delete, "/cache/{key}", "Remove a value", fields: HTTPRoute.conditions,
+            answers: [
+                HTTPAnswerForm(
+                    200, "there is no value now", #"{"status": "data deleted", "key": "page"}"#),
+                HTTPAnswerForm(404, "there was none"),
+                HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
+            ]
+        ) { asked throws(HTTPProblem) in
+            try asked.expectNoBody()
+            return .cache(asked.key, .remove(ifVersion: try asked.expectedVersion()))
+        },
+        HTTPRoute(
+            "cache.invalidate", .post, "/cache/invalidate/{key}",
+            "For clients of older systems: no copy is ever out of date here, so nothing is dropped",
+            body: .unread
+        ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
+        HTTPRoute(
+            "cache.list", .get, "/cache", "All keys, without their values",
+            ["after": "begin with this key"]
+        ) {
+            ServiceMessage(Cache.self, $0["after"] ?? "", query: CacheQuery.list)
+        },
+    ]
+
+    /// The HTTP request for a message.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        switch message.command(to: Cache.self) {
+        case .put(let value, let version, let life)?:
+            HTTPRequest(
+                .post, "cache", message.key, query: ["ttl": life.map(secondsText)],
+                body: Array("{\"data\":".utf8) + value + Array("}".utf8)
+            ).ifVersion(version)
+        case .remove(let version)?: HTTPRequest(.delete, "cache", message.key).ifVersion(version)
+        case nil where message.body == CacheQuery.list.encoded():
+            HTTPRequest(.get, "cache", query: ["after": message.key.unlessEmpty])
+        case nil: HTTPRequest(.get, "cache", message.key)
+        }
+    }
+
+    private static func write(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try asked.parseObject("{\"data\": ...}")
+        guard let value = asked.reader.text("data") else {
+            throw HTTPProblem(
+                .badRequest, "No data", "The body must be {\"data\": ...} with any JSON value.")
+        }
+        guard value.count <= Cache.longestValue else {
+            throw HTTPProblem(HTTPStatus(413), "Too large", "A value has 1 MiB at the most.")
+        }
+        let life: Interval? =
+            asked["ttl"] == nil
+            ? nil : try asked.seconds("ttl", .zero, Cache.shortestLife...Cache.longestLife)
+        return .cache(
+            asked.key, .put(value, ifVersion: try asked.expectedVersion(), life: life))
+    }
+
+    /// The value, the result of a change, or 412 with the current version.
+    public static func response(
+        _ answer: ServiceMessage, in context: AnswerContext
+    ) -> HTTPResponse {
+        let key = answer.key
+        switch answer.answer(of: Cache.self) {
+        case .value(let value)?:
+            return .json {
+                $0.field("key", key)
+                $0.key("data")
+                $0.stored(value.bytes)
+                $0.field(
+                    "source", context.isAlone ? "cache (LRU)" : "database (cached for future)")
+                $0.field("cache_state", "S")
+                $0.field("version", value.version)
+            }.tagged(value.version)
+        case .absent?:
+            return HTTPProblem(.notFound, "No such key", "\(key) has no value.").response
+        case .written(let version)?:
+            return .json {
+                $0.field("status", "data updated")
+                $0.field("key", key)
+                if case .put(let value, _, _)? = context.request.command(to: Cache.self) {
+                    $0.key("new_data")
+                    $0.raw(value)
+                }
+                $0.field("cache_state", "M")
+                $0.field("version", version)
+            }.tagged(version)
+        case .removed?:
+            return .json {
+                $0.field("status", "data deleted")
+                $0.field("key", key)
+            }
+        case .changed(let version)?:
+            let now = version == 0 ? "has no value" : "has version \(version)"
+            return HTTPProblem(HTTPStatus(412), "Another version", "\(key) \(now).").response
+                .tagged(version)
+        case .current?:
+            return .json {
+                $0.field("status", "cache invalidated")
+                $0.field("key", key)
+            }
+        case .list(let keys, let next, let time)?:
+            return .json {
+                $0.field("values", objects: keys) {
+                    $0.field("key", $1.key)
+                    $0.field("version", $1.version)
+                    $0.field("bytes", $1.byteCount)
+                    $0.field("expires_in", seconds: $1.end.map { max(.zero, $0 - time) })
+                }
+                $0.field("next", next)
+            }
+        case nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+}

@@ -1,0 +1,267 @@
+extension ChatJSON {
+    /// Appends a client's chat request.
+    public static func encode(_ request: ChatRequest, into out: inout [UInt8]) {
+        encode(.chat(request), into: &out)
+    }
+
+    /// Appends a client's request.
+    public static func encode(_ request: ClientRequest, into out: inout [UInt8]) {
+        switch request {
+        case .chat(.listRooms): return out.text(#"{"type":"list_rooms"}"#)
+        case .chat(.discoverRooms): return out.text(#"{"type":"discover_rooms"}"#)
+        case .chat(.findRooms(let query)):
+            out.text(#"{"type":"#, query.isGlobal ? "discover_rooms" : "list_rooms" as String)
+            out.text(#","data":{"name":"#, query.name)
+            out.text(#","after":"#, ifAny: query.after)
+            out.text(#","limit":"#, ifAny: query.limit)
+        case .openSession: return out.text(#"{"type":"open_session"}"#)
+        case .chat(.createRoom(let name, let creator, let description)):
+            out.text(#"{"type":"create_room","data":{"room_name":"#, name)
+            out.text(#","creator_id":"#, creator)
+            out.text(#","description":"#, description)
+        case .chat(.joinRoom(let room, let user, let since, let limit)):
+            out.text(#"{"type":"join_room","data":{"room_id":"#, room)
+            out.text(#","username":"#, user)
+            if let since {
+                out.text(#","since":"#, History.place(of: since))
+                let epoch = History.epoch(of: since)
+                if epoch != History.presentEpoch { out.text(#","epoch":"#, epoch) }
+            }
+            out.text(#","limit":"#, ifAny: limit)
+        case .chat(.leaveRoom(let room, let user)):
+            out.text(#"{"type":"leave_room","data":{"room_id":"#, room)
+            out.text(#","username":"#, user)
+        case .chat(.sendMessage(let room, let user, let content, let name)):
+            out.text(#"{"type":"send_message","data":{"room_id":"#, room)
+            out.text(#","username":"#, user)
+            out.text(#","content":"#, content)
+            out.text(#","client_message_id":"#, ifAny: name)
+        case .chat(.deleteRoom(let room, let user)):
+            out.text(#"{"type":"delete_room","data":{"room_id":"#, room)
+            out.text(#","username":"#, user)
+        case .chat(.call): preconditionFailure("another cluster calls over XML-RPC")
+        case .service(let message, let request):
+            edge(of: message.service).encode(request: message, into: &out)
+            if let request {
+                out.text(#","session_id":"#, request.session.rawValue)
+                out.text(#","request":"#, request.sequence)
+                out.text(#","acknowledged_below":"#, request.acknowledgedBelow)
+            }
+        case .images: preconditionFailure("images travel over HTTP")
+        case .watch(let message, _, _):
+            // Over WebSocket every question is answered at once.
+            edge(of: message.service).encode(request: message, into: &out)
+        }
+        out.text("}}")
+    }
+
+    // MARK: Reading
+
+    /// Why a client cannot read a server's message.
+    public enum Unreadable: Error, Equatable, Sendable {
+        /// The text is not a JSON object.
+        case notJSON
+        /// The type is unknown. A newer server may have it, so it is best ignored.
+        case unknownType(String)
+        /// A message of this type lacks a field or has a wrong one.
+        case malformed(String)
+    }
+
+    /// Reads a server's message. Replaces the document in the reader.
+    public static func message(
+        parsing text: [UInt8], with reader: JSONReader
+    ) throws(Unreadable) -> ServerMessage {
+        do throws(JSONError) {
+            try reader.parse(text)
+        } catch {
+            throw .notJSON
+        }
+        guard reader.root == .object else { throw .notJSON }
+        let type = reader.string("type") ?? ""
+        guard let message = try message(type, reader) else {
+            throw .malformed(type)
+        }
+        return message
+    }
+
+    private static func message(
+        _ type: String, _ reader: JSONReader
+    ) throws(Unreadable) -> ServerMessage? {
+        // A request that named no room is answered without one.
+        let room = id(reader, "room_id")
+        let named = room ?? UniqueID(high: 0, low: 0)
+        switch type {
+        case "message_error":
+            let name = reader.string("data", "client_message_id")
+            return .chat(.messageFailed(room: named, clientMessageID: name, error(reader)))
+        case "join_room_error": return .chat(.joinFailed(room: named, error(reader)))
+        case "delete_room_failed":
+            let hasCode = reader.string("data", "error_code") != nil
+            return .chat(
+                .deletionFailed(
+                    room: named, transaction: id(reader, "transaction_id"),
+                    hasCode ? error(reader) : .deletionFailed,
+                    reason: reader.string("data", "reason")))
+        case "error":
+            guard let room else { return .failed(error(reader)) }
+            return .chat(.leaveFailed(room: room, error(reader)))
+        case "rooms_list":
+            guard let rooms = rooms(reader) else { return nil }
+            let next = reader.string("data", "next")
+            return .chat(next.map { .roomsPage(rooms, next: $0) } ?? .roomsList(rooms))
+        case "global_rooms_list":
+            return rooms(reader).map { .chat(.globalRoomsList($0, reach(reader))) }
+        case "room_created" where reader.bool("data", "success") == false:
+            return .chat(.createFailed(error(reader), room: room))
+        case "session_opened":
+            return number(reader, "session_id").map { .sessionOpened(SessionID($0)) }
+        case "new_message", "message_sent", "member_joined", "member_left", "room_created",
+            "join_room_success", "leave_room_success", "delete_room_initiated",
+            "delete_room_success", "room_deleted":
+            return room.flatMap { news(type, of: $0, reader) }.map { .chat($0) }
+        default:
+            for edge in serviceEdges {
+                if let message = try edge.message(type, reader) { return message }
+            }
+            throw .unknownType(String(type.prefix(maximumEcho)))
+        }
+    }
+
+    /// Reads a message about a room; `nil` if a field is missing or wrong.
+    private static func news(
+        _ type: String, of room: UniqueID, _ reader: JSONReader
+    ) -> ChatReply? {
+        let user = reader.string("data", "username")
+        switch type {
+        case "new_message":
+            guard let id = id(reader, "message_id"), let user,
+                let content = reader.string("data", "content"),
+                let sequence = sequence(reader, "sequence_number"),
+                let at = time(reader, "timestamp")
+            else { return nil }
+            return .newMessage(
+                room: room,
+                ChatMessage(id: id, sequence: sequence, user: user, content: content, at: at))
+        case "message_sent":
+            guard let id = id(reader, "message_id"),
+                let sequence = sequence(reader, "sequence_number"),
+                let at = time(reader, "timestamp")
+            else { return nil }
+            return .messageSent(
+                room: room, id: id, sequence: sequence, at: at,
+                clientMessageID: reader.string("data", "client_message_id"))
+        case "member_joined":
+            guard let user, let count = count(reader), let at = time(reader, "timestamp")
+            else { return nil }
+            return .memberJoined(room: room, user: user, memberCount: count, at: at)
+        case "member_left":
+            guard let user, let count = count(reader), let at = time(reader, "timestamp")
+            else { return nil }
+            return .memberLeft(
+                room: room, user: user, memberCount: count,
+                reason: LeaveReason(text: reader.string("data", "reason") ?? ""), at: at)
+        case "room_created":
+            // The answer does not repeat the description, which the client knows.
+            guard let members = members(reader), let at = time(reader, "created_at") else {
+                return nil
+            }
+            return summary(room, members.count, reader).map {
+                .roomCreated($0, createdAt: at, members: members)
+            }
+        case "join_room_success":
+            guard let members = members(reader), let count = count(reader),
+                let summary = summary(room, count, reader)
+            else { return nil }
+            return .joined(
+                JoinReply(
+                    room: summary, members: members,
+                    historyFrom: sequence(reader, "history_from") ?? 1,
+                    historyComplete: reader.bool("data", "history_complete") ?? true))
+        case "leave_room_success": return user.map { .left(room: room, user: $0) }
+        case "delete_room_initiated":
+            return .deletionBegun(
+                room: room, transaction: id(reader, "transaction_id"),
+                initiator: reader.string("data", "initiator"))
+        case "delete_room_success":
+            return id(reader, "transaction_id").map { .deletionDone(room: room, transaction: $0) }
+        default: return .roomDeleted(room: room, name: reader.string("data", "room_name") ?? "")
+        }
+    }
+
+    // MARK: Fields
+
+    static func number(_ reader: JSONReader, _ name: StaticString) -> UInt64? {
+        reader.int64("data", name).flatMap { UInt64(exactly: $0) }
+    }
+
+    /// A message's sequence number, from the number that clients see and the epoch in the same message.
+    private static func sequence(_ reader: JSONReader, _ name: StaticString) -> UInt64? {
+        number(reader, name).map {
+            History.sequence(of: $0, in: number(reader, "epoch") ?? 0)
+        }
+    }
+
+    static func error(_ reader: JSONReader) -> RequestError {
+        reader.string("data", "error_code").map { .named($0) } ?? .invalidRequest
+    }
+
+    private static func id(_ reader: JSONReader, _ name: StaticString) -> UniqueID? {
+        reader.string("data", name).flatMap { UniqueID($0) }
+    }
+
+    private static func time(_ reader: JSONReader, _ name: StaticString) -> WallTime? {
+        reader.string("data", name).flatMap { CivilTime.parse($0) }
+    }
+
+    private static func count(_ reader: JSONReader) -> Int? {
+        number(reader, "member_count").flatMap { Int(exactly: $0) }
+    }
+
+    private static func members(_ reader: JSONReader) -> [String]? {
+        reader.strings("data", "members", limit: .max)
+    }
+
+    /// The node or cluster that administers a room. A name such as `node2` is a node of the server's
+    /// cluster; any other name is another cluster.
+    private static func admin(_ name: String) -> RoomAdmin {
+        NodeID(name: name).map { .node($0) } ?? .cluster(ClusterName(name))
+    }
+
+    /// The room that the message is about.
+    private static func summary(
+        _ room: UniqueID, _ members: Int, _ reader: JSONReader
+    ) -> RoomSummary? {
+        guard let name = reader.string("data", "room_name"),
+            let admin = reader.string("data", "admin_node")
+        else { return nil }
+        return RoomSummary(
+            id: room, name: name, description: reader.string("data", "description") ?? "",
+            memberCount: members, admin: self.admin(admin))
+    }
+
+    private static func rooms(_ reader: JSONReader) -> [RoomSummary]? {
+        reader.map("data", "rooms") {
+            guard let id = reader.string("room_id").flatMap({ UniqueID($0) }),
+                let name = reader.string("room_name"),
+                let count = reader.int64("member_count"),
+                let admin = reader.string("admin_node")
+            else { return nil }
+            return RoomSummary(
+                id: id, name: name, description: reader.string("description") ?? "",
+                creator: reader.string("creator_id") ?? "", memberCount: Int(count),
+                admin: self.admin(admin), address: reader.string("node_address"))
+        }
+    }
+
+    /// All names in the list, which include members of the server's own cluster.
+    private static func reach(_ reader: JSONReader) -> Reach {
+        func names(_ key: StaticString) -> [ClusterName] {
+            (reader.strings("data", key, limit: .max) ?? []).map { ClusterName($0) }
+        }
+        var reach = Reach(
+            available: names("nodes_available"), unavailable: names("nodes_unavailable"))
+        reach.isOld = reader.bool("data", "outdated") ?? false
+        reach.next = reader.string("data", "next")
+        return reach
+    }
+}

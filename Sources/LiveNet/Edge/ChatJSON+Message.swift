@@ -1,0 +1,218 @@
+extension ChatJSON {
+    /// Appends a node's message to a client.
+    ///
+    /// The text is the same for every client of the node, so a fan-out encodes once. A failure
+    /// that fits no documented answer is an `error`. `cluster` is made if the message tells of it.
+    public static func encode(
+        _ message: ServerMessage, in cluster: @autoclosure () -> Cluster, into out: inout [UInt8]
+    ) {
+        switch message {
+        case .chat(let reply): encode(reply, in: cluster, &out)
+        case .sessionOpened(let session):
+            out.text(#"{"type":"session_opened","data":{"session_id":"#, session.rawValue)
+        case .answered(let answer): edge(of: answer.service).encode(answer: answer, into: &out)
+        case .serviceFailed(let service, let key, let error):
+            edge(of: service).encode(failure: "\(error.explanation)", error, key, into: &out)
+        case .images: preconditionFailure("images travel over HTTP")
+        case .failed(let error): failed(error, error.explanation, &out)
+        }
+        out.text("}}")
+    }
+
+    /// Appends a message without its two closing brackets. So do the functions below.
+    private static func encode(
+        _ reply: ChatReply, in cluster: () -> Cluster, _ out: inout [UInt8]
+    ) {
+        switch reply {
+        case .newMessage(let room, let message): newMessage(room, message, &out)
+        case .messageSent(let room, let id, let sequence, let at, let name):
+            out.text(#"{"type":"message_sent","data":{"room_id":"#, room)
+            out.text(#","message_id":"#, id)
+            number(#","sequence_number":"#, sequence, &out)
+            out.text(#","timestamp":"#, at)
+            out.text(#","client_message_id":"#, ifAny: name)
+        case .messageFailed(let room, let name, let error, let away):
+            messageFailed(room, name, error, error.explanation(away: away), &out)
+        case .memberJoined(let room, let user, let count, let at):
+            out.text(#"{"type":"member_joined","data":{"room_id":"#, room)
+            memberEvent(user, count, at, &out)
+        case .memberLeft(let room, let user, let count, let reason, let at):
+            out.text(#"{"type":"member_left","data":{"room_id":"#, room)
+            memberEvent(user, count, at, &out)
+            out.text(#","reason":"#, ifAny: reason.wireText.unlessEmpty)
+        case .roomsList(let rooms):
+            out.text(#"{"type":"rooms_list","data":{"rooms":"#)
+            list(rooms, &out)
+        case .roomsPage(let rooms, let next):
+            out.text(#"{"type":"rooms_list","data":{"rooms":"#)
+            list(rooms, next: next, &out)
+        case .globalRoomsList(let rooms, let reach):
+            globalRoomsList(rooms, reach, in: cluster(), &out)
+        case .roomCreated(let room, let at, let members):
+            out.text(#"{"type":"room_created","data":{"room_id":"#, room.id)
+            out.text(#","room_name":"#, room.name)
+            out.text(#","admin_node":"#, room.admin)
+            out.text(#","members":"#, members)
+            out.text(#","created_at":"#, at)
+        case .createFailed(let error, let room):
+            createFailed(error, error.explanation, &out)
+            if let room { out.text(#","room_id":"#, room) }
+        case .joined(let reply): joined(reply, &out)
+        case .joinFailed(let room, let error, let away):
+            joinFailed(room, error, error.explanation(away: away), &out)
+        case .left(let room, let user): left(room, user, &out)
+        case .leaveFailed(let room, let error):
+            failed(error, error.explanation, &out)
+            out.text(#","room_id":"#, room)
+        case .deletionBegun(let room, let transaction, let initiator):
+            out.text(#"{"type":"delete_room_initiated","data":{"room_id":"#, room)
+            out.text(#","transaction_id":"#, ifAny: transaction)
+            out.text(#","initiator":"#, ifAny: initiator)
+            out.text(#","status":"in_progress""#)
+        case .deletionDone(let room, let transaction):
+            out.text(#"{"type":"delete_room_success","data":{"room_id":"#, room)
+            out.text(#","transaction_id":"#, transaction)
+            out.text(#","message":"The room is deleted""#)
+        case .deletionFailed(let room, let transaction, let error, let reason):
+            deletionFailed(room, transaction, error, reason ?? "\(error.explanation)", &out)
+        case .roomDeleted(let room, let name):
+            out.text(#"{"type":"room_deleted","data":{"room_id":"#, room)
+            out.text(#","room_name":"#, name)
+            out.text(#","message":"The room was deleted""#)
+        case .answer: preconditionFailure("another cluster is answered over XML-RPC")
+        }
+    }
+
+    // MARK: Messages
+
+    private static func newMessage(
+        _ room: UniqueID, _ message: ChatMessage, _ out: inout [UInt8]
+    ) {
+        // One growth instead of several. It doubles, since many messages may share the array.
+        let needed = out.count + 256 + message.user.utf8.count + message.content.utf8.count
+        if out.capacity < needed { out.reserveCapacity(needed + out.count) }
+        out.text(#"{"type":"new_message","data":{"message_id":"#, message.id)
+        out.text(#","room_id":"#, room)
+        out.text(#","username":"#, message.user)
+        out.text(#","content":"#, message.content)
+        number(#","sequence_number":"#, message.sequence, &out)
+        out.text(#","timestamp":"#, message.at)
+    }
+
+    /// Clients count a room's messages from 1, also after a restore; `epoch` tells the numbers apart.
+    private static func number(
+        _ literal: StaticString, _ sequence: UInt64, _ out: inout [UInt8]
+    ) {
+        out.text(literal, History.place(of: sequence))
+        let epoch = History.epoch(of: sequence)
+        if epoch > 0 { out.text(#","epoch":"#, epoch) }
+    }
+
+    private static func memberEvent(
+        _ user: String, _ count: Int, _ at: WallTime, _ out: inout [UInt8]
+    ) {
+        out.text(#","username":"#, user)
+        out.text(#","member_count":"#, max(0, count))
+        out.text(#","timestamp":"#, at)
+    }
+
+    // MARK: Rooms
+
+    private static func list(
+        _ rooms: [RoomSummary], of total: Int? = nil, next: String? = nil, _ out: inout [UInt8]
+    ) {
+        out.list(rooms) { out, room in
+            out.text(#"{"room_id":"#, room.id)
+            out.text(#","room_name":"#, room.name)
+            out.text(#","description":"#, room.description.unlessEmpty)
+            out.text(#","creator_id":"#, room.creator.unlessEmpty)
+            out.text(#","member_count":"#, max(0, room.memberCount))
+            out.text(#","admin_node":"#, room.admin)
+            out.text(#","node_address":"#, ifAny: room.address)
+            out.append(0x7D)
+        }
+        out.text(#","total_count":"#, total ?? rooms.count)
+        if let next { out.text(#","has_more":true,"next":"#, next) }
+    }
+
+    private static func globalRoomsList(
+        _ rooms: [RoomSummary], _ reach: Reach, in cluster: Cluster, _ out: inout [UInt8]
+    ) {
+        let available = cluster.available.map(\.description) + reach.available.map(\.text)
+        let unavailable = cluster.unavailable.map(\.description) + reach.unavailable.map(\.text)
+        let queried = (available + unavailable).map { TextKey($0) }.sorted().map(\.text)
+        out.text(#"{"type":"global_rooms_list","data":{"rooms":"#)
+        list(rooms, of: reach.total, next: reach.next, &out)
+        if reach.isOld { out.text(#","outdated":"#, true) }
+        out.text(#","nodes_queried":"#, queried)
+        out.text(#","nodes_available":"#, available)
+        out.text(#","nodes_unavailable":"#, unavailable)
+    }
+
+    private static func joined(_ reply: JoinReply, _ out: inout [UInt8]) {
+        out.text(#"{"type":"join_room_success","data":{"room_id":"#, reply.room.id)
+        out.text(#","room_name":"#, reply.room.name)
+        out.text(#","description":"#, reply.room.description.unlessEmpty)
+        out.text(#","members":"#, reply.members)
+        out.text(#","member_count":"#, max(0, reply.room.memberCount))
+        out.text(#","admin_node":"#, reply.room.admin)
+        number(#","history_from":"#, reply.historyFrom, &out)
+        out.text(#","history_complete":"#, reply.historyComplete)
+    }
+
+    static func left(_ room: some JSONValue, _ user: String, _ out: inout [UInt8]) {
+        out.text(#"{"type":"leave_room_success","data":{"room_id":"#, room)
+        out.text(#","username":"#, user)
+    }
+
+    // MARK: Failures. The room is the client's own text, or null, if the request named none.
+
+    static func messageFailed(
+        _ room: some JSONValue, _ name: String?, _ error: RequestError, _ text: String,
+        _ out: inout [UInt8]
+    ) {
+        out.text(#"{"type":"message_error","data":{"room_id":"#, room)
+        out.text(#","error":"#, text)
+        out.text(#","error_code":"#, error.code)
+        out.text(#","client_message_id":"#, ifAny: name)
+    }
+
+    static func joinFailed(
+        _ room: some JSONValue, _ error: RequestError, _ text: String, _ out: inout [UInt8]
+    ) {
+        out.text(#"{"type":"join_room_error","data":{"room_id":"#, room)
+        out.text(#","error":"#, text)
+        // The documented protocol has its own code for this.
+        out.text(
+            #","error_code":"#, error == .unavailable ? "ADMIN_NODE_UNAVAILABLE" : error.code)
+    }
+
+    static func deletionFailed(
+        _ room: some JSONValue, _ transaction: UniqueID?, _ error: RequestError, _ text: String,
+        _ out: inout [UInt8]
+    ) {
+        out.text(#"{"type":"delete_room_failed","data":{"room_id":"#, room)
+        out.text(#","reason":"#, text)
+        out.text(#","error_code":"#, error.code)
+        out.text(#","transaction_id":"#, ifAny: transaction)
+    }
+
+    static func createFailed(
+        _ error: RequestError, _ text: some JSONValue, _ out: inout [UInt8]
+    ) {
+        out.text(#"{"type":"room_created","data":{"success":false,"message":"#, text)
+        out.text(#","error_code":"#, error.code)
+    }
+
+    static func failed(
+        _ error: RequestError, _ text: some JSONValue, _ out: inout [UInt8]
+    ) {
+        out.text(#"{"type":"error","data":{"success":false,"message":"#, text)
+        out.text(#","error_code":"#, error.code)
+    }
+}
+
+extension RoomAdmin: JSONValue {
+    /// Appends the name of the node or cluster that administers the room, with its quotes.
+    public func appendJSON(to json: inout [UInt8]) { description.appendJSON(to: &json) }
+}

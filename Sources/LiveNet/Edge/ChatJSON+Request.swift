@@ -1,0 +1,247 @@
+extension ChatJSON {
+    /// The answer to a text that is not a valid request.
+    public struct Refusal: Error, Equatable, Sendable {
+        /// The answer.
+        public private(set) var answer: [UInt8] = []
+
+        /// Makes a refusal from an answer without its two closing brackets.
+        init(_ write: (inout [UInt8]) -> Void) {
+            write(&answer)
+            answer.text("}}")
+        }
+
+        /// The text is not a JSON object.
+        public static let notJSON = Refusal {
+            $0.text(#"{"type":"error","data":{"success":false,"message":"Invalid JSON format""#)
+        }
+    }
+
+    /// Reads a client's request. Replaces the document in the reader.
+    public static func request(
+        parsing text: [UInt8], with reader: JSONReader
+    ) -> Result<ClientRequest, Refusal> {
+        wholeRequest(parsing: text, with: reader).map(\.request)
+    }
+
+    /// Reads a client's request, and the names in it that are ignored.
+    public static func wholeRequest(
+        parsing text: [UInt8], with reader: JSONReader
+    ) -> Result<Request, Refusal> {
+        Result { () throws(Refusal) in
+            do throws(JSONError) {
+                try reader.parse(text)
+            } catch {
+                guard let fault = JSONSyntax.unicodeFault(in: text) else { throw .notJSON }
+                throw Refusal {
+                    $0.text(
+                        #"{"type":"error","data":{"success":false,"message":"Invalid JSON format""#)
+                    $0.text(#","detail":"#, "The message is refused: \(fault).")
+                }
+            }
+            guard reader.root == .object else { throw .notJSON }
+            let names = readNames(text, reader)
+            return Request(
+                request: try read(Fields(reader: reader, refused: names.refused)),
+                ignored: names.ignored)
+        }
+    }
+
+    /// The answer to the message that was parsed last, if that is `ping`. Web pages cannot send ping frames. A node
+    /// without a leader hears of no new messages, so a client that only listens should go elsewhere.
+    public static func pong(to reader: JSONReader, hasLeader: Bool) -> [UInt8]? {
+        guard reader.string("type") == "ping" else { return nil }
+        return Array(#"{"type":"pong","data":{"has_leader":\#(hasLeader)}}"#.utf8)
+    }
+
+    /// Why a node does not accept a request over WebSocket; nil if it does. Clients may chat and use the
+    /// services, but not change members; a page of another site (`isForeign`) may only chat. The
+    /// simulator does not call this, so that its operators can change members.
+    public static func refusal(
+        of request: ClientRequest, isForeign: Bool, isClosed: Bool = false
+    ) -> Refusal? {
+        if isClosed, case .service(let message, _) = request, message.batch?.key != nil {
+            return Refusal {
+                failed(.forbidden, "Idempotency keys are for HTTP, where they have an owner", &$0)
+            }
+        }
+        if case .service(let message, _) = request,
+            (message.batch?.commands ?? [message]).contains(where: {
+                Services.scope(of: $0.service) == Need.node
+            })
+        {
+            return Refusal {
+                failed(.unauthorized, "Members and revocations are changed over HTTP only", &$0)
+            }
+        }
+        // Over HTTP the node chooses the id. A caller that chose it could take over that of a deleted image.
+        if isClosed, case .service(let message, _) = request,
+            (message.batch?.commands ?? [message]).contains(where: {
+                $0.command(to: Images.self)?.newImage != nil
+            })
+        {
+            return Refusal { failed(.unauthorized, "Images are uploaded over HTTP only", &$0) }
+        }
+        if case .chat = request { return nil }
+        guard isForeign else { return nil }
+        return Refusal {
+            failed(
+                .unauthorized, "A page of another site may only chat; let a program ask for this",
+                &$0)
+        }
+    }
+
+    private static func read(_ fields: Fields) throws(Refusal) -> ClientRequest {
+        // A missing type is called None, as clients of the documented system expect.
+        let type = fields.reader.string("type") ?? "None"
+        var fields = fields
+        switch type {
+        case "send_message":
+            let (room, user) = (fields.required("room_id"), fields.required("username"))
+            // An empty content is not a missing field: the node answers it with INVALID_CONTENT.
+            let content = fields.required("content", mayBeEmpty: true)
+            let name = fields.optional("client_message_id")
+            let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
+            return .chat(
+                .sendMessage(room: id, user: user, content: content, clientMessageID: name))
+        case "join_room":
+            let (room, user) = (fields.required("room_id"), fields.required("username"))
+            let place = fields.optionalNumber("since")
+            let epoch = fields.optionalNumber("epoch") ?? History.presentEpoch
+            let since = place.map { History.sequence(of: $0, in: epoch) }
+            let limit = fields.optionalNumber("limit")
+            let id = try id(of: room, fields) { joinFailed($0, $1, $2, &$3) }
+            return .chat(.joinRoom(room: id, user: user, since: since, limit: limit))
+        case "leave_room":
+            let (room, user) = (fields.required("room_id"), fields.required("username"))
+            let id = try id(of: room, fields) { given, error, text, out in
+                // Leaving a room that does not exist succeeds.
+                if error == .roomNotFound {
+                    left(given, user, &out)
+                } else {
+                    failed(error, text, &out)
+                }
+            }
+            return .chat(.leaveRoom(room: id, user: user))
+        case "delete_room":
+            let (room, user) = (fields.required("room_id"), fields.required("username"))
+            let id = try id(of: room, fields) { deletionFailed($0, nil, $1, $2, &$3) }
+            return .chat(.deleteRoom(room: id, user: user))
+        case "create_room":
+            let (name, creator) = (fields.required("room_name"), fields.required("creator_id"))
+            let description = fields.optional("description") ?? ""
+            if let complaint = fields.complaint {
+                throw Refusal { createFailed(.invalidRequest, complaint, &$0) }
+            }
+            return .chat(.createRoom(name: name, creator: creator, description: description))
+        case "list_rooms", "discover_rooms":
+            return .chat(try roomsRequest(fields, isGlobal: type == "discover_rooms"))
+        case "open_session":
+            if let complaint = fields.complaint {
+                throw Refusal { failed(.invalidRequest, complaint, &$0) }
+            }
+            return .openSession
+        default:
+            for edge in serviceEdges {
+                if let request = try edge.request(type, fields) { return request }
+            }
+            throw Refusal {
+                $0.text(
+                    #"{"type":"error","data":{"success":false,"message":"#,
+                    "Unknown message type: " + type.prefix(maximumEcho))
+            }
+        }
+    }
+
+    private static func roomsRequest(
+        _ fields: Fields, isGlobal: Bool
+    ) throws(Refusal) -> ChatRequest {
+        var fields = fields
+        let query = RoomQuery(
+            isGlobal: isGlobal, name: fields.optional("name"), after: fields.optional("after"),
+            limit: fields.optionalNumber("limit"))
+        fields.faults += query.invalidFields
+        if let complaint = fields.complaint {
+            throw Refusal { failed(.invalidRequest, complaint, &$0) }
+        }
+        guard query == RoomQuery(isGlobal: isGlobal) else { return .findRooms(query) }
+        return isGlobal ? .discoverRooms : .listRooms
+    }
+
+    /// The room that a request names, if all fields are valid. Otherwise `refuse` writes the answer; it
+    /// gets the room as it was given, the error and an explanation.
+    private static func id(
+        of room: String, _ fields: Fields,
+        _ refuse: (String?, RequestError, String, inout [UInt8]) -> Void
+    ) throws(Refusal) -> UniqueID {
+        if fields.complaint == nil, let id = UniqueID(room) { return id }
+        throw Refusal {
+            let given = String(room.prefix(maximumEcho)).unlessEmpty
+            if let complaint = fields.complaint {
+                refuse(given, .invalidRequest, complaint, &$0)
+            } else {
+                refuse(given, .roomNotFound, "\(RequestError.roomNotFound.explanation)", &$0)
+            }
+        }
+    }
+
+    /// The fields of `data`, with the faults that were found so far.
+    public struct Fields {
+        let reader: JSONReader
+        /// Unknown names that may change what the request means.
+        var refused: [String] = []
+        var faults: [String] = []
+
+        /// A string that must be there.
+        mutating func required(_ name: StaticString, mayBeEmpty: Bool = false) -> String {
+            guard let value = reader.string("data", name), mayBeEmpty || !value.isEmpty else {
+                faults.append("\(name)")
+                return ""
+            }
+            return value
+        }
+
+        /// A string that may be absent or null.
+        mutating func optional(_ name: StaticString) -> String? {
+            reader.string("data", name) ?? none(name)
+        }
+
+        /// A whole number from 0 that may be absent or null.
+        mutating func optionalNumber(_ name: StaticString) -> UInt64? {
+            ChatJSON.number(reader, name) ?? none(name)
+        }
+
+        /// Returns nil. If the field has a value, that is a fault.
+        private mutating func none<Value>(_ name: StaticString) -> Value? {
+            let kind = reader.kind("data", name)
+            if kind != .missing, kind != .null { faults.append("\(name)") }
+            return nil
+        }
+
+        /// The sentence that names the faults; `nil` when there are none.
+        var complaint: String? {
+            guard faults.isEmpty else {
+                return "Missing or invalid fields: " + faults.joined(separator: ", ")
+            }
+            guard !refused.isEmpty else { return nil }
+            return "Not understood, and without it the request would mean something else: "
+                + refused.joined(separator: ", ")
+        }
+
+        /// The client's own numbering of the request; nil if it leaves that to the node.
+        mutating func numbering() -> RequestNumbering? {
+            let session = optionalNumber("session_id")
+            let number = optionalNumber("request")
+            let acknowledged = optionalNumber("acknowledged_below")
+            if let session, let number, number > 0, acknowledged ?? 0 <= number {
+                return RequestNumbering(
+                    session: SessionID(session), sequence: number,
+                    acknowledgedBelow: acknowledged ?? 0)
+            }
+            // A session, a number from 1 and what is acknowledged below it belong together.
+            if session != nil || number != nil || acknowledged != nil {
+                faults.append("session_id with request and acknowledged_below")
+            }
+            return nil
+        }
+    }
+}

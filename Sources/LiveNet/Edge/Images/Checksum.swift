@@ -1,0 +1,54 @@
+import COpenSSL
+
+/// The checksum of a request's bytes, and the one that the client expects.
+public final class Checksum {
+    /// The algorithms, as tus names them.
+    public static let names = ["sha1", "sha256", "md5"]
+
+    private let expected: [UInt8]
+    private let context: OpaquePointer
+
+    /// Reads the value of `Upload-Checksum`, such as `sha1 Kq5sNclPz7QV2+lfQIuc6R7oRu0=`; nil if it
+    /// is none.
+    public init?(_ text: String) {
+        let parts = text.split(separator: " ")
+        guard parts.count == 2, Self.names.contains(String(parts[0])),
+            let expected = Base64.decode(parts[1].utf8),
+            let algorithm = EVP_get_digestbyname(String(parts[0])),
+            let context = EVP_MD_CTX_new()
+        else { return nil }
+        // This fails for an algorithm that no provider offers, such as MD5 in FIPS mode.
+        guard EVP_DigestInit_ex2(context, algorithm, nil) == 1 else {
+            EVP_MD_CTX_free(context)
+            ERR_clear_error()
+            return nil
+        }
+        self.expected = expected
+        self.context = context
+    }
+
+    /// Reads a request's `Upload-Checksum`; nil if it has none.
+    public static func read(_ fields: HTTPFields) throws(HTTPProblem) -> Checksum? {
+        guard let text = fields["upload-checksum"] else { return nil }
+        guard let checksum = Checksum(text) else {
+            throw .invalid(
+                "Upload-Checksum", "It is one of \(names), and the checksum in Base64.")
+        }
+        return checksum
+    }
+
+    deinit { EVP_MD_CTX_free(context) }
+
+    /// Adds the next bytes.
+    public func add(_ bytes: [UInt8]) { EVP_DigestUpdate(context, bytes, bytes.count) }
+
+    /// True if the bytes are the expected ones. Read it once, after the last bytes.
+    public var isRight: Bool {
+        var length: UInt32 = 0
+        let digest = [UInt8](unsafeUninitializedCapacity: 64) { bytes, count in
+            EVP_DigestFinal_ex(context, bytes.baseAddress, &length)
+            count = Int(length)
+        }
+        return digest == expected
+    }
+}

@@ -1,0 +1,277 @@
+import Glibc
+
+/// Images over HTTP, with tus 1.0 (https://tus.io/protocols/resumable-upload). Every tus client can
+/// upload here, and after a failure it can resume at any node.
+///
+/// ```
+/// POST   /images       Upload-Length: 5242880             201 Location: /images/3f2a...
+/// PATCH  /images/3f2a  Upload-Offset: 0, the bytes        204 Upload-Offset: 5242880
+/// HEAD   /images/3f2a                                     200 Upload-Offset: 5242880
+/// GET    /images/3f2a                                     200 the bytes
+/// ```
+///
+/// `Conversation` handles the bodies of PATCH and GET, which are transferred in parts.
+public enum ImageEdge: ServiceEdge {
+    /// The number of images.
+    public static var service: UInt8 { Images.number }
+    /// The name of its messages over WebSocket.
+    public static var name: String { "image" }
+    /// The version of tus that the server supports.
+    public static let version = "1.0.0"
+
+    /// Clients begin, inspect and end uploads.
+    public static let routes = [
+        HTTPRoute(
+            "image.begin", .post, "/images",
+            "Begin an upload, as tus 1.0 has it; the first bytes may come with it",
+            fields: [
+                "Upload-Length": "how many bytes the image has",
+                "Upload-Metadata": "filename and its value in Base64",
+                "Upload-Checksum": "of the bytes in the body: sha256 and the checksum in Base64",
+            ], body: .bytes(bytesType),
+            answers: [
+                HTTPAnswerForm(
+                    201, "the upload is begun",
+                    fields: ["Location", "Upload-Offset", "Upload-Expires"], type: nil),
+                HTTPAnswerForm(413, "the image is too large"),
+                HTTPAnswerForm(415, "the body has another type"),
+            ], request: make),
+        HTTPRoute(
+            "image.progress", .head, "/images/{id}", "How far an upload has come",
+            answers: [
+                HTTPAnswerForm(
+                    200, "so far",
+                    fields: [
+                        "Upload-Offset", "Upload-Length", "Upload-Metadata", "Upload-Expires",
+                    ],
+                    type: nil),
+                HTTPAnswerForm(404, "there is no such upload or image", type: nil),
+                HTTPAnswerForm(423, "nobody can tell now; ask again", type: nil),
+            ]
+        ) { .images(.state, $0.key) },
+        HTTPRoute(
+            "image.delete", .delete, "/images/{id}", "Remove an image, or end its upload",
+            answers: [
+                HTTPAnswerForm(204, "it is gone", type: nil), HTTPAnswerForm(404, "there is none"),
+            ]
+        ) { .image($0.key, .remove) },
+        HTTPRoute(
+            "image.list", .get, "/images", "All images that are whole, or all unfinished uploads",
+            ["after": "begin with this id", "unfinished": "true for unfinished uploads"]
+        ) { asked throws(HTTPProblem) in
+            .images(try asked.flag("unfinished") ? .uploads : .list, asked["after"] ?? "")
+        },
+    ]
+
+    /// What a client sends.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        let id = message.key
+        switch message.command(to: Images.self) {
+        case .make(let new)?:
+            var request = HTTPRequest(.post, "images")
+            request.fields.append("Upload-Length", "\(new.length)")
+            if !new.metadata.isEmpty { request.fields.append("Upload-Metadata", new.metadata) }
+            return request
+        case .remove?: return HTTPRequest(.delete, "images", id)
+        case .some: return nil
+        case nil: break
+        }
+        switch try? ImageQuery(decoding: message.body) {
+        case .state?: return HTTPRequest(.head, "images", id)
+        case .list?: return HTTPRequest(.get, "images", query: ["after": id.unlessEmpty])
+        case .uploads?:
+            return HTTPRequest(
+                .get, "images", query: ["after": id.unlessEmpty, "unfinished": "true"])
+        case nil: return nil
+        }
+    }
+
+    /// The content type of bytes of an image.
+    static let bytesType = "application/offset+octet-stream"
+
+    /// True if a request's content type says that its body has bytes of an image. Then the body arrives in parts.
+    public static func hasBytes(_ fields: HTTPFields) -> Bool {
+        fields.mediaType == bytesType
+    }
+
+    private static func make(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        let fields = asked.request.fields
+        if !hasBytes(fields) {
+            // Some clients send an empty object where there is nothing to send.
+            guard (try? asked.expectNoBody()) != nil else {
+                throw HTTPProblem(
+                    .unsupportedMediaType, "Another type",
+                    "The bytes of an image have the type \(bytesType), here and in PATCH. Forms are not "
+                        + "understood.")
+            }
+        }
+        _ = try Checksum.read(fields)
+        // Each upload has a new id and its own time, so a repeated request would not be recognised.
+        guard fields["idempotency-key"] == nil else {
+            throw .invalid(
+                "Idempotency-Key",
+                "It does not go with a new upload. If the answer was lost, begin another one: an upload "
+                    + "that stands still is given up after a day.")
+        }
+        guard let text = fields["upload-length"], let length = UInt64(text) else {
+            throw .invalid("Upload-Length", "Say in Upload-Length how many bytes will come.")
+        }
+        guard length <= Images.longestImage else {
+            throw HTTPProblem(
+                .contentTooLarge, "The image is too large",
+                "An image has at most \(Images.longestImage) bytes.")
+        }
+        if hasBytes(fields), let count = fields["content-length"].flatMap({ UInt64($0) }) {
+            guard count <= length else {
+                throw .invalid(
+                    "Upload-Length", "The body has \(count) bytes, more than Upload-Length says.")
+            }
+        }
+        let metadata = fields["upload-metadata"] ?? ""
+        guard metadata.utf8.count <= 4_096, let values = NewImage.values(inMetadata: metadata)
+        else {
+            throw .invalid(
+                "Upload-Metadata",
+                "It has pairs of a name and a value in Base64, separated by commas, 4,096 bytes.")
+        }
+        let name = values["filename"] ?? values["name"] ?? ""
+        return .image(
+            hexText(randomBytes(16)),
+            .make(
+                NewImage(
+                    length: length, name: String(name.prefix(200)), metadata: metadata, at: .now)))
+    }
+
+    /// Says how far an upload has come, or what became of it.
+    public static func response(
+        _ answer: ServiceMessage, in context: AnswerContext
+    ) -> HTTPResponse {
+        let id = answer.key
+        switch answer.answer(of: Images.self) {
+        case .made?:
+            return HTTPResponse(
+                HTTPStatus(201),
+                fields: [
+                    "Location": "/images/\(id)", "Upload-Offset": "0",
+                    "Upload-Expires": date(in: Images.life),
+                ])
+        case .state(let view)?:
+            // Only HEAD asks for this. For a complete image it gets the header fields of GET.
+            var response =
+                view.isWhole ? view.head(range: nil, known: nil).0 : HTTPResponse(.ok, fields: [:])
+            response.fields.append("Cache-Control", "no-store")
+            response.fields.append("Upload-Offset", "\(view.offset)")
+            response.fields.append("Upload-Length", "\(view.length)")
+            // Earlier versions stored metadata with line breaks, which would add header fields.
+            if !view.metadata.isEmpty, !TextRules.hasASCIIControl(view.metadata) {
+                response.fields.append("Upload-Metadata", view.metadata)
+            }
+            if let left = view.left { response.fields.append("Upload-Expires", date(in: left)) }
+            return response
+        case .overQuota?: return HTTPProblem(.stateFull).response
+        case .removed?: return HTTPResponse(HTTPStatus(204))
+        case .absent?:
+            return HTTPProblem(.notFound, "No such image", "There is no image \(id).").response
+        case .list(let images, let next)?:
+            return .json {
+                $0.field("images", objects: images) {
+                    $0.field("id", $1.id)
+                    $0.field("name", $1.name)
+                    $0.field("length", $1.length)
+                }
+                $0.field("next", next)
+            }
+        case .uploads(let uploads, let next)?:
+            return .json {
+                $0.field("uploads", objects: uploads) {
+                    $0.field("id", $1.id)
+                    $0.field("name", $1.view.name)
+                    $0.field("length", $1.view.length)
+                    $0.field("offset", $1.view.offset)
+                    $0.field("nodes", $1.holders.map(\.description))
+                }
+                $0.field("next", next)
+            }
+        case .exists?, .taken?, .added?, .superseded?, .otherEpoch?, .noted?, .appointed?, nil:
+            return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+
+    /// The time after this interval, in the format of HTTP.
+    public static func date(in interval: Interval) -> String {
+        var time = time(nil) + Int(interval.milliseconds / 1_000)
+        var parts = tm()
+        gmtime_r(&time, &parts)
+        var text = [CChar](repeating: 0, count: 40)
+        let count = strftime(&text, text.count, "%a, %d %b %Y %H:%M:%S GMT", &parts)
+        return String(decoding: text.prefix(count).map(UInt8.init(bitPattern:)), as: UTF8.self)
+    }
+
+    /// True for requests about images.
+    public static func isMeant(by request: HTTPRequest) -> Bool {
+        request.target.hasPrefix("/images")
+    }
+
+    /// What a request is about, as far as its answers depend on it.
+    static func subject(of request: HTTPRequest) -> HTTPSubject {
+        guard isMeant(by: request) else { return .other }
+        let isUpload = request.method == .head && request.fields["tus-resumable"] != nil
+        return isUpload ? .upload : .images
+    }
+
+    /// Header fields of all answers about images: the version of tus, and the permission for pages of
+    /// other sites to read them.
+    public static let fields: HTTPFields = [
+        "Tus-Resumable": version, "Tus-Version": version, "Access-Control-Allow-Origin": "*",
+        "Access-Control-Expose-Headers": "Location, ETag, Upload-Offset, Upload-Length, "
+            + "Upload-Metadata, Upload-Expires, Tus-Resumable, Tus-Version, Tus-Extension, "
+            + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After, WWW-Authenticate",
+    ]
+
+    /// What the server can do, for OPTIONS.
+    public static var abilities: KeyValuePairs<String, String> {
+        [
+            "Access-Control-Allow-Methods": "GET, HEAD, POST, PATCH, DELETE, OPTIONS",
+            "Access-Control-Allow-Headers": WelcomePages.allowedHeaders,
+            "Access-Control-Max-Age": "86400",
+            "Tus-Extension": "creation,creation-with-upload,termination,expiration,checksum",
+            "Tus-Checksum-Algorithm": Checksum.names.joined(separator: ","),
+            "Tus-Max-Size": "\(Images.longestImage)",
+        ]
+    }
+}
+
+extension HTTPErrand {
+    /// The errand of a request for the bytes of an image; nil if the request is about something else.
+    static func ofImage(_ request: HTTPRequest) throws(HTTPProblem) -> HTTPErrand? {
+        guard ImageEdge.isMeant(by: request) else { return nil }
+        if let version = request.fields["tus-resumable"], version != ImageEdge.version,
+            request.method != .options
+        {
+            throw HTTPProblem(
+                HTTPStatus(412), "Another version", "tus \(ImageEdge.version) is spoken here.")
+        }
+        guard let target = try? HTTPTarget(request.target), target.segments.first == "images",
+            request.method == .patch || request.method == .get
+        else { return nil }
+        // A slash at the end changes nothing.
+        let names = target.segments.dropFirst().filter { !$0.isEmpty }
+        guard names.count == 1, let id = names.first else { return nil }
+        guard request.method == .patch else {
+            return .download(
+                id: id, range: request.fields["range"], known: request.fields["if-none-match"])
+        }
+        guard ImageEdge.hasBytes(request.fields) else {
+            throw HTTPProblem(
+                .unsupportedMediaType, "Another type",
+                "Pieces of an image have the type \(ImageEdge.bytesType).")
+        }
+        guard let text = request.fields["upload-offset"], let offset = UInt64(text) else {
+            throw .invalid(
+                "Upload-Offset",
+                "Say in Upload-Offset where the bytes belong; HEAD tells how far the upload is.")
+        }
+        return .upload(
+            id: id, offset: offset, isChecked: try Checksum.read(request.fields) != nil)
+    }
+}

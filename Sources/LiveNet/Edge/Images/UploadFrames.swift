@@ -1,0 +1,169 @@
+/// Why a connection with frames is closed.
+public enum UploadFrameError: Error, CustomStringConvertible {
+    /// The frame's length is not possible.
+    case length(Int)
+    /// The frame was sealed with another key, or changed.
+    case key
+    /// The text in the frame is not a message.
+    case text
+
+    /// One line for the log.
+    public var description: String {
+        switch self {
+        case .length(let count): "a frame of \(count) bytes cannot be"
+        case .key: "its frames do not open: it has another ENCRYPTION_KEY, or knows none"
+        case .text: "its frame has no message that is known here"
+        }
+    }
+}
+
+/// Reads the frames of clients that speak neither HTTP nor TLS (`wire-upload.md` names them):
+///
+/// ```
+/// length (4 bytes) │ nonce (12) │ AES-256-GCM of {"EncryptRequest": {"image_bytes": [137, 80, ...
+/// ```
+///
+/// Each byte of an image takes about 3.6 bytes of the text, so the numbers are converted as they arrive,
+/// and only the image is kept. Nothing is used before the tag at the frame's end was checked.
+public final class UploadFrames {
+    /// The longest frame.
+    public static let longest = 100 << 20
+    private static let ends = 12 + 16
+
+    private let cipher: MessageCipher
+    private let reader = JSONReader()
+    /// The bytes of the head, or of the tag, that have arrived.
+    private var part: [UInt8] = []
+    /// The bytes of ciphertext that are still missing; nil before the head is complete.
+    private var left: Int?
+    private var scanner = NumberScanner()
+
+    /// Opens frames that were sealed with this key.
+    public init(_ key: EncryptionKey) { cipher = MessageCipher(key: key.bytes, seals: false) }
+
+    /// The memory that an unfinished frame takes.
+    public var heldBytes: Int { scanner.numbers.count + scanner.text.count }
+    /// True if a frame has begun and not ended.
+    public var isUnfinished: Bool { left != nil || !part.isEmpty }
+
+    /// Takes bytes as they arrive, and returns the messages that are complete.
+    public func receive(
+        _ bytes: UnsafeRawBufferPointer
+    ) throws(UploadFrameError) -> [UploadMessage] {
+        var messages: [UploadMessage] = []
+        var rest = bytes[...]
+        while !rest.isEmpty {
+            if let count = left, count > 0 {
+                let taken = min(count, rest.count)
+                decrypt(UnsafeRawBufferPointer(rebasing: rest.prefix(taken)))
+                guard !scanner.isWrong else { throw .key }
+                rest = rest.dropFirst(taken)
+                left = count - taken
+                continue
+            }
+            // The head and the tag have 16 bytes each.
+            let taken = rest.prefix(16 - part.count)
+            part += taken
+            rest = rest.dropFirst(taken.count)
+            guard part.count == 16 else { continue }
+            if left == nil { try begin() } else { messages.append(try finish()) }
+            part = []
+        }
+        return messages
+    }
+
+    private func begin() throws(UploadFrameError) {
+        let length = part[..<4].reduce(0) { $0 << 8 | Int($1) }
+        guard length > Self.ends, length <= Self.longest else { throw .length(length) }
+        left = length - Self.ends
+        scanner = NumberScanner()
+        cipher.begin(nonce: Array(part[4...]))
+    }
+
+    private func decrypt(_ bytes: UnsafeRawBufferPointer) {
+        let plain = [UInt8](unsafeUninitializedCapacity: bytes.count) { buffer, count in
+            let start = bytes.baseAddress!.assumingMemoryBound(to: UInt8.self)
+            cipher.update(start, bytes.count, to: buffer.baseAddress)
+            count = bytes.count
+        }
+        scanner.take(plain)
+    }
+
+    private func finish() throws(UploadFrameError) -> UploadMessage {
+        left = nil
+        guard cipher.end(tag: &part) else { throw .key }
+        let scanned = scanner
+        scanner = NumberScanner()
+        guard (try? reader.parse(scanned.text)) != nil else { throw .text }
+        if reader.rootString == "QueryLeader" { return .whoLeads }
+        guard reader.kind("EncryptRequest") == .object else { return .other }
+        guard let id = reader.string("EncryptRequest", "req_id") else { throw .text }
+        return .image(
+            UploadedImage(
+                id: id, user: reader.string("EncryptRequest", "user") ?? "",
+                address: reader.string("EncryptRequest", "client_addr"), bytes: scanned.numbers))
+    }
+
+    /// One frame with this text.
+    public static func sealed(_ text: [UInt8], with key: EncryptionKey) -> [UInt8] {
+        let nonce = randomBytes(12)
+        let cipher = MessageCipher(key: key.bytes, seals: true)
+        cipher.begin(nonce: nonce)
+        var tag = [UInt8](repeating: 0, count: MessageCipher.tagLength)
+        let body = [UInt8](unsafeUninitializedCapacity: text.count) { buffer, count in
+            cipher.update(text, text.count, to: buffer.baseAddress)
+            count = text.count
+        }
+        precondition(cipher.end(tag: &tag), "libcrypto cannot seal a frame")
+        var frame: [UInt8] = []
+        appendBigEndian(UInt32(nonce.count + body.count + tag.count), to: &frame)
+        return frame + nonce + body + tag
+    }
+}
+
+/// Takes the numbers of `image_bytes` out of a JSON text as it arrives. The name cannot match inside a
+/// string, because the quotation marks there are escaped.
+private struct NumberScanner {
+    /// The text without the numbers.
+    private(set) var text: [UInt8] = []
+    /// The numbers.
+    private(set) var numbers: [UInt8] = []
+    /// True if the array has something other than numbers from 0 to 255, or if the rest of the text is too long.
+    private(set) var isWrong = false
+    private var isInside = false
+    private var number: Int?
+
+    private static let name = Array("\"image_bytes\":".utf8)
+    /// The limit for the text without the numbers; there are only a few names.
+    private static let longestText = 64 << 10
+
+    mutating func take(_ bytes: [UInt8]) {
+        for byte in bytes {
+            guard isInside else {
+                text.append(byte)
+                if byte == UInt8(ascii: "["), endsWithName { isInside = true }
+                continue
+            }
+            switch byte {
+            case UInt8(ascii: "0")...UInt8(ascii: "9"):
+                number = (number ?? 0) * 10 + Int(byte - UInt8(ascii: "0"))
+                if number ?? 0 > 255 { isWrong = true }
+            case UInt8(ascii: ","), UInt8(ascii: "]"):
+                if let number { numbers.append(UInt8(truncatingIfNeeded: number)) }
+                number = nil
+                guard byte == UInt8(ascii: "]") else { continue }
+                text.append(byte)
+                isInside = false
+            case UInt8(ascii: " "), UInt8(ascii: "\n"): break
+            default: isWrong = true
+            }
+            if isWrong { return }
+        }
+        isWrong = text.count > Self.longestText
+    }
+
+    private var endsWithName: Bool {
+        text.dropLast().suffix(32).filter { $0 > 0x20 }.suffix(Self.name.count).elementsEqual(
+            Self.name)
+    }
+}

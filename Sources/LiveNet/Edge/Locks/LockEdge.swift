@@ -1,0 +1,266 @@
+/// Locks over HTTP, below `/lock/{name}`, and the list of all at `/locks`.
+///
+/// ```
+/// POST   /lock/report?ttl=60&wait=10&owner=alice   200 {"status": "lock acquired", "token": "17", ...}
+/// PUT    /lock/report?token=17&ttl=60              200 {"status": "lock renewed", ...}
+/// DELETE /lock/report?token=17                     200 {"status": "lock released", ...}
+/// ```
+public enum LockEdge: ServiceEdge {
+    /// The number of locks.
+    public static var service: UInt8 { Locks.number }
+    /// The name of its messages over WebSocket.
+    public static var name: String { "lock" }
+
+    /// A lock is taken, renewed, given back and looked at.
+    public static let routes = [
+        HTTPRoute(
+            "lock.acquire", .post, "/lock/{name}", "Take a lock",
+            [
+                "lock_type": "exclusive or shared; exclusive if missing",
+                "ttl": "the lock ends after so many seconds; 60 if missing",
+                "wait": "how many seconds to wait for it; 0 if missing",
+                "timeout": "the same as wait", "owner": "who takes it",
+            ],
+            answers: [
+                HTTPAnswerForm(200, "you have the lock", grantExample),
+                HTTPAnswerForm(409, "a deadlock, or the lease ended before the answer: ask again"),
+                HTTPAnswerForm(423, "others have it"),
+            ]
+        ) { asked throws(HTTPProblem) in .lock(asked.key, .acquire(try wish(asked))) },
+        HTTPRoute(
+            "lock.renew", .put, "/lock/{name}", "Renew a lock",
+            ["token": "came when it was taken", "ttl": "seconds from now on; 60 if missing"],
+            fields: tokenField,
+            answers: [HTTPAnswerForm(200, "you have it for longer", grantExample)] + noLongerHeld
+        ) { asked throws(HTTPProblem) in
+            guard let fence = try token(asked) else {
+                throw HTTPProblem(
+                    .badRequest, "No token",
+                    "Add ?token= with the token that came when the lock was acquired.")
+            }
+            return .lock(asked.key, .renew(fence: fence, lease: try lease(asked)))
+        },
+        HTTPRoute(
+            "lock.release", .delete, "/lock/{name}", "Give a lock back",
+            ["token": "came when it was taken"],
+            fields: tokenField,
+            answers: [
+                HTTPAnswerForm(
+                    200, "it is given back",
+                    #"{"status": "lock released", "lock_name": "report", "released_by": "ann", "granted_to": []}"#
+                )
+            ] + noLongerHeld
+        ) { asked throws(HTTPProblem) in .lock(asked.key, .release(fence: try token(asked))) },
+        HTTPRoute(
+            "lock.get", .get, "/lock/{name}", "Who holds a lock",
+            [
+                "index": "answer when the index is another one",
+                "wait": "or after so many seconds; 60 if missing",
+            ]
+        ) { .locks(.state, $0.key) },
+        HTTPRoute(
+            "lock.list", .get, "/locks", "All locks that are held",
+            ["after": "begin with this name"]
+        ) { .locks(.list, $0["after"] ?? "") },
+    ]
+
+    private static let tokenField: KeyValuePairs = ["Lock-Token": "the same as token"]
+    private static let grantExample =
+        #"{"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "#
+        + #""token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}"#
+    private static let noLongerHeld = [
+        HTTPAnswerForm(404, "nobody has the lock"),
+        HTTPAnswerForm(409, "it is not held with this token any more"),
+    ]
+
+    /// The lease if the client sends no `ttl`.
+    private static let usualLease = Interval.seconds(60)
+
+    private static func wish(_ asked: RouteRequest) throws(HTTPProblem) -> LockWish {
+        let isShared: Bool
+        switch asked["lock_type"] ?? "exclusive" {
+        case "exclusive": isShared = false
+        case "shared": isShared = true
+        default:
+            throw .invalid("lock_type", "lock_type must be exclusive or shared.")
+        }
+        let owner = asked["owner"] ?? ""
+        guard owner.isEmpty || TextRules.isName(owner) else {
+            throw .invalid("owner", "The owner is too long or has control characters.")
+        }
+        if owner.isEmpty { asked.ignore("owner") }
+        let timeout = try asked.seconds("timeout", .zero, .zero...Locks.longestWait)
+        let wait = try asked.seconds("wait", timeout, .zero...Locks.longestWait)
+        guard asked["timeout"] == nil || timeout == wait else {
+            throw .invalid("timeout", "timeout is the same as wait; send only one of them.")
+        }
+        return LockWish(owner: owner, isShared: isShared, lease: try lease(asked), wait: wait)
+    }
+
+    private static func lease(_ asked: RouteRequest) throws(HTTPProblem) -> Interval {
+        try asked.expectNoBody()
+        return try asked.seconds("ttl", usualLease, Locks.shortestLease...Locks.longestLease)
+    }
+
+    private static func token(_ asked: RouteRequest) throws(HTTPProblem) -> UInt64? {
+        try asked.expectNoBody()
+        let field = asked.request.fields["lock-token"]
+        guard let text = asked["token"] ?? field else { return nil }
+        guard field ?? text == text else {
+            throw .invalid("token", "token and Lock-Token differ; send only one of them.")
+        }
+        guard let fence = UInt64(text) else {
+            throw .invalid("token", "The token is the one that came when the lock was acquired.")
+        }
+        return fence
+    }
+
+    /// The HTTP request for a message.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        let name = message.key
+        switch message.command(to: Locks.self) {
+        case .acquire(let wish)?:
+            return HTTPRequest(
+                .post, "lock", name,
+                query: [
+                    "lock_type": wish.isShared ? "shared" : nil, "ttl": secondsText(wish.lease),
+                    "wait": secondsText(wish.wait), "owner": wish.owner.unlessEmpty,
+                ])
+        case .renew(let fence, let lease)?:
+            return HTTPRequest(
+                .put, "lock", name, query: ["token": "\(fence)", "ttl": secondsText(lease)])
+        case .release(let fence)?:
+            return HTTPRequest(.delete, "lock", name, query: ["token": fence.map { "\($0)" }])
+        case nil:
+            return message == .locks(.list, name)
+                ? HTTPRequest(.get, "locks", query: ["after": name.unlessEmpty])
+                : HTTPRequest(.get, "lock", name)
+        }
+    }
+
+    // MARK: Answers
+
+    /// The state of a lock comes with an index.
+    public static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage? {
+        .locks(.state, answer.key)
+    }
+
+    /// Says what became of a lock.
+    public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    {
+        let name = answer.key
+        let leader = context.leader?.description
+        switch answer.answer(of: Locks.self) {
+        case .granted(let grant)?: return held("lock acquired", name, grant, leader)
+        case .renewed(let grant)?: return held("lock renewed", name, grant, leader)
+        case .held(let view)?:
+            let problem = HTTPProblem(
+                HTTPStatus(423), "Locked",
+                "\(name) is held by others. Add ?wait= with a number of seconds to wait for it.")
+            return problem.response { $0.places(in: view) }
+        case .deadlock(let owners)?:
+            let problem = HTTPProblem(
+                .conflict, "Deadlock",
+                "These owners would wait for each other for ever: "
+                    + owners.joined(separator: ", ") + ".")
+            return problem.response { $0.field("cycle", names(owners)) }
+        case .released(let owner, let next)?:
+            return .json {
+                $0.field("status", "lock released")
+                $0.field("lock_name", name)
+                $0.field("released_by", owner.unlessEmpty)
+                $0.field("granted_to", names(next))
+            }
+        case .free?:
+            return HTTPProblem(.notFound, "Not held", "Nobody holds \(name).").response
+        case .stale?:
+            var detail =
+                "\(name) is not held with this token: its lease is over, or it was released."
+            if case .acquire? = context.request.command(to: Locks.self) {
+                detail = "\(name) was granted, but that lease is over by now. Ask again."
+            }
+            return HTTPProblem(.conflict, "Stale token", detail).response
+        case .state(let view)?:
+            return .json {
+                $0.field("lock_name", name)
+                $0.fields(of: view)
+                $0.field("index", context.index)
+            }
+        case .list(let locks, let next)?: return list(locks, next, leader)
+        case nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+
+    private static func held(
+        _ status: String, _ name: String, _ grant: LockGrant, _ leader: String?
+    ) -> HTTPResponse {
+        .json {
+            $0.field("status", status)
+            $0.field("lock_name", name)
+            $0.field("lock_type", grant.isShared ? "shared" : "exclusive")
+            $0.field("owner", grant.owner.unlessEmpty)
+            $0.field("token", "\(grant.fence)")
+            $0.field("fence", grant.fence)
+            $0.field("expires_in", seconds: grant.lease)
+            $0.field("leader", leader)
+        }
+    }
+
+    private static func list(
+        _ found: [NamedLock], _ next: String?, _ leader: String?
+    ) -> HTTPResponse {
+        var (locks, next, size) = ([NamedLock](), next, 0)
+        for lock in found {
+            // The graph repeats all holders of a lock for each waiter.
+            size += (lock.view.holders.count + 1) * (lock.view.waiters.count + 1) * 100
+            if size > 1 << 20, !locks.isEmpty {
+                next = lock.name
+                break
+            }
+            locks.append(lock)
+        }
+        return .json {
+            $0.field("locks", objects: locks) {
+                $0.field("lock_name", $1.name)
+                $0.fields(of: $1.view)
+            }
+            $0.key("wait_for_graph")
+            $0.beginArray()
+            for lock in locks {
+                let holders = lock.view.holders.map(\.owner).filter { !$0.isEmpty }
+                for waiter in lock.view.waiters where !waiter.isEmpty && !holders.isEmpty {
+                    $0.beginObject()
+                    $0.field("owner", waiter)
+                    $0.field("lock_name", lock.name)
+                    $0.field("waits_for", holders)
+                    $0.endObject()
+                }
+            }
+            $0.endArray()
+            $0.field("next", next)
+            $0.field("leader", leader)
+        }
+    }
+}
+
+extension JSONWriter {
+    fileprivate mutating func fields(of view: LockView) {
+        let isHeld = view.holderCount > 0
+        field("status", isHeld ? "held" : "available")
+        field("type", view.holders.first.map { $0.isShared ? "shared" : "exclusive" })
+        places(in: view)
+    }
+
+    /// Leaves out `status` and `type`, because a problem has its own.
+    fileprivate mutating func places(in view: LockView) {
+        field("owners", names(view.holders.map(\.owner)))
+        field("owner_count", view.holderCount)
+        field("waiters", names(view.waiters))
+        field("waiter_count", view.waiterCount)
+        field("fence", view.holders.last?.fence)
+        field("expires_in", seconds: view.holders.map(\.lease).max())
+    }
+}
+
+/// Owners without a name are called anonymous.
+private func names(_ owners: [String]) -> [String] { owners.map { $0.unlessEmpty ?? "anonymous" } }

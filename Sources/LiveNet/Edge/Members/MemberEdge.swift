@@ -1,0 +1,101 @@
+/// The members of the cluster over HTTP. A request says what is wanted, and the leader changes the
+/// members step by step. `GET /cluster` shows the progress.
+///
+/// ```
+/// GET    /members                                     all members, and nodes that ask to join
+/// PUT    /members/node3.2  {"replaces": "node3"}      node3.2 is to be a member in node3's place
+/// DELETE /members/node2                               node2 is to leave for good
+/// POST   /members/node2/lead                          node2 is to lead
+/// ```
+public enum MemberEdge: ServiceEdge {
+    /// The number of the service.
+    public static var service: UInt8 { Members.number }
+    /// The name of its messages over WebSocket.
+    public static var name: String { "member" }
+
+    /// Operators list, add and remove members, and choose a leader.
+    public static let routes = [
+        HTTPRoute(
+            "member.list", .get, "/members",
+            "All nodes that were heard of, and what is wanted of them"
+        ) {
+            _ in
+            ServiceMessage(Members.self, "", query: Nothing())
+        },
+        HTTPRoute(
+            "member.add", .put, "/members/{node}",
+            "Add a node that asks to join, perhaps in the place of another",
+            body: .object(#"{"replaces": "node3"}"#), answers: accepted, request: add),
+        HTTPRoute(
+            "member.remove", .delete, "/members/{node}", "Remove a member for good",
+            answers: accepted
+        ) {
+            asked throws(HTTPProblem) in .member(try node(asked.key), .remove)
+        },
+        HTTPRoute(
+            "member.lead", .post, "/members/{node}/lead", "Have a member lead", body: .unread,
+            answers: accepted
+        ) { asked throws(HTTPProblem) in .member(try node(asked.key), .lead) },
+    ]
+    private static let accepted = [
+        HTTPAnswerForm(
+            202, "it will be done; GET /cluster shows how far it is", #"{"status": "accepted"}"#),
+        HTTPAnswerForm(404, "no such node was ever heard of"),
+        HTTPAnswerForm(409, "it cannot be done now"),
+    ]
+
+    private static func node(_ name: String) throws(HTTPProblem) -> NodeID {
+        guard let id = NodeID(name: name) else {
+            throw HTTPProblem(.badRequest, "No such name", "A node is called node3, or node3.2.")
+        }
+        return id
+    }
+
+    private static func add(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        var replaced: NodeID?
+        if !asked.request.body.isEmpty {
+            try asked.parseObject("{\"replaces\": \"node3\"}, or nothing")
+            if ![.missing, .null].contains(asked.reader.kind("replaces")) {
+                replaced = try node(asked.reader.string("replaces") ?? "")
+            }
+        }
+        return .member(try node(asked.key), .add(replacing: replaced))
+    }
+
+    /// The list of members, or the answer to a change.
+    public static func response(
+        _ answer: ServiceMessage, in context: AnswerContext
+    ) -> HTTPResponse {
+        switch answer.answer(of: Members.self) {
+        case .rows(let rows)?:
+            return .json {
+                $0.field("members", objects: rows) {
+                    $0.field("name", "\($1.id)")
+                    $0.field("address", $1.address.unlessEmpty)
+                    $0.field("wanted", wanted($1.wish))
+                }
+            }
+        case .accepted?:
+            var response = HTTPResponse.json { $0.field("status", "accepted") }
+            response.status = .accepted
+            return response
+        case .unknown?:
+            return HTTPProblem(
+                .notFound, "No such node",
+                "\(answer.key) was never heard of, or has left for good: GET /members names all."
+            ).response
+        case .refused?:
+            return HTTPProblem(.conflict, "Another directory", "\(answer.key) is another node.")
+                .response
+        case nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+
+    private static func wanted(_ wish: MemberRow.Wish) -> String? {
+        switch wish {
+        case .none: nil
+        case .stays: "member"
+        case .leaves: "gone"
+        }
+    }
+}

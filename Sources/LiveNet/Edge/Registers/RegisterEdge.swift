@@ -1,0 +1,216 @@
+/// Registers over HTTP: `GET` and `PUT /registers/{key}`. The entity tag is the version.
+///
+/// ```
+/// PUT /registers/color  If-Match: "3"  {"value": "blue"}
+/// 200                   ETag: "4"      {"key": "color", "version": 4}
+/// ```
+public enum RegisterEdge: ServiceEdge {
+    /// The number of registers.
+    public static var service: UInt8 { Registers.number }
+    /// Not used: registers have messages of their own.
+    public static var name: String { "register" }
+    /// A register is read or replaced, never removed.
+    public static let routes = [
+        HTTPRoute(
+            "register.get", .get, "/registers/{key}", "Read a register", fields: HTTPRoute.known,
+            answers: [
+                HTTPAnswerForm(
+                    200, "its value", #"{"key": "color", "value": "red", "version": 1}"#,
+                    fields: ["ETag", "Age"]),
+                HTTPAnswerForm(304, "it is still the one of If-None-Match", type: nil),
+                HTTPAnswerForm(404, "it was never written"),
+            ]
+        ) { ServiceMessage(Registers.self, $0.key, query: Nothing()) },
+        HTTPRoute(
+            "register.set", .put, "/registers/{key}", "Replace a register",
+            fields: HTTPRoute.conditions,
+            body: .object(#"{"value": "a text"}"#),
+            answers: [
+                HTTPAnswerForm(
+                    200, "it is written", #"{"key": "color", "version": 2}"#, fields: ["ETag"]),
+                HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
+            ], request: write),
+    ]
+
+    /// The HTTP request for a message.
+    public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
+        func write(_ value: [UInt8]) -> HTTPRequest {
+            var body = Array("{\"value\":".utf8)
+            text(value).appendJSON(to: &body)
+            return HTTPRequest(.put, "registers", message.key, body: body + Array("}".utf8))
+        }
+        return switch message.command(to: Registers.self) {
+        case .set(let value)?: write(value)
+        case .compareAndSet(let version, let value)?: write(value).ifVersion(version)
+        case nil: HTTPRequest(.get, "registers", message.key)
+        }
+    }
+
+    private static func write(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try asked.parseObject("{\"value\": \"...\"}")
+        guard let value = asked.reader.bytes("value") else {
+            throw HTTPProblem(
+                .badRequest, "No value", "The body must be {\"value\": \"...\"}, a string.")
+        }
+        let operation: RegisterOperation =
+            if let version = try asked.expectedVersion() {
+                .compareAndSet(expectedVersion: version, value: value)
+            } else {
+                .set(value: value)
+            }
+        return ServiceMessage(Registers.self, asked.key, command: operation)
+    }
+
+    /// The content, the new version, or 412 with the current version.
+    public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    {
+        switch answer.answer(of: Registers.self) {
+        case .value(let content)? where content.version == 0:
+            return HTTPProblem(.notFound, "No such register", "\(answer.key) was never written.")
+                .response
+        case .value(let content)?:
+            return .json {
+                $0.field("key", answer.key)
+                $0.field("value", text(content.value))
+                $0.field("version", content.version)
+            }.tagged(content.version)
+        case .written(let version)?:
+            return .json {
+                $0.field("key", answer.key)
+                $0.field("version", version)
+            }.tagged(version)
+        case .mismatch(let content)?:
+            let now = content.version == 0 ? "was never written" : "has version \(content.version)"
+            return HTTPProblem(HTTPStatus(412), "Another version", "\(answer.key) \(now).")
+                .response.tagged(content.version)
+        case nil: return HTTPProblem(.outcomeUnknown).response
+        }
+    }
+}
+
+/// Registers over WebSocket: `register_get`, `register_set` and `register_cas`.
+extension RegisterEdge {
+    /// Reads a request of one of the three types.
+    public static func request(
+        _ type: String, _ fields: ChatJSON.Fields
+    ) throws(ChatJSON.Refusal) -> ClientRequest? {
+        switch type {
+        case "register_get":
+            var fields = fields
+            let key = fields.required("key")
+            try check(fields, "")
+            return .readRegister(key: key)
+        case "register_set": return try write(fields, isConditional: false)
+        case "register_cas": return try write(fields, isConditional: true)
+        default: return nil
+        }
+    }
+
+    private static func write(
+        _ fields: ChatJSON.Fields, isConditional: Bool
+    ) throws(ChatJSON.Refusal) -> ClientRequest {
+        var fields = fields
+        let key = fields.required("key")
+        let value = Array(fields.required("value", mayBeEmpty: true).utf8)
+        let expected = isConditional ? fields.optionalNumber("expected_version") : nil
+        if isConditional, expected == nil, fields.faults.last != "expected_version" {
+            fields.faults.append("expected_version")
+        }
+        let numbering = fields.numbering()
+        try check(fields, key)
+        let operation: RegisterOperation =
+            expected.map { .compareAndSet(expectedVersion: $0, value: value) } ?? .set(value: value)
+        return .writeRegister(key: key, operation, request: numbering)
+    }
+
+    private static func check(
+        _ fields: ChatJSON.Fields, _ key: String
+    ) throws(ChatJSON.Refusal) {
+        guard let complaint = fields.complaint else { return }
+        throw ChatJSON.Refusal {
+            let key = String(key.prefix(ChatJSON.maximumEcho)).unlessEmpty
+            encode(failure: complaint, .invalidRequest, key, into: &$0)
+        }
+    }
+
+    /// Appends `register_value`, `register_written` or `register_mismatch`.
+    public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {
+        let version: UInt64
+        switch answer.answer(of: Registers.self) {
+        case .value(let content)?:
+            out.text(#"{"type":"register_value","data":{"key":"#, answer.key)
+            out.text(#","value":"#, text(content.value))
+            version = content.version
+        case .mismatch(let content)?:
+            out.text(#"{"type":"register_mismatch","data":{"key":"#, answer.key)
+            out.text(#","value":"#, text(content.value))
+            version = content.version
+        case .written(let new)?:
+            out.text(#"{"type":"register_written","data":{"key":"#, answer.key)
+            version = new
+        case nil:
+            let error = RequestError.outcomeUnknown
+            return encode(failure: "\(error.explanation)", error, answer.key, into: &out)
+        }
+        out.text(#","version":"#, version)
+    }
+
+    /// Bytes that are not UTF-8 are shown as U+FFFD, because JSON cannot express them.
+    private static func text(_ value: [UInt8]) -> String { String(decoding: value, as: UTF8.self) }
+
+    /// Appends `register_error`.
+    public static func encode(
+        failure text: String, _ error: RequestError, _ key: String?, into out: inout [UInt8]
+    ) {
+        if let key {
+            out.text(#"{"type":"register_error","data":{"key":"#, key)
+            out.text(#","error":"#, text)
+        } else {
+            out.text(#"{"type":"register_error","data":{"error":"#, text)
+        }
+        out.text(#","error_code":"#, error.code)
+    }
+
+    // MARK: For clients
+
+    /// Appends a request.
+    public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
+        switch request.command(to: Registers.self) {
+        case nil: out.text(#"{"type":"register_get","data":{"key":"#, request.key)
+        case .set(let value)?:
+            out.text(#"{"type":"register_set","data":{"key":"#, request.key)
+            out.text(#","value":"#, text(value))
+        case .compareAndSet(let version, let value)?:
+            out.text(#"{"type":"register_cas","data":{"key":"#, request.key)
+            out.text(#","expected_version":"#, version)
+            out.text(#","value":"#, text(value))
+        }
+    }
+
+    /// Reads an answer.
+    public static func message(
+        _ type: String, _ reader: JSONReader
+    ) throws(ChatJSON.Unreadable) -> ServerMessage? {
+        guard type.hasPrefix("register_") else { return nil }
+        let key = reader.string("data", "key")
+        if type == "register_error" {
+            // There is no key if the request had none.
+            guard let key else { return .failed(ChatJSON.error(reader)) }
+            return .serviceFailed(service: service, key: key, ChatJSON.error(reader))
+        }
+        guard let key, let version = ChatJSON.number(reader, "version") else {
+            throw .malformed(type)
+        }
+        func answer(_ answer: RegisterAnswer, toQuery: Bool = false) -> ServerMessage {
+            .answered(ServiceMessage(Registers.self, key, answer: answer, toQuery: toQuery))
+        }
+        if type == "register_written" { return answer(.written(version: version)) }
+        guard let value = reader.bytes("data", "value") else { throw .malformed(type) }
+        let content = RegisterValue(value: value, version: version)
+        switch type {
+        case "register_value": return answer(.value(content), toQuery: true)
+        case "register_mismatch": return answer(.mismatch(content))
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,206 @@
+/// A name in a client's request, and its value in JSON.
+public struct SaidName {
+    let name: String
+    let value: [UInt8]
+
+    /// The members of an object. Nil if the text is no object.
+    static func all(in text: [UInt8]) -> [SaidName]? {
+        var scanner = JSONScanner(text)
+        guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return nil }
+        return members.map { SaidName(name: $0.name, value: scanner.compact($0.value)) }
+    }
+
+    /// Null counts as absent, unless it is a value to be stored.
+    var isNull: Bool { value == Array("null".utf8) }
+
+    /// True if a text is an object with some of these names and no others, each once.
+    static func isPlain(_ text: [UInt8], _ names: [String]) -> Bool {
+        var scanner = JSONScanner(text)
+        guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return false }
+        return members.count <= names.count
+            && members.allSatisfy { member in
+                names.contains(member.name) && members.count { $0.name == member.name } == 1
+            }
+    }
+
+    /// The value as it would stand in a query.
+    var text: String {
+        value.first == UInt8(ascii: "\"")
+            ? JSONScanner.string(value[...]) : String(decoding: value, as: UTF8.self)
+    }
+}
+
+/// The unknown names that were ignored, for the answer.
+final class IgnoredNames {
+    var list: [String] = []
+}
+
+/// Clients send the same parameter in the query, in a header field or in the body, and write its name in
+/// many ways. This moves each parameter to the place where the routes look for it.
+extension RouteRequest {
+    /// Header fields that may stand in the body as well.
+    private static let headerFields = [
+        "if_match": "If-Match", "if_none_match": "If-None-Match",
+        "idempotency_key": "Idempotency-Key", "lock_token": "Lock-Token",
+    ]
+
+    /// Reads all names in the request. Throws if one that matters is not understood.
+    mutating func read(_ operation: [SaidName], of route: HTTPRoute) throws(HTTPProblem) {
+        if request.body.starts(with: [0xEF, 0xBB, 0xBF]) { request.body.removeFirst(3) }
+        if !target.query.isEmpty { try readQuery(of: route) }
+        try checkConditions(of: route)
+        if !operation.isEmpty { _ = try take(operation, of: route, isOperation: true) }
+        guard !request.body.isEmpty else { return }
+        switch route.body {
+        case .data, .bytes, .unread: return
+        case .object:
+            guard !SaidName.isPlain(request.body, route.bodyNames) else { return }
+            if let said = SaidName.all(in: request.body) { try readBody(said, route) }
+        case .none:
+            if let said = SaidName.all(in: request.body) ?? form { try readBody(said, route) }
+        }
+    }
+
+    /// Checks that the parameters of a watch fit together.
+    func checkWatch() throws(HTTPProblem) {
+        guard self["index"] != nil else { return ignore("wait") }
+        guard self["consistency"] != "stale" else {
+            throw .invalid("index", "A stale read cannot wait for a change; leave one of them out.")
+        }
+    }
+
+    // MARK: The query
+
+    /// Names that begin with `_` are skipped: clients add them only to get past caches.
+    private mutating func readQuery(of route: HTTPRoute) throws(HTTPProblem) {
+        let known = route.queryNames
+        for parameter in target.query where parameter.name.utf8.first != UInt8(ascii: "_") {
+            guard case .known(let name) = FieldNames.meaning(of: parameter.name, among: known)
+            else {
+                throw .invalid(
+                    "parameter",
+                    "\(route.method.name) \(route.path) knows no '\(parameter.name)'. "
+                        + Self.takes(known))
+            }
+            try add(name, parameter.value)
+        }
+    }
+
+    private static func takes(_ known: [String]) -> String {
+        known.isEmpty ? "It takes no parameters." : "It takes \(known.joined(separator: ", "))."
+    }
+
+    private mutating func add(_ name: String, _ value: String) throws(HTTPProblem) {
+        guard let other = self[name] else {
+            parameters.append((name, value))
+            return
+        }
+        guard other == value else {
+            throw .invalid("parameter", "\(name) is there twice: '\(other)' and '\(value)'.")
+        }
+    }
+
+    // MARK: Conditions
+
+    /// Throws if a change has a condition that its route would ignore.
+    private func checkConditions(of route: HTTPRoute) throws(HTTPProblem) {
+        guard route.method != .get, route.method != .head else { return }
+        for name in ["If-Match", "If-None-Match"] where request.fields[name] != nil {
+            guard !route.fields.contains(where: { $0.key == name }) else { continue }
+            throw .invalid(name, "\(route.method.name) \(route.path) has no conditions.")
+        }
+    }
+
+    private mutating func add(condition name: String, _ said: SaidName) throws(HTTPProblem) {
+        var (field, value) = (name, said.text)
+        if field == "If-Match" {
+            let digits = value.filter { $0 != "\"" }
+            // Version 0 is that of a value that was never written.
+            (field, value) = digits == "0" ? ("If-None-Match", "*") : (field, "\"\(digits)\"")
+        }
+        if let other = request.fields[field], other != value {
+            throw .invalid(field, "\(field) is there twice: \(other) and \(value).")
+        }
+        request.fields.append(field, value)
+    }
+
+    // MARK: The body
+
+    /// `ttl=60&owner=ann`, as `curl -d` sends it.
+    private var form: [SaidName]? {
+        guard request.fields.mediaType == "application/x-www-form-urlencoded",
+            let text = String(validating: request.body, as: UTF8.self),
+            let parameters = try? HTTPTarget("/?" + text).query
+        else { return nil }
+        return parameters.map { parameter in
+            var value: [UInt8] = []
+            parameter.value.appendJSON(to: &value)
+            return SaidName(name: parameter.name, value: value)
+        }
+    }
+
+    private mutating func readBody(
+        _ said: [SaidName], _ route: HTTPRoute
+    ) throws(HTTPProblem) {
+        let rest = try take(said, of: route)
+        guard !rest.isEmpty || !route.bodyNames.isEmpty else {
+            request.body = []
+            return
+        }
+        var writer = JSONWriter()
+        writer.beginObject()
+        for part in rest {
+            writer.key(part.name)
+            writer.raw(part.value)
+        }
+        writer.endObject()
+        request.body = writer.bytes
+    }
+
+    /// Moves each part to the place where it belongs, and returns those that belong in the body.
+    private mutating func take(
+        _ said: [SaidName], of route: HTTPRoute, isOperation: Bool = false
+    ) throws(HTTPProblem) -> [SaidName] {
+        let bodyNames = isOperation ? [] : route.bodyNames
+        let headers = Self.headerFields.filter { header in
+            header.key == "idempotency_key"
+                ? !isOperation && route.method != .get
+                : route.fields.contains { $0.key == header.value }
+        }
+        let known = bodyNames + route.queryNames + headers.keys.sorted()
+        var body: [SaidName] = []
+        for part in said {
+            let meaning = FieldNames.meaning(of: part.name, among: known)
+            if part.isNull {
+                guard case .known(let name) = meaning, bodyNames.contains(name) else { continue }
+            }
+            switch meaning {
+            case .known(let name) where bodyNames.contains(name):
+                if let other = body.first(where: { $0.name == name }) {
+                    guard other.value != part.value else { continue }
+                    throw .invalid("body", "\"\(name)\" is there twice, with two values.")
+                }
+                body.append(SaidName(name: name, value: part.value))
+            case .known(let name):
+                if let field = headers[name] {
+                    try add(condition: field, part)
+                } else {
+                    try add(name, part.text)
+                }
+            case .vital:
+                throw .invalid(
+                    "body",
+                    "\"\(part.name)\" is not understood by \(route.method.name) \(route.path), and "
+                        + "without it the request would mean something else. " + Self.takes(known))
+            case .other where !isOperation && route.bodyNames.isEmpty && route.method != .get:
+                // Ignoring the name could do harm: the request might remove all messages instead of one.
+                throw .invalid(
+                    "body",
+                    "\"\(part.name)\" is not understood by \(route.method.name) \(route.path). "
+                        + Self.takes(known))
+            case .other: names.list.append(part.name)
+            }
+        }
+        return body
+    }
+}

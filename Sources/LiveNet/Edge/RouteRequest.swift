@@ -1,0 +1,143 @@
+/// A request that a route has taken.
+public struct RouteRequest {
+    /// The request; its fields and body have what the route looks for.
+    public internal(set) var request: HTTPRequest
+    /// Path and query.
+    public let target: HTTPTarget
+    /// The name in the path, for example that of a lock.
+    public let key: String
+    /// Reads bodies.
+    public let reader: JSONReader
+    /// The names that were not understood.
+    let names: IgnoredNames
+    /// The parameters by their documented names. The client may have sent them in the query or in the body.
+    var parameters: [(name: String, value: String)] = []
+
+    /// The value of a query parameter.
+    public subscript(parameter: String) -> String? {
+        parameters.first { $0.name == parameter }?.value
+    }
+
+    /// The version that a value must have, by `If-Match` or `If-None-Match`; nil if the client does not
+    /// care, 0 if there must be no value.
+    func expectedVersion() throws(HTTPProblem) -> UInt64? {
+        if let tag = request.fields["if-match"] {
+            guard request.fields["if-none-match"] == nil else {
+                throw .invalid("If-Match", "Send If-Match or If-None-Match, not both.")
+            }
+            guard tag.hasPrefix("\""), tag.hasSuffix("\""), tag.utf8.count > 2,
+                let version = UInt64(tag.dropFirst().dropLast()), version > 0
+            else {
+                throw .invalid(
+                    "If-Match", "If-Match must name one version in quotes, such as \"3\".")
+            }
+            return version
+        }
+        guard let tag = request.fields["if-none-match"] else { return nil }
+        guard tag == "*" else {
+            throw .invalid("If-None-Match", "Only * is understood: write if there is none.")
+        }
+        return 0
+    }
+
+    /// The body as a JSON object, in the reader.
+    func parseObject(_ form: String) throws(HTTPProblem) {
+        do throws(JSONError) {
+            try reader.parse(request.body)
+        } catch {
+            throw .invalid("JSON", "The body must be \(form). It is refused: \(fault(error)).")
+        }
+        guard reader.root == .object else {
+            throw HTTPProblem(.badRequest, "No JSON object", "The body must be \(form).")
+        }
+    }
+
+    /// Why the body is not JSON, in words that help the client.
+    private func fault(_ error: JSONError) -> String {
+        let type = request.fields.mediaType ?? ""
+        if request.body.allSatisfy({ $0 <= 0x20 }) { return "it is empty" }
+        if type.hasPrefix("multipart/") { return "it is a form with files, not JSON" }
+        if let fault = JSONSyntax.unicodeFault(in: request.body) { return fault }
+        guard error == .malformed || error == .badNumber else { return "\(error)" }
+        var scanner = JSONScanner(request.body)
+        do throws(JSONScanner.Fault) {
+            _ = try scanner.wholeValue()
+            return "\(error)"
+        } catch {
+            let isForm = type == "application/x-www-form-urlencoded"
+            let begins = request.body.first { $0 > 0x20 }
+            let isNone = begins != UInt8(ascii: "{") && request.body.contains(UInt8(ascii: "="))
+            return isForm && isNone ? "it is a form, not JSON" : error.text
+        }
+    }
+
+    /// Throws if the body says something: this route reads only the query, and would ignore it.
+    func expectNoBody() throws(HTTPProblem) {
+        let body = request.body.filter { $0 > 0x20 }
+        guard body.isEmpty || body == Array("{}".utf8) || body == Array("null".utf8) else {
+            throw .invalid("body", "No body is read here. Say it in the query: ?name=value.")
+        }
+    }
+
+    /// A parameter that is a number of seconds, perhaps with a fraction.
+    func seconds(
+        _ name: String, _ usual: Interval, _ bounds: ClosedRange<Interval>
+    ) throws(HTTPProblem) -> Interval {
+        guard let text = self[name] else { return usual }
+        guard let value = Double(text), value >= 0, value < 1e9,
+            bounds.contains(.milliseconds(Int64(value * 1_000)))
+        else {
+            throw .invalid(
+                name,
+                "\(name) must be a number of seconds from \(secondsText(bounds.lowerBound)) to "
+                    + "\(secondsText(bounds.upperBound)).")
+        }
+        return .milliseconds(Int64(value * 1_000))
+    }
+
+    /// A parameter that is true or false; false if it is missing.
+    func flag(_ name: String) throws(HTTPProblem) -> Bool {
+        switch self[name]?.lowercased() {
+        case "true", "1": return true
+        case nil, "false", "0": return false
+        default: throw .invalid(name, "\(name) must be true or false.")
+        }
+    }
+
+    /// Has the response list those of these parameters that were sent: they have no effect on this request.
+    func ignore(_ parameters: String...) { names.list += parameters.filter { self[$0] != nil } }
+
+    /// A parameter that is a whole number.
+    func number(
+        _ name: String, _ usual: Int, _ bounds: ClosedRange<Int>
+    ) throws(HTTPProblem) -> Int {
+        guard let text = self[name] else { return usual }
+        guard let value = Int(text), bounds.contains(value) else {
+            throw .invalid(
+                name,
+                "\(name) must be a whole number from \(bounds.lowerBound) to \(bounds.upperBound).")
+        }
+        return value
+    }
+}
+
+extension JSONSyntax {
+    /// What is wrong with the Unicode in a document, in words that help the client; nil if that is not its fault.
+    static func unicodeFault(in bytes: [UInt8]) -> String? {
+        switch fault(in: bytes) {
+        case .notUTF8?: "it is not UTF-8; save or send the text as UTF-8"
+        case .unpairedSurrogate?:
+            "a string has half of a surrogate pair (\\ud800 to \\udfff); it may have been cut in the "
+                + "middle of a character"
+        case .malformed?, .tooDeep?, nil: nil
+        }
+    }
+}
+
+/// Seconds, with the fraction if there is one.
+func secondsText(_ span: Interval) -> String {
+    let milliseconds = span.milliseconds
+    guard milliseconds % 1_000 != 0 else { return "\(milliseconds / 1_000)" }
+    let fraction = String(1_000 + milliseconds % 1_000).dropFirst()
+    return "\(milliseconds / 1_000).\(fraction)"
+}

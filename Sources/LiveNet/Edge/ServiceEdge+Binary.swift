@@ -1,0 +1,80 @@
+/// The WebSocket messages of a service that defines none of its own. Only the simulator's clients and tests use them.
+///
+/// ```
+/// {"type": "lock", "data": {"message": "<a ServiceMessage in hexadecimal>"}}
+/// {"type": "lock_answer", "data": {"message": "..."}}
+/// {"type": "lock_error", "data": {"key": "report", "error": "...", "error_code": "..."}}
+/// ```
+extension ServiceEdge {
+    /// Reads a request.
+    public static func request(
+        _ type: String, _ fields: ChatJSON.Fields
+    ) throws(ChatJSON.Refusal) -> ClientRequest? {
+        guard type == name else { return nil }
+        var fields = fields
+        let request = message(in: fields.reader)
+        if request == nil || request?.isAnswer == true { fields.faults.append("message") }
+        let numbering = fields.numbering()
+        guard let request, fields.complaint == nil else {
+            let complaint = fields.complaint ?? ""
+            throw ChatJSON.Refusal {
+                encode(failure: complaint, .invalidRequest, request?.key, into: &$0)
+            }
+        }
+        return .service(request, request: numbering)
+    }
+
+    /// Appends an answer.
+    public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {
+        out.text(#"{"type":"#, name + "_answer")
+        out.text(#","data":{"message":"#, hexText(answer.encoded()))
+    }
+
+    /// Appends an error.
+    public static func encode(
+        failure text: String, _ error: RequestError, _ key: String?, into out: inout [UInt8]
+    ) {
+        out.text(#"{"type":"#, name + "_error")
+        out.text(#","data":{"key":"#, key)
+        out.text(#","error":"#, text)
+        out.text(#","error_code":"#, error.code)
+    }
+
+    /// Appends a request, for clients.
+    public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
+        out.text(#"{"type":"#, name)
+        out.text(#","data":{"message":"#, hexText(request.encoded()))
+    }
+
+    /// Reads an answer or an error, for clients.
+    public static func message(
+        _ type: String, _ reader: JSONReader
+    ) throws(ChatJSON.Unreadable) -> ServerMessage? {
+        switch type {
+        case "\(name)_answer":
+            guard let answer = message(in: reader), answer.isAnswer else { throw .malformed(type) }
+            return .answered(answer)
+        case "\(name)_error":
+            let error = ChatJSON.error(reader)
+            guard let key = reader.string("data", "key") else { return .failed(error) }
+            return .serviceFailed(service: service, key: key, error)
+        default: return nil
+        }
+    }
+
+    private static func message(in reader: JSONReader) -> ServiceMessage? {
+        guard let digits = reader.bytes("data", "message"), digits.count % 2 == 0 else {
+            return nil
+        }
+        var bytes: [UInt8] = []
+        for place in stride(from: 0, to: digits.count, by: 2) {
+            let pair = String(decoding: digits[place..<place + 2], as: UTF8.self)
+            guard let byte = UInt8(pair, radix: 16) else { return nil }
+            bytes.append(byte)
+        }
+        guard let message = try? ServiceMessage(decoding: bytes), message.service == service else {
+            return nil
+        }
+        return message
+    }
+}

@@ -1,0 +1,95 @@
+extension ServiceRequest {
+    /// Makes a request from the message that a route has read. Throws if its `Idempotency-Key`,
+    /// `consistency` or `index` is invalid.
+    init(
+        _ message: ServiceMessage, _ edge: any ServiceEdge.Type, _ request: RouteRequest
+    ) throws(HTTPProblem) {
+        let ignored = FieldNames.shown(request.names.list)
+        let waits = request.parameters.contains {
+            $0.name == "wait" || $0.name == "timeout" || $0.name == "index"
+        }
+        guard !message.isQuery else {
+            self.init(
+                message, service: edge.service, asked: try Self.asked(message, request),
+                waits: waits, knownTag: request.request.fields["if-none-match"], ignored: ignored)
+            return
+        }
+        guard let key = request.request.fields["idempotency-key"] else {
+            self.init(
+                message, service: edge.service, asked: .service(message, request: nil),
+                waits: waits, ignored: ignored)
+            return
+        }
+        // Bytes that are not UTF-8 have become U+FFFD, so that different keys could look the same.
+        guard (1...255).contains(key.utf8.count), !key.unicodeScalars.contains("\u{FFFD}"),
+            Services.traits(of: message).patience == .zero
+        else {
+            throw .invalid(
+                "Idempotency-Key",
+                "It has 1 to 255 bytes of UTF-8, and does not go with waiting.")
+        }
+        guard !IdempotencySlot.isMalformed(key) else {
+            throw .invalid(
+                "Idempotency-Key",
+                "The key of a slot is parley-slot/NAME/NUMBER, with numbers from 1.")
+        }
+        let batch = ServiceMessage(Batch(message.batch?.commands ?? [message], key: key))
+        self.init(
+            batch, service: edge.service, named: message.batch == nil ? message : nil,
+            asked: .service(batch, request: nil), waits: waits, ignored: ignored)
+    }
+
+    private static func asked(
+        _ query: ServiceMessage, _ request: RouteRequest
+    ) throws(HTTPProblem) -> ClientRequest? {
+        switch request["consistency"] {
+        case "stale": return nil
+        case nil, "linearizable": break
+        default:
+            throw .invalid("consistency", "It is linearizable, or stale if you say so.")
+        }
+        guard let text = request["index"] else { return .service(query, request: nil) }
+        guard let known = UInt64(text) else {
+            throw .invalid("index", "It is the one that came with the last answer.")
+        }
+        let wait = try request.seconds("wait", .seconds(60), .zero...longestWait)
+        return .watch(query, known: known, wait: wait)
+    }
+
+    private static let longestWait = Interval.seconds(3_600)
+
+    /// The answer as an HTTP response, which lists the ignored names.
+    public func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse {
+        var response = plainResponse(answer, in: context)
+        guard !ignored.isEmpty, response.fields["content-type"]?.hasSuffix("json") == true,
+            response.body.last == UInt8(ascii: "}")
+        else { return response }
+        response.body.removeLast()
+        response.body.text(#","ignored":"#, ignored)
+        response.body.append(UInt8(ascii: "}"))
+        return response
+    }
+
+    private func plainResponse(
+        _ answer: ServiceMessage, in context: AnswerContext
+    ) -> HTTPResponse {
+        let edge = edge(of: service)
+        guard let named else {
+            let response = edge.response(answer, in: context)
+            guard let knownTag, response.status == .ok, response.fields["etag"] == knownTag else {
+                return response
+            }
+            return HTTPResponse(HTTPStatus(304), fields: ["ETag": knownTag], body: [])
+        }
+        var context = context
+        context.request = named
+        switch answer.batchAnswer {
+        case .done(let answers)? where answers.count == 1:
+            return edge.response(answers[0], in: context)
+        case .stopped(_, let answer)?: return edge.response(answer, in: context)
+        case .refused(_, let refusal)?: return HTTPProblem(RequestError(refusal)).response
+        case .done?, .keyReused?, .tooManyKeys?, nil:
+            return BatchEdge.response(answer, in: context)
+        }
+    }
+}

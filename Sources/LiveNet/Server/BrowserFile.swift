@@ -1,0 +1,31 @@
+import CPage
+
+/// The files of the console and of the JavaScript library, which are compiled into the node.
+enum BrowserFile {
+    /// The answer with the file at this path; nil if there is none.
+    static func at(_ path: [String]) -> HTTPResponse? {
+        path.first == "clients" ? all["/" + path.joined(separator: "/")] : nil
+    }
+
+    private static let types = [
+        "html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml",
+    ]
+
+    /// Users' texts and images appear in the console. Whatever they contain, only the node's own scripts run.
+    private static let policy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
+        + "connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+    private static let all = Dictionary(
+        uniqueKeysWithValues: (0..<browser_file_count()).map { place in
+            let file = browser_file_at(place)
+            let path = String(cString: file.path)
+            let type = types[String(path.split(separator: ".").last ?? "")] ?? "text/plain"
+            let fields: HTTPFields = [
+                "Content-Type": "\(type); charset=utf-8", "Cache-Control": "no-cache",
+                "Content-Security-Policy": policy, "X-Content-Type-Options": "nosniff",
+            ]
+            let text = String(cString: file.text)
+            return (path, HTTPResponse(.ok, fields: fields, body: Array(text.utf8)))
+        })
+}

@@ -1,0 +1,521 @@
+/// One client's socket: brings what happens there to its `Conversation`, and performs what that decides.
+final class ClientConnection: Caller, StreamHandler {
+    private var conversation: Conversation
+    /// What it wants done, first in, first out.
+    private var outbox = Outbox<ConversationEffect>()
+    /// The time for which the connection is in the server's timers.
+    private var timer: Instant?
+    /// A valid token has come over the WebSocket.
+    private var isAuthenticated = false
+    /// How many messages came before that.
+    private var anonymousMessages = 0
+    /// The messages behind an `authenticate` that waits for its provider's keys; nil if none waits.
+    private var deferredMessages: [EdgeEffect]?
+    /// The size of the token that they wait behind.
+    private var deferredTokenBytes = 0
+    /// The slice of an image for which the connection is in the loop's `downloads`.
+    private var slice: (image: String, offset: UInt64, count: UInt64)?
+    /// The budget `lists` counts this connection.
+    private var isListing = false
+    /// When the node was asked something that it answers at once.
+    private var askedAt: Instant?
+    /// Adds up the bytes of an upload, if the client has named a checksum.
+    private var checksum: Checksum?
+    /// Fields of requests over WebSocket that were ignored, until the answer has gone out.
+    private var ignored: [ChatJSON.Ignored] = []
+    /// The last token, as it was sent, and what it allows.
+    private var known: (field: String, access: Access)?
+    /// Requests by POST are calls of XML-RPC.
+    private let takesCalls: Bool
+    /// A page of another site opened the WebSocket; nil if there is none.
+    private var isForeign: Bool?
+    /// The time of the present step.
+    private var now = Instant.zero
+    /// What the node knew when it gave the last answer.
+    private var facts = AnswerFacts()
+    /// The request that is being answered is for a backup.
+    private var isBackingUp = false
+    /// The node's state, during the step that begins to send it.
+    private var fetched: [Backup] = []
+
+    /// A chat client that has so much to read is cut off at once.
+    private static let mostUnread = 8 << 20
+
+    private init(
+        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool,
+        _ server: ClientLoop
+    ) {
+        self.takesCalls = takesCalls
+        var limits = server.settings.edge
+        limits.http.streamsPatches = kind == .http && !takesCalls
+        limits.allowsWebSocket = !takesCalls
+        limits.reportsHeads = true
+        conversation = Conversation(kind: kind, limits: limits, at: server.loop.now)
+        super.init(stream, id, server)
+    }
+
+    /// Begins to serve an accepted stream, of which some bytes may have been read.
+    static func accept(
+        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool = false,
+        _ server: ClientLoop, leftover: [UInt8] = []
+    ) {
+        let connection = ClientConnection(stream, id, kind, takesCalls: takesCalls, server)
+        stream.start(connection)
+        connection.updateTimer()
+        if !leftover.isEmpty { connection.step(.edge(.received(leftover))) }
+    }
+
+    // MARK: Events
+
+    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
+        step(.edge(.received(Array(bytes))))
+        server.didRead(bytes.count)
+    }
+
+    /// A client that has sent several requests and then its end gets all answers that the node has at once. So
+    /// the conversation hears of the end when no more of them come.
+    func streamReachedEnd(_ stream: Stream) {
+        let held = conversation.standing.heldBytes
+        guard !conversation.standing.isOpen, held > 0 else { return step(.edge(.endOfStream)) }
+        afterEarlierAnswers { [self] in
+            let isShrinking = conversation.standing.heldBytes < held
+            isShrinking ? streamReachedEnd(stream) : step(.edge(.endOfStream))
+        }
+    }
+
+    /// Does something behind the answers that the node has at once to all that it was asked so far.
+    private func afterEarlierAnswers(_ work: @escaping () -> Void) {
+        server.ask(for: id, { _ in }, then: work)
+    }
+
+    func stream(_ stream: Stream, backlog bytes: Int) { step(.unread(bytes: bytes)) }
+
+    func stream(_ stream: Stream, closed end: StreamEnd) {
+        step(.edge(.reset))
+        if isListing { server.budgets.lists.subtract(1, ordering: .relaxed) }
+        isListing = false
+        endSlice()
+        unregister()
+    }
+
+    override func onTimer() {
+        timer = nil
+        if let due = conversation.standing.deadline, due <= server.loop.now {
+            step(.edge(.tick))
+        } else {
+            updateTimer()
+        }
+    }
+
+    /// Takes the node's answer to a request over HTTP; a chat client gets it as a message.
+    override func take(answer: ServerMessage, _ facts: AnswerFacts) {
+        endSlice()
+        // The node goes on answering until it hears that the client has gone.
+        guard isConnected, !stream.isClosed else { return }
+        guard !conversation.standing.isOpen else { return send(answer) }
+        guard !isBackingUp else { return fetchBackup(for: answer) }
+        self.facts = facts
+        let asked = exchange(&askedAt, with: nil)
+        step(.answer(answer))
+        if let asked { server.counters.withLock { $0.answers.add(now - asked) } }
+    }
+
+    /// The answer has shown that the node's state is new enough: it is sent as it is now.
+    private func fetchBackup(for answer: ServerMessage) {
+        isBackingUp = false
+        server.ask(for: id, { $0.look { $0.backup } }) { [self] in
+            fetched = [$0]
+            step(.answer(answer))
+            fetched = []
+        }
+    }
+
+    /// Ends the client's connection.
+    override func close(_ reason: CloseReason) { step(.close(reason)) }
+
+    override var heldBytes: Int {
+        conversation.standing.heldBytes + conversation.standing.pendingBytes
+            + (deferredMessages?.reduce(deferredTokenBytes) { $0 + $1.heldBytes } ?? 0)
+            + rememberedTokenBytes
+    }
+
+    /// The charge for the connection itself covers a token of the usual size.
+    private var rememberedTokenBytes: Int { max((known?.field.utf8.count ?? 0) - 1_024, 0) }
+
+    /// Tells the client why, with 503 or close code 1013, unless unread output is in the way.
+    override func evict(mayLinger: Bool) {
+        guard stream.backlog == 0 else { return stream.discard() }
+        // A client that is still sending would get a reset instead of the reason.
+        let isSending = conversation.standing.heldBytes >= ClientBudgets.largeOutputBytes
+        step(.edge(.overfull))
+        if mayLinger, isSending, conversation.standing.isLingering { return }
+        stream.flush()
+        stream.discard()
+    }
+
+    // MARK: Stepping
+
+    private func step(_ event: ConversationEvent) {
+        let isInner = !outbox.effects.isEmpty
+        now = server.loop.now
+        conversation.step(event, at: now, by: self, into: &outbox)
+        // What an effect causes waits for its turn.
+        guard !isInner else { return }
+        var place = 0
+        while place < outbox.effects.count {
+            perform(outbox.effects[place])
+            place += 1
+        }
+        if !outbox.marks.isEmpty { server.counters.withLock { $0.count(outbox.marks) } }
+        outbox.removeAll(keepingCapacityUpTo: 64)
+        guard server[id] === self else { return }
+        updateBudgets()
+        updateTimer()
+        if conversation.standing.wantsBytes, deferredMessages == nil {
+            stream.resumeReading()
+        } else {
+            stream.pauseReading()
+        }
+        if conversation.standing.awaitsReading { stream.reportFlush() }
+    }
+
+    /// Thousands of clients, each within its own limits, must not take all memory together.
+    private func updateBudgets() {
+        if conversation.standing.isListing != isListing {
+            isListing = conversation.standing.isListing
+            server.budgets.lists.add(isListing ? 1 : -1, ordering: .relaxed)
+        }
+        updateCharge()
+    }
+
+    /// Keeps the deadline in the server's timers; one that moved back is found when the
+    /// earlier time comes, so that a message does not touch the timers.
+    private func updateTimer() {
+        guard !stream.isClosed, let due = conversation.standing.deadline else { return }
+        if let timer, timer <= due { return }
+        timer = due
+        server.schedule(id, at: due)
+    }
+
+    // MARK: Effects
+
+    private func perform(_ effect: ConversationEffect) {
+        switch effect {
+        case .edge(let effect): perform(effect)
+        case .connected: connected()
+        case .access(let access):
+            server.tell(.access(id, access, lasts: conversation.standing.isOpen))
+        case .ask(.images(.read(let image, let offset, let count))):
+            slice = (image, offset, count)
+            // Without tokens callers are unknown. An image that cannot be read then delays only its own readers.
+            if server.downloads.enter(id, of: callerName ?? image) { readSlice() }
+        case .ask(let request): ask(request)
+        case .inquire(let inquiry, let access):
+            let id = id
+            server.ask(for: id, { $0.decide(inquiry, by: access, from: id) }, size: \.bodyBytes) {
+                self.isBackingUp = $0 == .backUp
+                self.step(.decided($0))
+            }
+        case .piece(let bytes):
+            checksum?.add(bytes)
+            ask(.images(.piece(bytes, hash: sha256(bytes))))
+        case .verify: step(.verified(checksum?.isRight != false))
+        case .backlog(let bytes): server.tell(.backlog(id, bytes: bytes))
+        case .disconnected: disconnected()
+        case .cut: stream.close()
+        }
+    }
+
+    private func perform(_ effect: EdgeEffect) {
+        switch effect {
+        case .write(let bytes): write(bytes)
+        case .opened(let isForeign):
+            self.isForeign = isForeign
+            serve(nil)
+            updateOwner()
+            server.counters.withLock { $0.connections += 1 }
+            server.log.info("connected", ["connection": .text(name)])
+        case .text where deferredMessages != nil, .compressed where deferredMessages != nil,
+            .binary where deferredMessages != nil:
+            deferredMessages?.append(effect)
+        case .text(let text): if admitsMessage() { take(text) }
+        case .compressed(let kind, let bytes): if admitsMessage() { inflate(kind, bytes) }
+        case .binary: if admitsMessage() { send(.notJSON) }
+        case .request, .head, .refusing, .part, .bodyEnd:
+            preconditionFailure("a conversation takes requests itself")
+        case .upgradePeer(_, let leftover): handToMembers(leftover: leftover)
+        case .closed(let code):
+            server.log.info(
+                "disconnected", ["connection": .text(name), "code": .int(code.rawValue)])
+        case .refused(let status):
+            server.log.debug(
+                "request refused", ["connection": .text(name), "status": .int(status.code)])
+        case .endOutput: stream.endWriting()
+        case .disconnect:
+            // A client of HTTP may read a long answer slowly.
+            stream.closeAfterFlush(
+                patience: isForeign == nil ? server.settings.edge.bodyTimeout : .zero)
+        }
+    }
+
+    /// Writes bytes for this client. Long ones are shared with other clients that wait for the same.
+    private func write(_ bytes: [UInt8]) {
+        guard bytes.count >= RecentPayloads.minimumLength else { return stream.write(bytes) }
+        stream.write(shared: server.recentPayloads.payload(bytes))
+        stream.claimShared()
+    }
+
+    private func ask(_ request: ClientRequest) { server.tell(.request(id, request)) }
+
+    private func count() { server.counters.withLock { $0.requests += 1 } }
+
+    private var name: String { "\(id.slot).\(id.generation)" }
+
+    // MARK: Downloads
+
+    /// A smaller slice takes less memory until the client has read it, but more reads from the disk.
+    private func readSlice() {
+        guard let slice, isConnected else { return }
+        let count = server.budgets.isShort ? min(slice.count, 64 << 10) : slice.count
+        ask(.images(.read(id: slice.image, offset: slice.offset, count: count)))
+    }
+
+    private func endSlice() {
+        guard slice.take() != nil, let next = server.downloads.leave(id) else { return }
+        (server[next] as? ClientConnection)?.readSlice()
+    }
+
+    // MARK: WebSocket
+
+    /// Sends messages, if the client has an open WebSocket.
+    override func send(_ messages: inout OutgoingText, from first: Int = 0) {
+        guard conversation.standing.isOpen, !stream.isClosed else { return }
+        messages.write(from: first, deflate, to: stream)
+        didSend()
+    }
+
+    /// Sends a message to this client alone, if it has an open WebSocket.
+    private func send(text: [UInt8]) {
+        guard conversation.standing.isOpen, !stream.isClosed else { return }
+        write(OutgoingText.frame(text, deflate))
+        didSend()
+    }
+
+    private var deflate: MessageDeflate? {
+        conversation.standing.allowsCompression ? server.loop.deflate : nil
+    }
+
+    private func didSend() {
+        if stream.heldBytes >= ClientBudgets.largeOutputBytes { updateCharge() }
+        // The node hears at the end of the turn what its client has not read: that may be too late.
+        guard stream.backlog > Self.mostUnread else { return }
+        stream.flush()
+        if stream.backlog > Self.mostUnread { stream.discard() }
+    }
+
+    /// Sends what the node says to this client alone. An answer says which fields of its request were ignored.
+    private func send(_ message: ServerMessage) {
+        // The node may still speak of an upload that was answered before the WebSocket opened.
+        if case .images = message { return }
+        var text: [UInt8] = []
+        text.reserveCapacity(256)
+        ChatJSON.encode(message, in: server.cluster, into: &text)
+        if let place = ignored.firstIndex(where: { $0.add(to: &text) }) {
+            ignored.remove(at: place)
+        }
+        send(text: text)
+        if message.isHistory { stream.reportFlush() }
+    }
+
+    /// Counts a message. A client without a token gets only a few refusals, then it is disconnected.
+    private func admitsMessage() -> Bool {
+        guard isAnonymous else { return true }
+        anonymousMessages += 1
+        let limit = server.settings.edge.maximumAnonymousMessages
+        if anonymousMessages == limit + 1 { afterEarlierAnswers { [self] in close(.noAccess) } }
+        return anonymousMessages <= limit
+    }
+
+    private func inflate(_ kind: WebSocketOpcode, _ bytes: [UInt8]) {
+        // No sensible message is much longer than this. A few bytes could keep the node busy for long.
+        let limit =
+            isAnonymous
+            ? server.settings.edge.maximumAnonymousBytes
+            : min(server.settings.edge.maximumMessageBytes, max(64 << 10, 64 * bytes.count))
+        do {
+            let message = try server.loop.deflate.inflated(bytes, as: kind, limit: limit)
+            server.charge(message.count)
+            if kind == .text { take(message) } else { send(.notJSON) }
+        } catch {
+            let wasOpen = conversation.standing.isOpen
+            step(.edge(.unreadable(error)))
+            // Messages behind it in the same segment are dropped.
+            if wasOpen { disconnected() }
+        }
+    }
+
+    private func take(_ text: [UInt8]) {
+        // Behind a message that ended the conversation more may stand in the same segment.
+        guard isConnected else { return }
+        count()
+        switch ChatJSON.wholeRequest(parsing: text, with: server.reader) {
+        case .success(let read):
+            if let refusal = ChatJSON.refusal(
+                of: read.request, isForeign: isForeign == true,
+                isClosed: server.settings.access == .closed)
+            {
+                return send(refusal)
+            }
+            if let names = read.ignored {
+                // Answers that never come must not make this grow.
+                if ignored.count >= 16 { ignored.removeFirst() }
+                ignored.append(names)
+            }
+            ask(read.request)
+        case .failure(let refusal):
+            if let token = ChatJSON.token(in: server.reader) { return onToken(token) }
+            if let pong = ChatJSON.pong(to: server.reader, hasLeader: hasLeader) {
+                return send(own: pong)
+            }
+            send(refusal)
+        }
+    }
+
+    /// The client shows a token, its first one or one that lasts longer.
+    private func onToken(_ token: String) {
+        let isDeferred = server.awaitsKeys(for: token) { [weak self] in
+            guard let self, let messages = deferredMessages.take(), !stream.isClosed else { return }
+            if isConnected { authenticate(token) }
+            for message in messages { perform(message) }
+            step(.resume)
+        }
+        guard isDeferred else { return authenticate(token) }
+        (deferredMessages, deferredTokenBytes) = ([], token.utf8.count)
+    }
+
+    private func authenticate(_ token: String) {
+        let answer: [UInt8]
+        do throws(HTTPProblem) {
+            let access = try access(by: HTTPToken(text: token, isInAddress: false))
+            if let access {
+                isAuthenticated = true
+                serve(access)
+                server.tell(.access(id, access, lasts: true))
+            }
+            answer = ChatJSON.authenticated(access, at: server.loop.wallTime)
+        } catch {
+            answer = ChatJSON.notAuthenticated(error.detail)
+        }
+        send(own: answer)
+    }
+
+    private func send(_ refusal: ChatJSON.Refusal) { send(own: refusal.answer) }
+
+    /// Sends an answer that the node has no part in. It must not overtake the refusal of an earlier request.
+    private func send(own answer: [UInt8]) {
+        server.charge(answer.count)
+        afterEarlierAnswers { [self] in send(text: answer) }
+    }
+}
+
+extension ClientConnection: ConversationCodec {
+    var wantsTokens: Bool { server.settings.access != .open }
+
+    func errand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject, Access?) {
+        let (errand, subject, access) = HTTPEntrance.errand(
+            of: request, takesCalls: takesCalls, at: self)
+        remember(access, of: request)
+        if let problem = server.refusal(ofRevocation: errand, by: access) {
+            return (.refuse(problem), subject, access)
+        }
+        switch errand {
+        case .call: server.counters.withLock { $0.calls += 1 }
+        case .ask(let request):
+            count()
+            askedAt = request.waits ? nil : now
+        case .begin, .upload:
+            count()
+            checksum = (try? Checksum.read(request.fields)) ?? nil
+        case .download: count()
+        case .answer, .refuse, .inquire, .backUp: break
+        }
+        return (errand, subject, access)
+    }
+
+    func defers(_ request: HTTPRequest) -> Bool {
+        guard !server.settings.providers.isEmpty, !request.isForEverybody,
+            request.fields["authorization"].flatMap({ access(knownBy: $0) }) == nil,
+            let token = request.token
+        else { return false }
+        return server.awaitsKeys(for: token.text) { [weak self] in
+            if self?.stream.isClosed == false { self?.step(.resume) }
+        }
+    }
+
+    func refusal(ofHead head: HTTPRequest) -> HTTPProblem? {
+        guard server.settings.access == .closed else { return nil }
+        do throws(HTTPProblem) {
+            remember(try HTTPEntrance.access(forBodyOf: head, at: self), of: head)
+            return nil
+        } catch {
+            return error
+        }
+    }
+
+    private func remember(_ access: Access?, of request: HTTPRequest) {
+        serve(access)
+        if let access, known?.access != access, let field = request.fields["authorization"] {
+            known = (field, access)
+        }
+    }
+
+    func subject(ofHead head: HTTPRequest) -> HTTPSubject {
+        HTTPEntrance.subject(of: head, takesCalls: takesCalls, at: self)
+    }
+
+    var isAnonymous: Bool { !isAuthenticated && server.settings.access == .closed }
+
+    func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {
+        let context = AnswerContext(
+            request: request.message, isAlone: facts.isAlone, leader: server.view.leader,
+            live: server.view.live, index: facts.index)
+        return request.response(answer, in: context)
+    }
+
+    func response(_ problem: HTTPProblem) -> HTTPResponse { problem.response }
+    func date(in interval: Interval) -> String {
+        interval == .zero ? server.date(at: now) : ImageEdge.date(in: interval)
+    }
+    func fields(about subject: HTTPSubject) -> HTTPFields { HTTPEntrance.fields(about: subject) }
+    var backup: Backup { fetched[0] }
+    var hasLeader: Bool { server.view.leader != nil }
+    var mayListRooms: Bool {
+        server.budgets.lists.load(ordering: .relaxed) < ClientBudgets.mostLists
+    }
+}
+
+extension ClientConnection: HTTPHost {
+    var reader: JSONReader { server.reader }
+    var pages: WelcomePages { server.settings.pages }
+    func access(knownBy field: String) -> Access? {
+        guard let known, known.field == field, !known.access.isOver(at: server.loop.wallTime) else {
+            return nil
+        }
+        return known.access
+    }
+    func access(by token: HTTPToken?) throws(HTTPProblem) -> Access? {
+        try server.access(by: token, from: id)
+    }
+    func methods(at path: [String]) -> [HTTPMethod] { LiveNode.methods(at: path) }
+    func calls(in body: [UInt8]) -> RPCRequest {
+        let federation = server.settings.federation
+        return RPCRequest(RPCPlan(reading: body), to: federation.name, at: federation.address)
+    }
+}
+
+extension HTTPErrand {
+    /// The length of the body, if this is a response.
+    fileprivate var bodyBytes: Int {
+        if case .answer(let response) = self { response.body.count } else { 0 }
+    }
+}

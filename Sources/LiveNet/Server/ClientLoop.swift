@@ -1,0 +1,265 @@
+import Synchronization
+
+/// What a connection is accepted for.
+enum ClientPort {
+    case webSocket, http, xmlRPC, frames
+}
+
+/// Serves the clients of one event loop: encryption, parsing, JSON, compression, time limits and writing.
+///
+/// ## Overview
+///     sockets ◄──► ClientLoop ◄──► Mailbox ◄──► ClientLoops ◄──► LiveNode
+///
+/// It has a thread of its own, or shares the node's loop; nothing else differs. Either way it never touches the
+/// node: it writes letters.
+///
+/// ## Function
+/// A connection stays on its loop, so that what the node says to one client keeps its order.
+final class ClientLoop {
+    let loop: Loop
+    let log: Log
+    let settings: NodeSettings
+    let budgets: ClientBudgets
+    let reader = JSONReader()
+    /// Verifies clients' tokens.
+    let keys: AccessKeys
+    let keyWaiters: KeyWaiters
+    /// The node reads them for `/metrics`.
+    let counters = Mutex(Counters())
+    var view = ClusterView()
+    var downloads = DownloadQueue(limit: 4)
+    var recentPayloads = RecentPayloads()
+    /// The loop's index among all loops.
+    private let number: Int
+    private let mailbox: Mailbox
+    private var written = Letters<NodeLetter>()
+    private var received = Letters<ClientLetter>()
+    /// By `ConnectionID.slot`, divided by the number of loops.
+    private var callers: [Caller?] = []
+    private var timers = TimerHeap<Instant, ConnectionID>()
+    private let timer: Timer
+    private var timerAt = Instant.distantFuture
+    private var dateNow: (until: Instant, text: String) = (.zero, "")
+
+    /// The most connections whose time limits are looked at before the streams are flushed.
+    private static let timersOfARound = 256
+    /// After so many bytes from clients the node gets their requests, even if the turn is not over.
+    private static let batchBytes = 256 << 10
+
+    init(
+        number: Int, loop: Loop, log: Log, settings: NodeSettings, budgets: ClientBudgets,
+        mailbox: Mailbox
+    ) {
+        self.number = number
+        self.loop = loop
+        self.log = log
+        self.settings = settings
+        self.budgets = budgets
+        self.mailbox = mailbox
+        keys = AccessKeys(
+            cluster: settings.keySource == .cluster ? settings.key : nil, issuers: settings.issuers)
+        keyWaiters = KeyWaiters(loop: loop)
+        timer = Timer(loop: loop)
+        loop.onMail { [unowned self] in
+            readLetters()
+            postLetters()
+        }
+    }
+
+    // MARK: Connections
+
+    /// Begins to serve a connection that the node has accepted.
+    func accept(_ socket: Socket, as id: ConnectionID, at port: ClientPort, _ tls: TLSContext?) {
+        let stream = Stream(loop: loop, socket)
+        stream.certificate = tls
+        switch port {
+        case .webSocket: ClientConnection.accept(stream, id, .webSocket, self)
+        case .http: ClientConnection.accept(stream, id, .http, self)
+        case .xmlRPC: ClientConnection.accept(stream, id, .http, takesCalls: true, self)
+        case .frames: FrameConnection.accept(stream, id, self)
+        }
+        updatePool(for: id) { $0.open(id, amount: ClientBudgets.connectionBytes) }
+    }
+
+    subscript(id: ConnectionID) -> Caller? {
+        get {
+            let place = Int(id.slot) / settings.threads
+            guard place < callers.count, let caller = callers[place], caller.id == id else {
+                return nil
+            }
+            return caller
+        }
+        set {
+            let place = Int(id.slot) / settings.threads
+            while callers.count <= place { callers.append(nil) }
+            callers[place] = newValue
+            timers.cancel(id)
+        }
+    }
+
+    // MARK: Memory
+
+    /// Changes what a connection is charged, and closes the connections that this evicts.
+    func updatePool(for id: ConnectionID, _ change: (inout ClientPool) -> Void) {
+        guard budgets.update(id, change).hasEvictions else { return }
+        if settings.threads > 1 { onNode { $0.clients.announceEvictions() } }
+        closeEvicted()
+    }
+
+    /// Attributes a connection to a caller, in the pools of memory and of descriptors.
+    func assign(_ id: ConnectionID, to caller: String?) {
+        _ = budgets.update(id) { $0.assign(id, to: caller) }
+        written.append(.assigned(id, caller: caller))
+    }
+
+    /// Closes this loop's connections that the memory pool has evicted.
+    func closeEvicted() {
+        for eviction in budgets.takeEvictions(ofLoop: number) {
+            guard let caller = self[eviction.connection] else { continue }
+            onNode { [limit = budgets.limit] in
+                $0.note(eviction, from: ClientBudgets.name, limit: limit)
+            }
+            caller.isEvicted = true
+            caller.evict(mayLinger: true)
+        }
+    }
+
+    // MARK: To the node
+
+    /// Has the node step an event.
+    func tell(_ event: consuming NodeEvent) { written.append(.event(event)) }
+
+    /// Tells the node that an id is free.
+    func tellGone(_ id: ConnectionID) { written.append(.gone(id)) }
+
+    /// Does something on the node's thread.
+    func onNode(_ work: @escaping (LiveNode) -> Void) { written.append(.run(work)) }
+
+    /// Asks the node's thread something, and hands the answer to a connection if it is still there. `size`
+    /// says how much of the mailbox the answer takes.
+    func ask<Answer>(
+        for id: ConnectionID, _ question: @escaping (LiveNode) -> Answer,
+        size: @escaping (Answer) -> Int = { _ in 0 },
+        then take: @escaping (Answer) -> Void
+    ) {
+        onNode { node in
+            let answer = question(node)
+            node.clients.onLoop(of: id, bytes: size(answer)) { if $0[id] != nil { take(answer) } }
+        }
+    }
+
+    /// Counts bytes that letters to the node may hold.
+    func charge(_ bytes: Int) { written.bytes += bytes }
+
+    /// Keeps a turn with many busy clients from gathering all they send. Call it after a read, not during a step.
+    func didRead(_ bytes: Int) {
+        charge(bytes)
+        if written.bytes >= Self.batchBytes { loop.exchangeMail() }
+    }
+
+    private func postLetters() {
+        // On a shared loop the node is next.
+        guard mailbox.post(&written), settings.threads > 1 else { return }
+        while mailbox.awaitNode() { readLetters() }
+        loop.hasMail = true
+    }
+
+    // MARK: From the node
+
+    private func readLetters() {
+        mailbox.collect(into: &received)
+        guard !received.isEmpty else { return }
+        var news = News()
+        while let letter = received.next() {
+            switch consume letter {
+            case .deliver(let receivers, let message):
+                if receivers != news.receivers || news.text.isLong { deliver(&news) }
+                news.receivers = receivers
+                news.text.append { ChatJSON.encode(message, in: cluster, into: &$0) }
+            case .reply(let id, let message, let facts):
+                if news.receivers.count > News.mostSearched { deliver(&news) }
+                if facts.chargedBytes > 0 {
+                    updatePool(for: id) { $0.add(-facts.chargedBytes, to: id) }
+                }
+                guard let caller = self[id] else { continue }
+                if news.receivers.contains(id) {
+                    let first = news.ahead.updateValue(news.text.count, forKey: id)
+                    caller.send(&news.text, from: first ?? 0)
+                }
+                caller.take(answer: message, facts)
+            case .run(let work):
+                deliver(&news)
+                work(self)
+            }
+        }
+        deliver(&news)
+    }
+
+    /// What the same clients are to hear one after the other. It becomes one text that their streams share, so that a
+    /// busy room costs one write for each client and batch.
+    private struct News {
+        var receivers: [ConnectionID] = []
+        var text = OutgoingText()
+        /// How many of the messages those have got already that were answered in between.
+        var ahead: [ConnectionID: Int] = [:]
+
+        /// With more receivers, an answer does not look for its client among them.
+        static let mostSearched = 256
+    }
+
+    private func deliver(_ news: inout News) {
+        guard !news.receivers.isEmpty else { return }
+        for id in news.receivers { self[id]?.send(&news.text, from: news.ahead[id] ?? 0) }
+        news = News()
+    }
+
+    /// What some answers say of the cluster besides what the node decided.
+    var cluster: ChatJSON.Cluster {
+        ChatJSON.Cluster(
+            node: settings.node, available: view.live,
+            unavailable: view.members.filter { !view.live.contains($0) })
+    }
+
+    // MARK: Time
+
+    /// Calls the connection's `onTimer` at this time, and not at the one it had.
+    func schedule(_ id: ConnectionID, at time: Instant) {
+        timers.schedule(id, at: time)
+        arm()
+    }
+
+    private func arm() {
+        guard let next = timers.next, next < timerAt, !timer.isClosed else { return }
+        timerAt = next
+        timer.start(milliseconds: max(0, (next - loop.now).milliseconds) + 1) { [unowned self] in
+            onTimer()
+        }
+    }
+
+    /// What else is due comes with the next round, so that pings of thousands of clients do not keep the loop from
+    /// its sockets.
+    private func onTimer() {
+        let now = loop.now
+        timerAt = .zero
+        for _ in 0..<Self.timersOfARound {
+            guard let (id, _) = timers.popFirst(through: now) else { break }
+            self[id]?.onTimer()
+        }
+        timerAt = .distantFuture
+        arm()
+    }
+
+    /// The time as HTTP writes it (RFC 9110, 6.6.1); the text is made once a second.
+    func date(at now: Instant) -> String {
+        if now >= dateNow.until {
+            let rest = Interval.milliseconds(1_000 - loop.wallTime.milliseconds % 1_000)
+            dateNow = (now + rest, ImageEdge.date(in: .zero))
+        }
+        return dateNow.text
+    }
+
+    /// Logs what clients can bring about at will, rarely.
+    func warnRarely(_ message: String, _ fields: LogFields) {
+        onNode { $0.logRarely(.warning, message, fields) }
+    }
+}

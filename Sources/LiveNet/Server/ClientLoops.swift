@@ -1,0 +1,250 @@
+import Glibc
+
+/// The node's end of all loops that serve its clients. Used on the node's thread only.
+///
+/// A new connection goes to the loop that has the fewest. Its id names the loop: `slot` modulo the number of loops.
+final class ClientLoops {
+    private final class Link {
+        let clients: ClientLoop
+        let mailbox: Mailbox
+        var thread: pthread_t?
+        /// The address of each connection, for the log.
+        var addresses = SlotMap<String>()
+        var written = Letters<ClientLetter>()
+        /// The bytes that the loop had not taken when the node last looked.
+        var waiting = 0
+        /// The bytes of answers for each client since the mailbox is full.
+        var piled: [ConnectionID: Int] = [:]
+        /// The bytes of deliveries since the loop last emptied the mailbox.
+        var delivered = 0
+        var received = Letters<NodeLetter>()
+
+        init(_ clients: ClientLoop, _ mailbox: Mailbox) {
+            self.clients = clients
+            self.mailbox = mailbox
+        }
+
+        func write(_ letter: consuming ClientLetter, bytes: Int = 0) {
+            written.append(letter)
+            written.bytes += bytes
+        }
+
+        func post() {
+            let new = written.bytes
+            waiting = mailbox.post(&written)
+            guard waiting <= new else { return }
+            delivered = 0
+            if !piled.isEmpty { piled = [:] }
+        }
+    }
+
+    /// The memory that the clients of all loops share.
+    let budgets: ClientBudgets
+    private let admission: Admission
+    /// Who holds the descriptors for clients.
+    private var slots: ClientPool
+    /// Only callers with tokens can be told apart, so only a closed node evicts for a new connection.
+    private let evictsForNewClients: Bool
+    private let loop: Loop
+    private var links: [Link] = []
+    private var view = ClusterView()
+    /// The receivers of the last delivery, and those of them on each loop: a room's messages have the same.
+    private var lastReceivers: (all: [ConnectionID], byLoop: [[ConnectionID]]) = ([], [])
+
+    /// If so many bytes of deliveries wait for a loop, the receivers of further messages are too slow.
+    private let mostWaiting: Int
+
+    /// The name of the pool of descriptors in logs and metrics.
+    private static let slotsName = "connections"
+
+    /// Makes the loops and starts their threads. A single one shares the node's.
+    init(loop: Loop, log: Log, settings: NodeSettings, admission: Admission) {
+        self.loop = loop
+        self.admission = admission
+        budgets = ClientBudgets(settings)
+        evictsForNewClients = settings.access == .closed
+        slots = ClientPool(limit: admission.maximum(.webSocket), requiresTokens: true)
+        mostWaiting = max(settings.clientMemory / 4, 2 * Mailbox.capacity)
+        for number in 1...settings.threads {
+            let own = settings.threads == 1 ? loop : Loop()
+            let mailbox = Mailbox(node: loop, clients: own)
+            let clients = ClientLoop(
+                number: number - 1, loop: own, log: log, settings: settings, budgets: budgets,
+                mailbox: mailbox)
+            let link = Link(clients, mailbox)
+            if own !== loop { link.thread = startThread("clients-\(number)", own.run) }
+            links.append(link)
+        }
+    }
+
+    /// How many connections are open.
+    var count: Int { links.reduce(0) { $0 + $1.addresses.count } }
+
+    /// What the loops have counted.
+    var counters: [Counters] { links.map { $0.clients.counters.withLock { $0 } } }
+
+    /// How many of the descriptors for clients are in use, and by whom.
+    var connectionUsage: PoolUsage { slots.usage(Self.slotsName) }
+
+    // MARK: Connections
+
+    /// True if one more client may connect. A closed node that is full evicts another connection for it.
+    func admit(at port: ClientPort, _ node: LiveNode) -> Bool {
+        // An evicted connection keeps its descriptor until its loop has closed it.
+        guard count < admission.maximum(.http) else { return false }
+        guard slots.used >= slots.limit else { return true }
+        guard evictsForNewClients, let eviction = slots.makeRoom() else {
+            return port != .webSocket
+        }
+        node.note(eviction, from: Self.slotsName, limit: slots.limit)
+        onLoop(of: eviction.connection) { $0[eviction.connection]?.evict(mayLinger: false) }
+        return true
+    }
+
+    /// Has all loops close the connections that the memory pool has evicted.
+    func announceEvictions() {
+        for link in links { link.write(.run { $0.closeEvicted() }) }
+    }
+
+    /// Hands a new connection to a loop.
+    func accept(_ stream: Stream, at port: ClientPort, _ certificate: TLSContext?) {
+        let address = stream.peerAddress ?? "unknown"
+        guard let socket = stream.release(),
+            let number = links.indices.min(by: {
+                links[$0].addresses.count < links[$1].addresses.count
+            })
+        else { return }
+        let place = links[number].addresses.insert(address)
+        let id = ConnectionID(
+            slot: place.slot * UInt32(links.count) + UInt32(number), generation: place.generation)
+        slots.open(id, amount: 1)
+        onLoop(of: id) { $0.accept(socket, as: id, at: port, certificate) }
+    }
+
+    /// Where a client has connected from.
+    func address(of id: ConnectionID) -> String {
+        link(of: id).addresses[place(of: id)] ?? "unknown"
+    }
+
+    private func link(of id: ConnectionID) -> Link { links[Int(id.slot) % links.count] }
+
+    private func place(of id: ConnectionID) -> ConnectionID {
+        ConnectionID(slot: id.slot / UInt32(links.count), generation: id.generation)
+    }
+
+    // MARK: To the loops
+
+    /// Does something on the thread of a connection, after all that was said to it.
+    func onLoop(of id: ConnectionID, bytes: Int = 0, _ work: @escaping (ClientLoop) -> Void) {
+        link(of: id).write(.run(work), bytes: bytes)
+    }
+
+    /// Answers one client. Returns false if it has asked for far more than its loop can take: requests that the node
+    /// has read earlier are answered even while the mailbox is full.
+    func reply(_ id: ConnectionID, _ message: ServerMessage, _ facts: AnswerFacts) -> Bool {
+        let link = link(of: id)
+        let bytes = message.estimatedSize
+        var facts = facts
+        if bytes >= ClientBudgets.largeOutputBytes || link.waiting >= Mailbox.capacity {
+            let (isKept, hasEvictions) = budgets.update(id) { $0.add(bytes, to: id) }
+            if hasEvictions { announceEvictions() }
+            // The connection is being closed, and the node will hear of that.
+            guard isKept else { return true }
+            facts.chargedBytes = bytes
+        }
+        link.write(.reply(id, message, facts), bytes: bytes)
+        guard link.waiting >= Mailbox.capacity else { return true }
+        link.piled[id, default: 0] += bytes
+        return link.piled[id, default: 0] <= mostWaiting
+    }
+
+    /// Sends a message to many clients. Returns those whose loop is too far behind to take it.
+    func deliver(_ message: ServerMessage, to receivers: [ConnectionID]) -> [ConnectionID] {
+        if receivers != lastReceivers.all {
+            let byLoop = links.indices.map { number in
+                receivers.filter { Int($0.slot) % links.count == number }
+            }
+            lastReceivers = (receivers, byLoop)
+        }
+        var slow: [ConnectionID] = []
+        for (link, receivers) in zip(links, lastReceivers.byLoop) where !receivers.isEmpty {
+            let bytes = message.estimatedSize
+            link.write(.deliver(receivers, message), bytes: bytes)
+            // Answers to other clients fill the mailbox, too, but those are charged to them.
+            link.delivered += bytes
+            if min(link.waiting, link.delivered) > mostWaiting { slow += receivers }
+        }
+        return slow
+    }
+
+    /// Tells all loops how the cluster stands, if that has changed.
+    func show(_ view: ClusterView) {
+        guard view != self.view else { return }
+        self.view = view
+        for link in links { link.write(.run { $0.view = view }) }
+    }
+
+    // MARK: The exchange
+
+    /// Hands the node what the loops have written, and them what it has.
+    func exchange(with node: LiveNode) {
+        for link in links {
+            if link.waiting >= Mailbox.capacity { link.post() }
+            guard link.waiting < Mailbox.capacity else { continue }
+            // What was left last time comes first, so that the loop cannot write more and more.
+            read(link, node)
+            guard link.received.isEmpty else { continue }
+            link.mailbox.collect(into: &link.received)
+            read(link, node)
+        }
+        for link in links { link.post() }
+    }
+
+    /// Stops while the answers pile up. The loop wakes the node when it has taken them.
+    private func read(_ link: Link, _ node: LiveNode) {
+        guard !link.received.isEmpty else { return }
+        node.stepWallClock()
+        while true {
+            if link.written.bytes >= Mailbox.capacity { link.post() }
+            guard link.waiting < Mailbox.capacity, let letter = link.received.next() else { return }
+            switch consume letter {
+            case .event(let event): node.step(event)
+            case .assigned(let id, let caller): slots.assign(id, to: caller)
+            case .gone(let id):
+                link.addresses.remove(place(of: id))
+                slots.close(id)
+            case .run(let work): work(node)
+            }
+        }
+    }
+
+    /// Ends the threads and closes their connections.
+    func stop() {
+        for link in links {
+            guard let thread = link.thread else { continue }
+            link.write(.run { $0.loop.stop() })
+            link.post()
+            link.mailbox.close()
+            pthread_join(thread, nil)
+            loop.retireWaker()
+            link.clients.loop.retireWaker()
+            link.clients.loop.shutDown()
+            link.thread = nil
+        }
+    }
+}
+
+extension LiveNode {
+    /// Logs an eviction, at most once in ten seconds for each pool and caller.
+    func note(_ eviction: ClientPool.Eviction, from pool: String, limit: Int) {
+        let caller = eviction.caller ?? "no token"
+        guard let line = rareLines.admit("evicted \(pool) \(caller)", loop.now) else { return }
+        log.warning(
+            "a pool is exhausted: a client is disconnected",
+            [
+                "pool": .text(pool), "caller": .text(caller),
+                "from": .text(clients.address(of: eviction.connection)), "limit": .int(limit),
+                "disconnected": .int(line.count),
+            ])
+    }
+}

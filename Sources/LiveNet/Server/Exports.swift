@@ -1,0 +1,2 @@
+@_exported import EdgeCodecs
+@_exported import LiveCore

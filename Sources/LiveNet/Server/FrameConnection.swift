@@ -1,0 +1,200 @@
+/// A connection to the TCP port. The first bytes tell who comes: another member, whose link it is then,
+/// a client that speaks HTTP, or one that sends images in frames (`UploadFrames`).
+final class FrameConnection: Caller, StreamHandler {
+    /// What came before it was known who comes; nil once it is.
+    private var first: [UInt8]? = []
+    private let acceptedAt: Instant
+    private let frames: UploadFrames
+    private var conversation: FrameConversation
+    /// What it wants done, first in, first out.
+    private var outbox = Outbox<FrameEffect>()
+
+    /// How long the first bytes may take to come.
+    private static let patience = Interval.seconds(10)
+    /// When so many bytes wait for a client, it gets no more answers here: those of the guides' system listen at
+    /// a port of their own, and read nothing on the connection on which they send.
+    private static let answerBacklog = 64 << 10
+    /// Where clients listen for answers that do not say where.
+    private static let answerPort: UInt16 = 7100
+
+    private override init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
+        frames = UploadFrames(server.settings.clientKey)
+        acceptedAt = server.loop.now
+        conversation = FrameConversation(at: acceptedAt)
+        super.init(stream, id, server)
+    }
+
+    /// Begins to serve an accepted stream.
+    static func accept(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
+        let connection = FrameConnection(stream, id, server)
+        stream.start(connection)
+        connection.schedule()
+    }
+
+    // MARK: Events
+
+    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
+        guard var known = first else { return read(bytes) }
+        known += bytes
+        first = known
+        // A frame's length begins with a small byte, and a method of HTTP with a letter.
+        if known[0] >= UInt8(ascii: "A"), known[0] <= UInt8(ascii: "Z") {
+            return ClientConnection.accept(stream, id, .http, server, leftover: known)
+        }
+        guard known.count >= 8 else { return }
+        first = nil
+        if Array(known[4..<8]) == SecureChannel.magic {
+            handToMembers(leftover: known)
+        } else if server.settings.access == .closed, server.settings.clientKey == .none {
+            refuse("a closed cluster takes images in frames only with ENCRYPTION_KEY")
+        } else {
+            known.withUnsafeBytes { read($0) }
+        }
+    }
+
+    private func read(_ bytes: UnsafeRawBufferPointer) {
+        do throws(UploadFrameError) {
+            let messages = try frames.receive(bytes)
+            step(.received(messages, isUnfinished: frames.isUnfinished))
+        } catch {
+            refuse("\(error)")
+        }
+    }
+
+    func streamReachedEnd(_ stream: Stream) { step(.endOfStream) }
+
+    func stream(_ stream: Stream, backlog bytes: Int) {}
+
+    func stream(_ stream: Stream, closed end: StreamEnd) { unregister() }
+
+    private func refuse(_ reason: String) {
+        server.warnRarely(
+            "a client on the TCP port is refused",
+            ["from": .text(stream.peerAddress ?? "unknown"), "why": .text(reason)])
+        stream.close()
+    }
+
+    private func schedule() {
+        let due = first == nil ? conversation.deadline : acceptedAt + Self.patience
+        guard let due, !stream.isClosed else { return }
+        server.schedule(id, at: due)
+    }
+
+    override func onTimer() {
+        guard first == nil else {
+            return refuse("nothing came for \(Self.patience.milliseconds / 1_000) s")
+        }
+        step(.tick)
+    }
+
+    override func close(_ reason: CloseReason) { stream.closeAfterFlush() }
+
+    override func take(answer: ServerMessage, _ facts: AnswerFacts) { step(.answer(answer)) }
+
+    // MARK: Effects
+
+    private func step(_ event: FrameEvent) {
+        conversation.step(event, at: server.loop.now, into: &outbox)
+        for effect in outbox.effects { perform(effect) }
+        outbox.removeAll(keepingCapacityUpTo: 64)
+        if conversation.wantsBytes { stream.resumeReading() } else { stream.pauseReading() }
+        schedule()
+        updateCharge()
+    }
+
+    /// An image that is being stored is held twice: whole, and as the rest that the node has not taken.
+    override var heldBytes: Int { frames.heldBytes + 2 * conversation.heldBytes }
+
+    private func perform(_ effect: FrameEffect) {
+        switch effect {
+        case .tellLeader: tellLeader()
+        case .begin(let image): begin(image)
+        case .ask(let request): server.tell(.request(id, .images(request)))
+        case .piece(let bytes):
+            server.tell(.request(id, .images(.piece(bytes, hash: sha256(bytes)))))
+        case .finished(let image, let error): finish(image, error)
+        case .refuse(let reason): refuse(reason)
+        case .close: stream.closeAfterFlush()
+        }
+    }
+
+    private func begin(_ image: UploadedImage) {
+        if server.settings.clientKey == .none { server.onNode { $0.warnOfPlainFrames() } }
+        connected()
+        if server.settings.access != .open, server.settings.clientKey != .none {
+            serve(.forFrames)
+            server.tell(.access(id, .forFrames, lasts: false))
+        }
+        let host = (stream.peerAddress ?? "").prefix { $0 != ":" }
+        let user = image.user.isEmpty ? String(host) : image.user
+        let ending = ImageName.ending(startingWith: Array(image.bytes.prefix(12)))
+        let at = server.loop.wallTime
+        let new = NewImage(
+            length: UInt64(image.bytes.count),
+            name: "\(user)_\(at.milliseconds / 1_000).\(ending ?? "bin")",
+            metadata: "", at: at)
+        server.tell(.request(id, .service(.image(image.id, .make(new)), request: nil)))
+    }
+
+    // MARK: Answers
+
+    private func tellLeader() {
+        let coordinator = server.view.coordinator
+        say("LeaderInfo") {
+            $0.key("leader_id")
+            if let node = coordinator?.node { $0.value(Int(node.rawValue)) } else { $0.null() }
+            $0.field("term", coordinator?.epoch ?? 0)
+        }
+    }
+
+    private func finish(_ image: UploadedImage, _ error: String?) {
+        let answer = say("EncryptReply") {
+            $0.field("req_id", image.id)
+            $0.field("ok", error == nil)
+            for key in ["payload", "encrypted_image", "original_filename"] {
+                $0.key(key)
+                $0.null()
+            }
+            $0.key("error")
+            if let error { $0.value(error) } else { $0.null() }
+        }
+        call(image, answer)
+    }
+
+    @discardableResult
+    private func say(_ name: String, _ body: (inout JSONWriter) -> Void) -> [UInt8] {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key(name)
+        writer.beginObject()
+        body(&writer)
+        writer.endObject()
+        writer.endObject()
+        let frame = UploadFrames.sealed(writer.bytes, with: server.settings.clientKey)
+        if stream.backlog < Self.answerBacklog { stream.write(frame) }
+        return frame
+    }
+
+    /// These clients do not read where they send: they listen on a port of their own machine.
+    private func call(_ image: UploadedImage, _ answer: [UInt8]) {
+        guard let peer = stream.peerAddress.flatMap({ Endpoint($0) }) else { return }
+        let port = image.address.flatMap { Endpoint($0) }?.port ?? Self.answerPort
+        // On a node's own machine they come by any address of it, and listen on one.
+        let isHere = stream.ownAddress.flatMap { Endpoint($0) }?.host == peer.host
+        Self.call(
+            server.loop, isHere && !peer.isLoopback ? [peer.host, "127.0.0.1"] : [peer.host], port,
+            answer)
+    }
+
+    /// Tells the first host that listens.
+    private static func call(_ loop: Loop, _ hosts: [String], _ port: UInt16, _ answer: [UInt8]) {
+        guard let host = hosts.first else { return }
+        Connector(loop: loop, host: host, port: port, limitMilliseconds: 2_000) {
+            guard case .success(let stream) = $0 else {
+                return call(loop, Array(hosts.dropFirst()), port, answer)
+            }
+            stream.write(answer)
+            stream.closeAfterFlush()
+        }
+    }
+}

@@ -1,0 +1,360 @@
+/// What a node answers about itself: health, status, metrics.
+extension LiveNode {
+    /// The methods that a path about the node itself takes.
+    static func methods(at path: [String]) -> [HTTPMethod] {
+        routes.filter { $0.leads(to: path) }.map(\.method)
+    }
+
+    /// Says what becomes of a request that only the node can answer.
+    func decide(_ inquiry: HTTPInquiry, by access: Access?, from id: ConnectionID) -> HTTPErrand {
+        let address = clients.address(of: id)
+        switch inquiry {
+        case .copy(let request):
+            if let problem = refusal(of: request.message, by: access, from: address) {
+                return .refuse(problem)
+            }
+            return .answer(answerFromCopy(request))
+        case .status(let request, let path):
+            let found = Self.routes.first {
+                $0.leads(to: path) && $0.method.answers(request.method)
+            }
+            guard let route = found else { preconditionFailure("no route for \(path)") }
+            if !request.isForEverybody,
+                let problem = refusal(of: need(of: route), by: access, from: address)
+            {
+                return .refuse(problem)
+            }
+            return .answer(route.answer(self)(request))
+        case .backup:
+            let everything = Need(Need.everything, nil, isWrite: false)
+            if let problem = refusal(of: everything, by: access, from: address) {
+                return .refuse(problem)
+            }
+            if let why = node.notReady { return .answer(notReady(why)) }
+            noteBackup(by: access?.caller, to: address)
+            return .backUp
+        }
+    }
+
+    private func need(of route: Route) -> Need {
+        Need(Need.node, settings.node.description, isWrite: route.method == .post)
+    }
+
+    private struct Route {
+        let id: String
+        let path: [String]
+        var method = HTTPMethod.get
+        let summary: String
+        var answers = [HTTPAnswerForm(200, "done")]
+        let answer: (LiveNode) -> (HTTPRequest) -> HTTPResponse
+
+        func leads(to other: [String]) -> Bool {
+            path.last == "{file}" ? BrowserFile.at(other) != nil : path == other
+        }
+    }
+
+    nonisolated(unsafe) private static let routes: [Route] = [
+        Route(
+            id: "node.greeting", path: [], summary: "A greeting; for browsers, the console",
+            answer: LiveNode.greeting),
+        Route(
+            id: "node.health", path: ["health"], summary: "Whether the node is alive",
+            answer: LiveNode.health),
+        Route(
+            id: "node.ready", path: ["ready"], summary: "Whether the node serves",
+            answer: LiveNode.ready),
+        Route(
+            id: "cluster.get", path: ["cluster"], summary: "The node's part in it",
+            answer: LiveNode.cluster),
+        Route(
+            id: "cluster.create", path: ["cluster", "create"], method: .post,
+            summary: "Begin a new cluster with this node alone",
+            answers: [HTTPAnswerForm(200, "done"), HTTPAnswerForm(409, "there is a cluster")],
+            answer: LiveNode.create),
+        Route(
+            id: "cluster.transfer", path: ["cluster", "transfer"], method: .post,
+            summary: "For older scripts: POST /members/{node}/lead does this at any node",
+            answers: [
+                HTTPAnswerForm(202, "another member will lead"),
+                HTTPAnswerForm(409, "this node does not lead"),
+            ], answer: LiveNode.transfer),
+        Route(id: "node.metrics", path: ["metrics"], summary: "Figures", answer: LiveNode.metrics),
+        Route(
+            id: "node.openapi", path: ["openapi.yaml"], summary: "This description",
+            answers: [HTTPAnswerForm(200, "it", type: "application/yaml")],
+            answer: LiveNode.description),
+        Route(
+            id: "node.file", path: ["clients", "{file}"],
+            summary:
+                "A file of the console or of the JavaScript library, such as javascript/index.js",
+            answers: [HTTPAnswerForm(200, "it", type: "text/javascript")], answer: LiveNode.file),
+    ]
+
+    /// Routes that `Conversation` answers, because their bytes are sent or received in parts.
+    private static let transfers = [
+        OpenAPI.Call(
+            "image.get", .get, "/images/{id}", "The bytes of an image",
+            fields: ["Range": "only these bytes", "If-None-Match": "the ETag that is known"],
+            answers: [
+                HTTPAnswerForm(200, "all", fields: ["ETag"], type: "application/octet-stream"),
+                HTTPAnswerForm(
+                    206, "a part", fields: ["ETag", "Content-Range"],
+                    type: "application/octet-stream"),
+                HTTPAnswerForm(304, "it is still the one of If-None-Match", type: nil),
+                HTTPAnswerForm(404, "there is no whole image"),
+                HTTPAnswerForm(416, "the image has no such bytes", type: nil),
+            ]),
+        OpenAPI.Call(
+            "image.append", .patch, "/images/{id}", "The next bytes of an upload",
+            fields: [
+                "Upload-Offset": "where they belong",
+                "Upload-Checksum": "sha256 and the checksum in Base64",
+            ], body: .bytes("application/offset+octet-stream"),
+            answers: [
+                HTTPAnswerForm(
+                    204, "they are kept", fields: ["Upload-Offset", "Upload-Expires"], type: nil),
+                HTTPAnswerForm(404, "there is no such upload"),
+                HTTPAnswerForm(409, "the upload is elsewhere", fields: ["Upload-Offset"]),
+                HTTPAnswerForm(415, "the body has another type, or is compressed"),
+                HTTPAnswerForm(460, "the checksum is another one; nothing is kept"),
+            ]),
+        OpenAPI.Call(
+            "node.backup", .get, "/backup", "The state, for parley restore",
+            answers: [HTTPAnswerForm(200, "all of it", type: "application/octet-stream")]),
+    ]
+
+    private func description(_ request: HTTPRequest) -> HTTPResponse {
+        HTTPResponse(
+            .ok, fields: ["Content-Type": "application/yaml"],
+            body: Array(
+                OpenAPI.text(
+                    and: Self.transfers
+                        + Self.routes.map {
+                            OpenAPI.Call(
+                                $0.id, $0.method, "/" + $0.path.joined(separator: "/"), $0.summary,
+                                answers: $0.answers)
+                        }
+                ).utf8))
+    }
+
+    /// Answers a query from this node's copy of the state. `Age` says how old the copy may be.
+    private func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
+        counters.requests += 1
+        let now = loop.now
+        guard let age = look({ $0.copyAge(at: now) }),
+            let answer = look({ $0.answer(request.message, at: now) })
+        else { return HTTPProblem(.unavailable).response }
+        let context = look {
+            AnswerContext(
+                request: request.message, isAlone: false, leader: $0.raft.leader,
+                live: $0.liveMembers,
+                index: answer.indexedQuery.map($0.state.fingerprint) ?? 0)
+        }
+        var response = request.response(answer, in: context)
+        response.fields.append("Age", "\((age.milliseconds + 999) / 1_000)")
+        return response
+    }
+
+    private func file(_ request: HTTPRequest) -> HTTPResponse {
+        let path = (try? HTTPTarget(request.target))?.segments ?? []
+        return BrowserFile.at(path) ?? problem(.notFound, "No such file", "There is no such file.")
+    }
+
+    /// Returns the console to browsers, and a few facts in JSON to other clients.
+    private func greeting(_ request: HTTPRequest) -> HTTPResponse {
+        if request.fields["accept"]?.contains("text/html") == true,
+            var console = BrowserFile.at(["clients", "console", "index.html"])
+        {
+            console.fields.append("Vary", "Accept")
+            return console
+        }
+        return .json { writer in
+            writer.field("message", "Hello from Node \(settings.node)")
+            writer.field("port", Int64(settings.http?.port ?? 0))
+            writer.field("websocket", Int64(settings.webSocket?.port ?? 0))
+            // Strangers need not know where the others are.
+            guard settings.access != .closed else { return }
+            writer.field(
+                "peers",
+                strings: settings.members.filter { $0.id != settings.node }.map {
+                    "http://\($0.endpoint)"
+                })
+        }
+    }
+
+    /// 200 as long as the process can do its work once it has a leader.
+    private func health(_ request: HTTPRequest) -> HTTPResponse {
+        if node.notReady == .diskStalled {
+            return problem(.serviceUnavailable, "Not healthy", text(of: .diskStalled))
+        }
+        return .healthy(settings.node)
+    }
+
+    private func ready(_ request: HTTPRequest) -> HTTPResponse {
+        node.notReady.map(notReady) ?? .json { $0.field("status", "ready") }
+    }
+
+    private func notReady(_ why: NotReady) -> HTTPResponse {
+        problem(.serviceUnavailable, "Not ready", text(of: why))
+    }
+
+    /// What the node does, in a line for people.
+    var summary: String {
+        node.notReady.map(text(of:))
+            ?? "\(node.raft.role.name) of \(node.members.count) members, \(clients.count) clients"
+    }
+
+    private func text(of why: NotReady) -> String {
+        switch why {
+        case .draining: "This node is being stopped."
+        case .waitingForMembers(let missing):
+            "The first start waits for \(missing.map(\.description).joined(separator: ", "))."
+        case .diskStalled:
+            "The disk below \(settings.dataDirectory) does not complete writes: check the device and "
+                + "the file system."
+        case .contradicted:
+            "The leader lacks entries that are committed here: most members have lost data. Copy "
+                + "\(settings.dataDirectory) before this node is started again."
+        case .waitingForRepair(let unheard):
+            "The end of this node's log is damaged. It waits for "
+                + "\(unheard.map(\.description).joined(separator: ", ")), who may have what it lost. "
+                + "If they never come back, start this node once with --accept-loss."
+        case .notAdded:
+            "\(settings.node) is no member yet. At another node: \(settings.node.joinCommand)"
+        case .noLeader: "There is no leader: a majority of the members must reach each other."
+        case .noSession:
+            isOldCopy
+                ? "\(settings.dataDirectory) is an older copy of this node's directory, or another copy of it runs. "
+                    + "Stop this node, start it with an empty directory, and replace its old self."
+                : "This node has no session with the leader yet."
+        }
+    }
+
+    private func text(of obstacle: MemberObstacle) -> String {
+        switch obstacle {
+        case .learner(let node): "\(node) has not got the whole log yet"
+        case .majority(let leaver, let missing):
+            "\(leaver) can leave when \(missing.map(\.description).joined(separator: ", ")) answers"
+        case .images(let leaver, let count):
+            "\(leaver) can leave when the others have \(count) more of its images"
+        }
+    }
+
+    /// True if the cluster knows a later boot of this directory.
+    private var isOldCopy: Bool {
+        guard let known = node.state.sessions.nodes[settings.node] else { return false }
+        return known.incarnation == node.configuration.incarnation
+            && known.boot > node.configuration.boot
+    }
+
+    private func cluster(_ request: HTTPRequest) -> HTTPResponse {
+        .json { writer in
+            writer.field("node", "\(settings.node)")
+            writer.field("role", node.raft.role.name)
+            writer.field("term", Int64(node.raft.term.rawValue))
+            if let leader = node.raft.leader {
+                writer.field("leader", "\(leader)")
+            } else {
+                writer.key("leader")
+                writer.null()
+            }
+            if let coordinator = node.state.images.coordinator {
+                writer.field("coordinator", "\(coordinator.node)")
+            }
+            writer.field("members", strings: node.members.map(\.description))
+            writer.field(
+                "urls", strings: WelcomePages.addresses(settings.publicURLs, asking: request.host))
+            writer.field("learners", strings: node.learners.map(\.description))
+            // Leave out nodes that are no longer connected, such as a node that was started once without its disk.
+            let here = node.newcomers.filter(node.connectedMembers.contains)
+            writer.field("newcomers", strings: here.map(\.description))
+            writer.field("leavers", strings: node.leavers.map(\.description))
+            writer.field("change_waits", node.memberObstacle.map(text(of:)))
+            writer.field("missing_images", objects: node.missingImages) {
+                $0.field("node", "\($1.id)")
+                $0.field("count", Int64($1.count))
+            }
+            writer.field("connected", strings: node.connectedMembers.map(\.description))
+            writer.field("commit_index", Int64(node.raft.commitIndex.rawValue))
+            writer.field("applied_index", Int64(node.state.applied.index.rawValue))
+            writer.field("durable_index", Int64(node.raft.durableIndex.rawValue))
+            writer.field("snapshot_index", Int64(node.raft.snapshot?.point.index.rawValue ?? 0))
+            writer.field("cluster_version", Int64(node.state.clusterVersion))
+            writer.field("newest_version", Int64(node.configuration.versions.upperBound))
+            writer.field("time", loop.wallTime.milliseconds)
+            if let cluster = node.cluster {
+                writer.field("cluster_id", hex(cluster.rawValue))
+            } else {
+                writer.key("cluster_id")
+                writer.null()
+            }
+            writer.field("state_digest", hex(node.state.rollingDigest))
+            writer.field("ready", node.isReady)
+            writer.field("access", "\(settings.access)")
+        }
+    }
+
+    /// Begins a new cluster, at the request of an operator.
+    private func create(_ request: HTTPRequest) -> HTTPResponse {
+        guard node.state.founders.isEmpty, node.cluster == nil else {
+            return problem(
+                .conflict, "There is a cluster", "\(settings.node) belongs to one already.")
+        }
+        guard !node.configuration.hasImages else {
+            return problem(.conflict, "There are images", hasImages)
+        }
+        step(.found)
+        return .json { $0.field("status", "created") }
+    }
+
+    /// Makes the leader hand over its role, to the member in `?to=node2` if one is named.
+    private func transfer(_ request: HTTPRequest) -> HTTPResponse {
+        var target: NodeID?
+        if let name = (try? HTTPTarget(request.target))?["to"] {
+            let others = node.members.filter { $0 != settings.node }
+            guard let member = others.first(where: { "\($0)" == name }) else {
+                let names = others.map(\.description).joined(separator: ", ")
+                return problem(.badRequest, "No such member", "The other members are: \(names).")
+            }
+            target = member
+        }
+        guard node.raft.role == .leader else {
+            return problem(
+                .conflict, "Not the leader",
+                node.raft.leader.map { "\($0) leads: ask it." } ?? "No leader is known here.")
+        }
+        step(.transfer(target))
+        var response = HTTPResponse.json {
+            $0.field("status", "handing over")
+            $0.field("to", target.map { "\($0)" } ?? "the member whose log reaches furthest")
+        }
+        response.status = .accepted
+        return response
+    }
+
+    // MARK: Forms
+
+    private func problem(_ status: HTTPStatus, _ title: String, _ detail: String) -> HTTPResponse {
+        HTTPProblem(status, title, detail).response
+    }
+
+    private func hex(_ value: UInt64) -> String {
+        let digits = String(value, radix: 16)
+        return String(repeating: "0", count: 16 - digits.count) + digits
+    }
+}
+
+extension Role {
+    /// The name in status reports.
+    var name: String { self == .preCandidate ? "pre-candidate" : "\(self)" }
+}
+
+extension JSONWriter {
+    /// Writes a key and an array of strings.
+    fileprivate mutating func field(_ key: StaticString, strings: [String]) {
+        self.key(key)
+        beginArray()
+        for string in strings { value(string) }
+        endArray()
+    }
+}

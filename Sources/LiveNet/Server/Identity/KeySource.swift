@@ -1,0 +1,144 @@
+import CCurl
+
+/// Where the public keys of an identity provider are loaded from.
+enum KeySource: Equatable, Sendable {
+    /// A PEM or JWKS file.
+    case file(String)
+    /// A JWKS URL, with the files of the authorities to trust and of a token to send.
+    case url(String, authorities: String? = nil, token: String? = nil)
+
+    /// How long one request to a provider may take.
+    static let timeout = Interval.seconds(5)
+
+    /// Reads a path or a URL. Relative paths are relative to `directory`.
+    init(_ text: String, directory: String = "") throws(SettingError) {
+        guard let separator = text.firstRange(of: "://") else {
+            self = .file(Self.path(text, in: directory))
+            return
+        }
+        let scheme = text[..<separator.lowerBound].lowercased()
+        let authority = text[separator.upperBound...].prefix { !"/?#".contains($0) }
+        // The URL is logged, so it must not hold a password.
+        guard !authority.isEmpty, !authority.contains("@"),
+            text.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
+        else { throw SettingError("expected a URL such as https://id.example.org/keys") }
+        guard scheme == "https" || scheme == "http" && Self.isLoopback(authority) else {
+            throw SettingError(
+                "a JWKS URL must begin with https://, unless it is on this machine: "
+                    + "anyone who can replace the keys can sign tokens")
+        }
+        self = .url(text)
+    }
+
+    /// A path that a settings file in `directory` names.
+    static func path(_ text: String, in directory: String) -> String {
+        let path = WrittenValue.path(text)
+        return path.hasPrefix("/") ? path : directory + path
+    }
+
+    private static func isLoopback(_ authority: Substring) -> Bool {
+        let host = (Endpoint(authority) ?? Endpoint(authority + ":80"))?.host ?? ""
+        let numbers = host.split(separator: ".").map { UInt8($0) }
+        return host == "localhost" || host == "::1"
+            || numbers.count == 4 && numbers[0] == 127 && !numbers.contains(nil)
+    }
+
+    /// The path or the URL.
+    var location: String {
+        switch self {
+        case .file(let text), .url(let text, _, _): text
+        }
+    }
+
+    var isFile: Bool { if case .file = self { true } else { false } }
+
+    /// Reads the file or requests the URL. It blocks, so it must not run on an event loop.
+    func load(isCancelled: @escaping () -> Bool = { false }) throws(SettingError) -> [UInt8] {
+        switch self {
+        case .file(let path): try readBytes(path)
+        case .url(let url, let authorities, let token):
+            try Self.download(url, authorities, token, Download(isCancelled))
+        }
+    }
+
+    // MARK: HTTP
+
+    private final class Download {
+        static let maximumBytes = 1 << 20
+        let isCancelled: () -> Bool
+        var body: [UInt8] = []
+
+        init(_ isCancelled: @escaping () -> Bool) { self.isCancelled = isCancelled }
+
+        static func of(_ context: UnsafeMutableRawPointer?) -> Download {
+            Unmanaged<Download>.fromOpaque(context!).takeUnretainedValue()
+        }
+    }
+
+    private static let isCurlReady = curl_global_init(Int(CURL_GLOBAL_SSL)) == CURLE_OK
+
+    /// Redirects are not followed. The token and the authorities are read each time, because mounted secrets rotate.
+    private static func download(
+        _ url: String, _ authorities: String?, _ token: String?, _ download: Download
+    ) throws(SettingError) -> [UInt8] {
+        guard isCurlReady, let curl = curl_easy_init() else {
+            throw SettingError("cannot be requested: libcurl does not start")
+        }
+        defer { curl_easy_cleanup(curl) }
+        parley_curl_set_string(curl, CURLOPT_URL, url)
+        parley_curl_set_string(curl, CURLOPT_USERAGENT, "parley")
+        parley_curl_set_string(curl, CURLOPT_ACCEPT_ENCODING, "")
+        parley_curl_set_number(curl, CURLOPT_NOSIGNAL, 1)
+        parley_curl_set_number(curl, CURLOPT_TIMEOUT_MS, Int(timeout.milliseconds))
+        // Unencrypted requests must stay on this machine.
+        if !url.lowercased().hasPrefix("https:") { parley_curl_set_string(curl, CURLOPT_PROXY, "") }
+        if let authorities {
+            let pem = try readAuthorities(authorities)
+            guard parley_curl_trust_only(curl, pem, pem.count) == CURLE_OK else {
+                throw SettingError("cannot be requested: this libcurl does not support ca_file")
+            }
+        }
+        if let token { _ = parley_curl_set_bearer(curl, try readToken(token)) }
+
+        var message = [CChar](repeating: 0, count: Int(CURL_ERROR_SIZE))
+        var status = 0
+        let code = parley_curl_perform(
+            curl, Unmanaged.passUnretained(download).toOpaque(),
+            { bytes, _, count, context in
+                let download = Download.of(context)
+                download.body += UnsafeRawBufferPointer(start: bytes, count: count)
+                return download.body.count <= Download.maximumBytes ? count : 0
+            }, { context, _, _, _, _ in Download.of(context).isCancelled() ? 1 : 0 }, &message,
+            &status)
+        guard download.body.count <= Download.maximumBytes else {
+            throw SettingError("is longer than 1 MB")
+        }
+        guard code == CURLE_OK else {
+            let detail = message.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
+            throw SettingError("cannot be requested: \(String(decoding: detail, as: UTF8.self))")
+        }
+        guard status == 200 else {
+            let hint = (300..<400).contains(status) ? ": use the URL that it redirects to" : ""
+            throw SettingError("answers with status \(status)\(hint)")
+        }
+        return download.body
+    }
+
+    /// The certificates in a CA file, in the form that OpenSSL reads.
+    static func readAuthorities(_ path: String) throws(SettingError) -> [UInt8] {
+        do throws(SettingError) {
+            let pem = PastedText.pem(try readBytes(path))
+            guard String(decoding: pem, as: UTF8.self).contains("CERTIFICATE-----") else {
+                throw SettingError("holds no certificate in PEM")
+            }
+            return pem
+        } catch { throw SettingError("has the ca_file \(path), which \(error)") }
+    }
+
+    /// The token in a file.
+    static func readToken(_ path: String) throws(SettingError) -> String {
+        do { return try PastedText.token(try readText(path)) } catch {
+            throw SettingError("has the token_file \(path), which \(error)")
+        }
+    }
+}

@@ -1,0 +1,346 @@
+import Glibc
+
+/// Stores the files of images in one directory. Its own thread reads, writes and hashes.
+///
+/// ```
+/// .3f2a.image         what the node writes and reads
+/// 3f2a_cat.png        the same file again, for people, once it is whole
+/// ```
+///
+/// So the node knows its own files, and never touches others in the same directory.
+///
+/// Steps are performed in order, and writes that follow each other share one sync. The log has its own
+/// thread and files.
+final class ImageStore: @unchecked Sendable {
+    // `steps`, `results`, `failure` and `isStopping` are guarded by the monitor; the thread owns the rest.
+
+    private let path: String
+    private let monitor = Monitor()
+    private var thread = pthread_t()
+    private var steps: [(UInt64, ImageFileStep)] = []
+    private var results: [(UInt64, ImageFileResult)] = []
+    /// The bytes of images in `results`; guarded like them.
+    private var resultBytes = 0
+    /// With so many, the thread waits for the loop: a disk may be faster than clients are served.
+    private static let maximumResultBytes = 8 << 20
+    /// The error number of a failed write, until the loop's thread has reported it.
+    private var failure: Int32?
+    private var isStopping = false
+    private let loop: Loop
+    private var waker: Waker!
+    /// The images that have files. The value is the name of the second link, which people see, if there is one.
+    private var names: [String: String?] = [:]
+    /// The file that was used last.
+    private var open: (id: String, descriptor: Int32)?
+    /// Writes to that file that are not synced yet.
+    private var unsynced: [UInt64] = []
+    private let directory: Int32
+    /// Images leave this many bytes of the disk free, or a twentieth of the disk if that is less.
+    private static let reserve: UInt64 = 1 << 30
+
+    /// Opens the directory, making it if need be; the closures are called on the loop's thread.
+    init(
+        loop: Loop, path: String, onFailure: @escaping (String) -> Void,
+        onResult: @escaping (UInt64, ImageFileResult) -> Void
+    ) throws(StartError) {
+        // Errors are ignored: opening the directory reports them.
+        try? FileExecutor.makeDirectories(path)
+        directory = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard directory >= 0, access(path, R_OK | W_OK | X_OK) == 0 else {
+            let reason = String(cString: strerror(errno))
+            if directory >= 0 { Glibc.close(directory) }
+            throw StartError(
+                "the directory of images \(path) cannot be used: \(reason) (SHARED_DIR)")
+        }
+        self.path = path
+        self.loop = loop
+        waker = loop.addWaker { [unowned self] in
+            var done: [(UInt64, ImageFileResult)] = []
+            var failure: Int32?
+            monitor.locked {
+                swap(&done, &results)
+                swap(&failure, &self.failure)
+                if exchange(&resultBytes, with: 0) >= Self.maximumResultBytes { monitor.signal() }
+            }
+            if let failure { onFailure(String(cString: strerror(failure))) }
+            for (number, result) in done { onResult(number, result) }
+        }
+        thread = startThread("images") { self.run() }
+    }
+
+    /// Queues a step for the thread.
+    func perform(_ number: UInt64, _ step: ImageFileStep) {
+        monitor.locked { steps.append((number, step)) }
+        monitor.signal()
+    }
+
+    /// Lets the thread finish and waits for its end.
+    func stop() {
+        monitor.locked { isStopping = true }
+        monitor.signal()
+        pthread_join(thread, nil)
+        loop.retireWaker()
+    }
+
+    // MARK: On the thread
+
+    private func run() {
+        findFiles()
+        while let steps = next() {
+            for (number, step) in steps {
+                if case .write(let id, let offset, let bytes) = step {
+                    if hasRoom, let file = file(of: id, creates: true),
+                        write(bytes, to: file, at: offset)
+                    {
+                        unsynced.append(number)
+                    } else {
+                        noteFailure()
+                        // Results must be reported in the order of the steps.
+                        sync()
+                        report([number], .failed)
+                    }
+                } else {
+                    sync()
+                    report([number], perform(step))
+                }
+            }
+            sync()
+        }
+        closeFile()
+        close(directory)
+    }
+
+    /// All steps that wait; `nil` at the end.
+    private func next() -> [(UInt64, ImageFileStep)]? {
+        monitor.locked {
+            while steps.isEmpty {
+                if isStopping { return nil }
+                monitor.wait()
+            }
+            return exchange(&steps, with: [])
+        }
+    }
+
+    /// Images must leave space for the log, which may be on the same disk. A node that cannot write its
+    /// log stops, and the other members, with the same images, would stop soon after it.
+    private var hasRoom: Bool {
+        var disk = statvfs()
+        guard fstatvfs(directory, &disk) == 0 else { return true }
+        let reserve = min(Self.reserve, UInt64(disk.f_blocks) * UInt64(disk.f_frsize) / 20)
+        guard UInt64(disk.f_bavail) * UInt64(disk.f_frsize) < reserve else { return true }
+        errno = ENOSPC
+        return false
+    }
+
+    private func report(_ numbers: [UInt64], _ result: ImageFileResult) {
+        monitor.locked {
+            results += numbers.map { ($0, result) }
+            if case .bytes(let bytes, _) = result { resultBytes += bytes.count }
+        }
+        waker.wake()
+        monitor.locked {
+            while resultBytes >= Self.maximumResultBytes, !isStopping { monitor.wait() }
+        }
+    }
+
+    private func sync() {
+        guard !unsynced.isEmpty, let open else { return }
+        let isDone = fdatasync(open.descriptor) == 0
+        if !isDone { noteFailure() }
+        report(unsynced, isDone ? .done : .failed)
+        unsynced = []
+    }
+
+    private func noteFailure() {
+        let code = errno
+        monitor.locked { failure = code }
+    }
+
+    private func perform(_ step: ImageFileStep) -> ImageFileResult {
+        switch step {
+        case .write: preconditionFailure("writes are synced together, in run()")
+        case .read(let id, let offset, let count):
+            guard let file = file(of: id, creates: false),
+                let bytes = read(Int(count), from: file, at: offset)
+            else { return .failed }
+            return .bytes(bytes, hash: sha256(bytes))
+        case .keep(let id, let name): return keep(id, name) ? .done : .failed
+        case .remove(let id):
+            if open?.id == id { closeFile() }
+            if let shown = names.removeValue(forKey: id) {
+                if let shown { unlink("\(path)/\(shown)") }
+                unlink(file(of: id))
+            }
+            return .done
+        case .list:
+            let unnamed = names.filter { $0.value == nil }
+            return .names(names.keys.sorted(), unnamed: unnamed.keys.sorted())
+        }
+    }
+
+    private func closeFile() {
+        sync()
+        if let open { close(open.descriptor) }
+        open = nil
+    }
+
+    private func file(of id: String) -> String { "\(path)/\(ImageName.own(of: id))" }
+
+    private func file(of id: String, creates: Bool) -> Int32? {
+        if let open, open.id == id { return open.descriptor }
+        closeFile()
+        let file = Glibc.open(
+            file(of: id), O_RDWR | O_CLOEXEC | (creates ? O_CREAT : 0), 0o640)
+        guard file >= 0 else { return nil }
+        open = (id, file)
+        guard names[id] == nil else { return file }
+        guard fsync(directory) == 0 else {
+            closeFile()
+            return nil
+        }
+        names[id] = .some(nil)
+        return file
+    }
+
+    private func write(_ bytes: [UInt8], to file: Int32, at offset: UInt64) -> Bool {
+        bytes.withUnsafeBytes { bytes in
+            complete(bytes.count) {
+                pwrite(file, bytes.baseAddress! + $0, bytes.count - $0, off_t(offset) + off_t($0))
+            }
+        }
+    }
+
+    private func read(_ count: Int, from file: Int32, at offset: UInt64) -> [UInt8]? {
+        var isWhole = false
+        let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
+            isWhole = complete(count) {
+                pread(file, buffer.baseAddress! + $0, count - $0, off_t(offset) + off_t($0))
+            }
+            filled = isWhole ? count : 0
+        }
+        return isWhole ? bytes : nil
+    }
+
+    /// Links a complete image under a name for people, with the extension that fits its content. On a
+    /// file system without hard links the image has no such name.
+    private func keep(_ id: String, _ name: String) -> Bool {
+        guard let file = file(of: id, creates: false) else { return false }
+        // The periodic check comes here for every image.
+        if let known = names[id] ?? nil, isSame(file, "\(path)/\(known)") { return true }
+        let size = lseek(file, 0, SEEK_END)
+        guard size >= 0 else { return false }
+        let start = read(min(12, Int(size)), from: file, at: 0) ?? []
+        let new = ImageName.file(of: id, name, startingWith: start)
+        let (own, shown) = (self.file(of: id), "\(path)/\(new)")
+        if link(own, shown) != 0, !isSame(file, shown) {
+            // Copying a directory may have turned the two links into two files.
+            let part = "\(own).part"
+            guard isAsLong(file, shown), link(own, part) == 0, rename(part, shown) == 0 else {
+                return false
+            }
+        }
+        names[id] = new
+        return fsync(directory) == 0
+    }
+
+    private func isAsLong(_ file: Int32, _ path: String) -> Bool {
+        var (own, other) = (stat(), stat())
+        return fstat(file, &own) == 0 && lstat(path, &other) == 0
+            && other.st_mode & S_IFMT == S_IFREG && own.st_size == other.st_size
+    }
+
+    /// True if both are one file: another node that shares the directory may have made the link.
+    private func isSame(_ file: Int32, _ path: String) -> Bool {
+        var (own, other) = (stat(), stat())
+        return fstat(file, &own) == 0 && stat(path, &other) == 0 && own.st_ino == other.st_ino
+            && own.st_dev == other.st_dev
+    }
+
+    /// True if a node has written images there.
+    static func hasImages(in path: String) -> Bool {
+        files(in: path).contains { ImageName.id(of: $0.name) != nil }
+    }
+
+    /// The names in a directory, each with its inode number.
+    private static func files(in path: String) -> [(number: UInt, name: String)] {
+        guard let stream = opendir(path) else { return [] }
+        defer { closedir(stream) }
+        var files: [(UInt, String)] = []
+        while let entry = readdir(stream) {
+            let name = withUnsafePointer(to: &entry.pointee.d_name) {
+                $0.withMemoryRebound(to: CChar.self, capacity: 256) { String(cString: $0) }
+            }
+            files.append((UInt(entry.pointee.d_ino), name))
+        }
+        return files
+    }
+
+    /// Finds the node's own files and their links for people.
+    private func findFiles() {
+        var own: [UInt: String] = [:]
+        var others: [(UInt, String)] = []
+        for (file, name) in Self.files(in: path) {
+            if let id = ImageName.id(of: name) {
+                own[file] = id
+                names[id] = .some(nil)
+            } else {
+                others.append((file, name))
+            }
+        }
+        // The name must match as well: on some file systems all files have the same inode number.
+        for (file, name) in others {
+            if let id = own[file], name.hasPrefix("\(id)_") { names[id] = name }
+        }
+    }
+}
+
+/// The names of an image's files.
+public enum ImageName {
+    /// The name that nodes use to write and read it.
+    public static func own(of id: String) -> String { ".\(id).image" }
+
+    /// The id of the image in such a name; nil for any other file.
+    static func id(of name: String) -> String? {
+        name.hasPrefix(".") && name.hasSuffix(".image") && name.utf8.count > 7
+            ? String(name.dropFirst().dropLast(6)) : nil
+    }
+
+    /// The name that people see, such as `3f2a_cat.png`. `start` is the beginning of the content.
+    static func file(of id: String, _ name: String, startingWith start: [UInt8]) -> String {
+        "\(id)_\(safe(name, startingWith: Array(start.prefix(12))))"
+    }
+
+    private static let endings: [(start: [UInt8], ending: String)] = [
+        ([0x89, 0x50, 0x4E, 0x47], "png"), ([0xFF, 0xD8, 0xFF], "jpg"),
+        (Array("GIF8".utf8), "gif"), (Array("BM".utf8), "bmp"),
+    ]
+
+    /// The file extension for an image that begins with these bytes; nil if the format is unknown.
+    static func ending(startingWith start: [UInt8]) -> String? {
+        if start.starts(with: Array("RIFF".utf8)), start.suffix(4) == Array("WEBP".utf8)[...] {
+            return "webp"
+        }
+        return endings.first { start.starts(with: $0.start) }?.ending
+    }
+
+    /// The name without characters that are special to a shell or a file system. Its extension fits the
+    /// content, if the format is known.
+    static func safe(_ name: String, startingWith start: [UInt8]) -> String {
+        let plain = name.utf8.suffix(100).map { byte -> UInt8 in
+            switch byte {
+            case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E: byte
+            default: 0x5F
+            }
+        }
+        var stem = String(decoding: plain, as: UTF8.self)
+        while stem.hasPrefix(".") || stem.hasPrefix("-") { stem.removeFirst() }
+        let ending = ending(startingWith: start)
+        let parts = stem.split(separator: ".", omittingEmptySubsequences: false)
+        let own = parts.count > 1 ? parts.last.map { $0.lowercased() } : nil
+        if let own, ending == nil || own == ending || own == "jpeg" && ending == "jpg" {
+            return stem
+        }
+        let base = parts.count > 1 ? parts.dropLast().joined(separator: ".") : stem
+        return "\(base.isEmpty ? "image" : base).\(ending ?? "bin")"
+    }
+}

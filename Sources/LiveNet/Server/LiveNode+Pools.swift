@@ -1,0 +1,58 @@
+/// Tells the operator which shared resource is nearly exhausted, and by whom.
+extension LiveNode {
+    private static let poolCheckInterval = Interval.seconds(5)
+    private static let poolWarningInterval = Interval.seconds(60)
+
+    private var pools: [PoolUsage] {
+        look { $0.pools + $0.servicePools } + [clients.budgets.usage, clients.connectionUsage]
+    }
+
+    /// Logs each pool that is nearly exhausted, once a minute.
+    func checkPools(_ now: Instant) {
+        guard now >= poolsCheckedAt + Self.poolCheckInterval else { return }
+        poolsCheckedAt = now
+        for pool in pools where pool.isNearlyExhausted {
+            if let last = poolWarnings[pool.name], now - last < Self.poolWarningInterval {
+                continue
+            }
+            poolWarnings[pool.name] = now
+            log.warning(
+                "pool nearly exhausted",
+                [
+                    "pool": .text(pool.name), "caller": .text(pool.caller ?? "unknown"),
+                    "used": .int(pool.used), "limit": .int(pool.limit),
+                ])
+        }
+    }
+
+    /// Writes the field `pools` of `/metrics`.
+    func writePools(to writer: inout JSONWriter) {
+        writer.field("pools", objects: pools) { writer, pool in
+            writer.field("name", pool.name)
+            writer.field("used", pool.used)
+            writer.field("limit", pool.limit)
+            writer.field("nearly_exhausted", pool.isNearlyExhausted)
+            writer.field("caller", pool.caller)
+        }
+    }
+
+    /// The same in the format of Prometheus.
+    var poolMetrics: String {
+        let pools = pools
+        func gauge(_ name: String, _ help: String, _ sample: (PoolUsage) -> (String, Int)) -> String
+        {
+            var text = "# HELP parley_pool_\(name) \(help)\n# TYPE parley_pool_\(name) gauge\n"
+            for pool in pools {
+                let (labels, value) = sample(pool)
+                text += "parley_pool_\(name){pool=\"\(pool.name)\"\(labels)} \(value)\n"
+            }
+            return text
+        }
+        return gauge("used", "How much of a shared resource is in use.") { ("", $0.used) }
+            + gauge("limit", "How much there is; 0 for no limit.") { ("", $0.limit) }
+            + gauge("nearly_exhausted", "1 from 85 % on, with the caller who holds the most.") {
+                let caller = QueueMetrics.label($0.caller ?? "unknown")
+                return $0.isNearlyExhausted ? (",caller=\"\(caller)\"", 1) : ("", 0)
+            }
+    }
+}

@@ -1,0 +1,239 @@
+import Glibc
+
+/// What `/metrics` shows: JSON, or the Prometheus text format for clients that accept plain text.
+extension LiveNode {
+    func metrics(_ request: HTTPRequest) -> HTTPResponse {
+        let accepts = request.fields["accept"] ?? ""
+        let isForPrometheus = accepts.contains("text/plain") || accepts.contains("openmetrics")
+        guard isForPrometheus, !accepts.contains("application/json") else { return .json(write) }
+        return HTTPResponse(
+            .ok, fields: ["Content-Type": "text/plain; version=0.0.4; charset=utf-8"],
+            body: Array(prometheusText.utf8))
+    }
+
+    private struct Figure {
+        let name: String
+        let value: UInt64
+        let help: String
+
+        init(_ name: String, _ value: some BinaryInteger, _ help: String) {
+            self.name = name
+            self.value = UInt64(value)
+            self.help = help
+        }
+    }
+
+    /// The counters of the node and of all loops together.
+    private var total: Counters { clients.counters.reduce(into: counters) { $0.add($1) } }
+
+    private var figures: [Figure] {
+        let counters = total
+        return [
+            Figure("steps_total", counters.steps, "Events that the node has handled."),
+            Figure("connections_total", counters.connections, "WebSocket connections opened."),
+            Figure(
+                "connections_refused_total", counters.connectionsRefused,
+                "Connections closed at once, for want of descriptors."),
+            Figure("connections", clients.count, "Open connections of clients."),
+            Figure("client_requests_total", counters.requests, "Requests of clients."),
+            Figure("rpc_requests_total", counters.calls, "Requests over XML-RPC."),
+            Figure(
+                "unauthenticated_total", counters.unauthenticated,
+                "Requests refused for lack of a valid token."),
+            Figure("deliveries_total", counters.deliveries, "Chat messages handed to clients."),
+            Figure("pending_requests", node.pendingCount, "Requests without an answer yet."),
+            Figure("log_syncs_total", storage.syncs, "Times the disk was told to sync."),
+            Figure("log_batches_total", storage.batches, "Batches of the log that are durable."),
+            Figure("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
+            Figure("log_memory_bytes", node.raft.log.byteCount, "Entries held in memory."),
+            Figure("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
+            Figure(
+                "state_limit_bytes", settings.limits.stateBytes,
+                "How large it may become; then writes are refused."),
+            Figure("ready", node.isReady ? 1 : 0, "1 while the node serves."),
+            Figure("raft_term", node.raft.term.rawValue, "The term of consensus."),
+            Figure("raft_is_leader", node.raft.role == .leader ? 1 : 0, "1 on the leader."),
+            Figure(
+                "raft_commit_index", node.raft.commitIndex.rawValue, "The last entry committed."),
+            Figure(
+                "raft_applied_index", node.state.applied.index.rawValue, "The last entry applied."),
+            Figure(
+                "raft_elections_total", counters[.campaigned],
+                "Elections that this node has begun."),
+            Figure(
+                "cache_hits_total", counters[.readAlone],
+                "Reads that were answered without asking another node."),
+            Figure(
+                "cache_misses_total", counters[.readAsked],
+                "Reads for which the leader had to be asked."),
+            Figure(
+                "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
+                "The dead letters of all queues."),
+            Figure("memory_bytes", Self.residentBytes, "Memory of the process."),
+        ] + redisFigures + olderFigures
+    }
+
+    /// Older names of the same metrics, for existing dashboards.
+    private var olderFigures: [Figure] {
+        [
+            Figure(
+                "log_bytes_written_total", storage.bytesWritten, "See log_written_bytes_total."),
+            Figure("log_bytes_in_memory", node.raft.log.byteCount, "See log_memory_bytes."),
+            Figure(
+                "log_last_batch_microseconds", storage.lastBatch.nanoseconds / 1_000,
+                "See log_sync_seconds."),
+        ]
+    }
+
+    private var redisFigures: [Figure] {
+        guard let redis else { return [] }
+        let copy = redis.copy
+        let age = loop.now - (copy.completeAt ?? redis.begunAt)
+        return [
+            Figure("redis_connected", copy.isConnected ? 1 : 0, "1 while Redis is there."),
+            Figure(
+                "redis_copy_age_seconds", age.milliseconds / 1_000,
+                "How far the copy of the queues in Redis may be behind."),
+        ]
+    }
+
+    private func write(_ writer: inout JSONWriter) {
+        writer.field("node", "\(settings.node)")
+        // Older names and forms, for existing dashboards.
+        writer.field("cache_hits", counters[.readAlone])
+        writer.field("cache_misses", counters[.readAsked])
+        let cache = node.state.services.sizes.first { $0.name == Cache.name }
+        writer.key("cache_stats")
+        writer.beginObject()
+        writer.field("size", cache?.count ?? 0)
+        writer.field("maxsize", settings.limits.stateBytes / Self.meanSize(of: cache))
+        writer.key("states")
+        writer.beginObject()
+        writer.field("S", cache?.count ?? 0)
+        writer.endObject()
+        writer.endObject()
+        for figure in figures {
+            writer.key(figure.name)
+            writer.value(figure.value)
+        }
+        for service in node.state.services.sizes {
+            writer.key(service.name + "_count")
+            writer.value(service.count)
+            writer.key(service.name + "_bytes")
+            writer.value(service.bytes)
+        }
+        writePools(to: &writer)
+        for (name, histogram, _) in histograms {
+            writer.key(name)
+            writer.beginObject()
+            writer.field("count", histogram.count)
+            writer.key("sum")
+            writer.raw(Array("\(histogram.sum)".utf8))
+            writer.endObject()
+        }
+    }
+
+    /// The mean size of a cached value in bytes; an estimate if the cache is empty.
+    private static func meanSize(of cache: ServiceSize?) -> Int {
+        guard let cache, cache.count > 0 else { return 200 }
+        return max(1, cache.bytes / cache.count)
+    }
+
+    private var histograms: [(name: String, Histogram, help: String)] {
+        let counters = total
+        return [
+            ("log_sync_seconds", counters.syncs, "How long the disk took for a batch of the log."),
+            (
+                "log_append_seconds", counters.appends,
+                "From a write to the log until it is durable."
+            ),
+            ("request_seconds", counters.answers, "From a request over HTTP to its answer."),
+            ("loop_lag_seconds", counters.lags, "How late the event loop came to what was due."),
+        ]
+    }
+
+    private var prometheusText: String {
+        var text = ""
+        func begin(_ name: String, _ kind: String, _ help: String) {
+            text += "# HELP parley_\(name) \(help)\n# TYPE parley_\(name) \(kind)\n"
+        }
+        for figure in figures {
+            begin(figure.name, figure.name.hasSuffix("_total") ? "counter" : "gauge", figure.help)
+            text += "parley_\(figure.name) \(figure.value)\n"
+        }
+        begin("service_items", "gauge", "Rooms, locks, queues and so on, by service.")
+        for service in node.state.services.sizes {
+            text += "parley_service_items{service=\"\(service.name)\"} \(service.count)\n"
+        }
+        begin("service_bytes", "gauge", "An estimate of each service's part of the state.")
+        for service in node.state.services.sizes {
+            text += "parley_service_bytes{service=\"\(service.name)\"} \(service.bytes)\n"
+        }
+        text += poolMetrics
+        let now = loop.now
+        text += QueueMetrics.text { first in
+            look { $0.answer(.queues(.list, first), at: now) }?.answer(of: Queues.self)
+        }
+        for (name, histogram, help) in histograms {
+            begin(name, "histogram", help)
+            text += histogram.text("parley_\(name)")
+        }
+        begin("rare_paths_total", "counter", "How often each rare path of the machines was taken.")
+        let counters = total
+        for mark in Mark.allCases {
+            text += "parley_rare_paths_total{path=\"\(mark)\"} \(counters[mark])\n"
+        }
+        return text
+    }
+
+    /// The second number of `statm` is the resident memory in pages.
+    private static var residentBytes: Int {
+        guard let file = fopen("/proc/self/statm", "r") else { return 0 }
+        defer { fclose(file) }
+        var line = [CChar](repeating: 0, count: 128)
+        guard fgets(&line, 128, file) != nil else { return 0 }
+        let fields = String(decoding: line.prefix { $0 != 0 }.map(UInt8.init), as: UTF8.self)
+            .split(separator: " ")
+        return (fields.count > 1 ? Int(fields[1]) ?? 0 : 0) * sysconf(Int32(_SC_PAGESIZE))
+    }
+}
+
+/// A histogram of durations.
+struct Histogram {
+    /// The upper bounds of the buckets, in microseconds.
+    private static let bounds: [Int64] = [
+        100, 250, 500, 1_000, 2_500, 5_000, 10_000, 25_000, 50_000, 100_000, 250_000, 1_000_000,
+        5_000_000,
+    ]
+    private var buckets = [UInt64](repeating: 0, count: bounds.count)
+    private(set) var count: UInt64 = 0
+    /// In seconds.
+    private(set) var sum = 0.0
+
+    mutating func add(_ time: Interval) {
+        count += 1
+        sum += Double(time.nanoseconds) / 1e9
+        for place in buckets.indices where time <= .microseconds(Self.bounds[place]) {
+            buckets[place] += 1
+            return
+        }
+    }
+
+    mutating func add(_ other: Histogram) {
+        count += other.count
+        sum += other.sum
+        for place in buckets.indices { buckets[place] += other.buckets[place] }
+    }
+
+    /// The lines of the Prometheus format.
+    func text(_ name: String) -> String {
+        var text = ""
+        var below: UInt64 = 0
+        for (place, bound) in Self.bounds.enumerated() {
+            below += buckets[place]
+            text += "\(name)_bucket{le=\"\(Double(bound) / 1e6)\"} \(below)\n"
+        }
+        return text + "\(name)_bucket{le=\"+Inf\"} \(count)\n\(name)_sum \(sum)\n"
+            + "\(name)_count \(count)\n"
+    }
+}

@@ -1,0 +1,79 @@
+/// One text, or several in a row, for any number of clients. The plain and the compressed frame of a text are each
+/// made only once, when the first client needs them.
+struct OutgoingText {
+    /// Pieces of bytes, one behind the other.
+    private struct Row {
+        var bytes: [UInt8] = []
+        /// Where each piece but the first begins.
+        private var starts: [Int] = []
+        private(set) var count = 0
+        /// All bytes, once a stream has shared them.
+        var payload: SharedPayload?
+
+        func start(of piece: Int) -> Int {
+            piece == 0 ? 0 : piece < count ? starts[piece - 1] : bytes.count
+        }
+
+        mutating func append(_ write: (inout [UInt8]) -> Void) {
+            if count > 0 { starts.append(bytes.count) }
+            count += 1
+            payload = nil
+            write(&bytes)
+        }
+    }
+
+    private var texts = Row()
+    private var plain = Row()
+    private var compressed = Row()
+
+    /// Makes an empty row of texts for many clients.
+    init() {}
+
+    /// How many texts there are.
+    var count: Int { texts.count }
+    /// More texts would only make clients wait longer for the first.
+    var isLong: Bool { texts.bytes.count >= 64 << 10 }
+
+    /// Adds a text, which `encode` appends.
+    mutating func append(_ encode: (inout [UInt8]) -> Void) { texts.append(encode) }
+
+    /// Writes the frames of the texts from this one on. With a codec they are compressed, each if that makes it
+    /// shorter.
+    mutating func write(from first: Int, _ codec: MessageDeflate?, to stream: Stream) {
+        if codec == nil {
+            Self.write(texts, from: first, &plain, nil, to: stream)
+        } else {
+            Self.write(texts, from: first, &compressed, codec, to: stream)
+        }
+    }
+
+    /// The frame of a text message for one client.
+    static func frame(_ text: [UInt8], _ codec: MessageDeflate?) -> [UInt8] {
+        guard let short = codec?.deflated(text) else { return WebSocketFrame.encoded(.text, text) }
+        return WebSocketFrame.encoded(.text, short, isCompressed: true)
+    }
+
+    private static func write(
+        _ texts: Row, from first: Int, _ frames: inout Row, _ codec: MessageDeflate?,
+        to stream: Stream
+    ) {
+        if frames.count == 0 { frames.bytes.reserveCapacity(texts.bytes.count + 4 * texts.count) }
+        for piece in frames.count..<texts.count {
+            let text = texts.bytes[texts.start(of: piece)..<texts.start(of: piece + 1)]
+            if let short = codec?.deflated(Array(text)) {
+                frames.append { $0 += WebSocketFrame.encoded(.text, short, isCompressed: true) }
+            } else {
+                frames.append { WebSocketFrame.append(text: text, to: &$0) }
+            }
+        }
+        guard first == 0 else {
+            return stream.write(Array(frames.bytes[frames.start(of: first)...]))
+        }
+        guard frames.bytes.count >= Stream.sharedPayloadLength else {
+            return stream.write(frames.bytes)
+        }
+        let payload = frames.payload ?? SharedPayload(frames.bytes)
+        frames.payload = payload
+        stream.write(shared: payload)
+    }
+}

@@ -1,0 +1,168 @@
+/// One connection to another member: an upgrade if the address asks for one, the handshake of
+/// `SecureChannel`, then encrypted frames of one `PeerMessage` each. An empty frame keeps it alive.
+final class PeerLink: StreamHandler {
+    let role: SecureChannelRole
+    /// The member that this side has connected to; nil if the other side opened the connection.
+    let expected: NodeID?
+    /// The member at the other end; nil until it has proved that it has the key.
+    private(set) var peer: NodeID?
+    var speaksTLS: Bool { channel.speaksTLS }
+    /// The other end's address, for the log.
+    let address: String
+    /// When the connection was made.
+    let openedAt: Instant
+    /// When bytes last arrived.
+    private(set) var heardAt: Instant
+    /// A newer link took this one's place.
+    private(set) var isReplaced = false
+    private unowned let links: PeerLinks
+    private unowned let server: any PeerLinkOwner
+    private let stream: Stream
+    private let channel: SecureChannel
+    private let upgrade: Endpoint?
+    /// The answer to the upgrade so far; `nil` when none is awaited.
+    private var reply: [UInt8]?
+    private var why: String?
+
+    /// In the older chat system `PEER_NODES` lists independent nodes; here it lists the members of one cluster.
+    private static let hint =
+        "; if it is a node of the older chat system, name it in FEDERATION_PEERS, not in PEER_NODES"
+    /// The most bytes that may wait for the other end.
+    private static let backlogLimit = 64 << 20
+    /// The longest message: a snapshot's part, or an append of one large entry.
+    private static let maximumFrame = 8 << 20
+
+    init(
+        _ links: PeerLinks, _ server: any PeerLinkOwner, _ stream: Stream,
+        role: SecureChannelRole, expected: NodeID? = nil, upgrade: Endpoint? = nil
+    ) {
+        self.links = links
+        self.server = server
+        self.stream = stream
+        self.role = role
+        self.expected = expected
+        self.upgrade = upgrade
+        address = stream.peerAddress ?? "unknown"
+        openedAt = server.loop.now
+        heardAt = openedAt
+        channel = SecureChannel(
+            role: role, key: server.settings.key, node: server.settings.node,
+            random: randomBytes(32), payload: SecureChannel.tls, maximumFrame: Self.maximumFrame)
+    }
+
+    /// Begins the handshake; `leftover` holds the bytes that followed a request to upgrade.
+    func start(leftover: [UInt8]) {
+        stream.start(self)
+        if let upgrade {
+            reply = []
+            stream.write(
+                UpgradeReply.request(host: "\(upgrade)", target: "/", upgrade: "parley-peer"))
+        } else {
+            begin()
+        }
+        if !leftover.isEmpty { leftover.withUnsafeBytes { take($0) } }
+    }
+
+    private func begin() {
+        stream.write { channel.start(into: &$0) }
+    }
+
+    /// Sends a message, encrypted. Drops it while the handshake is under way.
+    func send(_ message: PeerMessage) {
+        seal(message.encoded())
+        if stream.backlog > Self.backlogLimit { fail("the other end does not read") }
+    }
+
+    func keepAlive() { seal([]) }
+
+    private func seal(_ payload: [UInt8]) {
+        guard channel.isEstablished else { return }
+        var failure: SecureChannelError?
+        stream.write { out in
+            do throws(SecureChannelError) {
+                try channel.seal(payload, into: &out)
+            } catch {
+                failure = error
+            }
+        }
+        if let failure { fail("\(failure)") }
+    }
+
+    /// Sends what was gathered in this turn of the loop.
+    func flush() {
+        if channel.hasGathered { stream.write { channel.flush(into: &$0) } }
+    }
+
+    /// Cuts the link and says why.
+    func fail(_ why: String) {
+        self.why = self.why ?? why
+        stream.close()
+    }
+
+    /// Cuts the link without trying to open it again.
+    func replace() {
+        isReplaced = true
+        stream.close()
+    }
+
+    // MARK: Events
+
+    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
+        heardAt = server.loop.now
+        guard let before = reply else {
+            take(bytes)
+            return
+        }
+        let all = before + Array(bytes)
+        reply = all
+        do {
+            guard let answer = try UpgradeReply.read(all) else { return }
+            guard answer.status == .switchingProtocols else {
+                return fail(
+                    "the HTTP server there answers \(answer.status.code) and not 101" + Self.hint)
+            }
+            reply = nil
+            begin()
+            answer.rest.withUnsafeBytes { take($0) }
+        } catch {
+            fail("the other side does not speak HTTP/1.1" + Self.hint)
+        }
+    }
+
+    private func take(_ bytes: UnsafeRawBufferPointer) {
+        var answer: [UInt8] = []
+        do {
+            let events = try channel.receive(bytes, into: &answer)
+            if !answer.isEmpty { stream.write(answer) }
+            for event in events where why == nil { try on(event) }
+        } catch let error as SecureChannelError {
+            // Finish this side of the handshake: from it the other side learns what is wrong.
+            guard !answer.isEmpty else { return fail("\(error)") }
+            stream.write(answer)
+            why = why ?? "\(error)"
+            stream.closeAfterFlush()
+        } catch {
+            fail("the other side sends messages that this version does not know (\(error))")
+        }
+    }
+
+    private func on(_ event: SecureChannelEvent) throws {
+        switch event {
+        case .established(let node, _):
+            peer = node
+            links.isEstablished(self, with: node)
+        case .frame(let payload):
+            guard let peer, !payload.isEmpty else { return }
+            server.step(.peer(peer, try PeerMessage(decoding: payload)))
+        }
+    }
+
+    func streamReachedEnd(_ stream: Stream) { fail("the other side closed the connection") }
+
+    func stream(_ stream: Stream, backlog bytes: Int) {}
+
+    func stream(_ stream: Stream, closed end: StreamEnd) {
+        guard !isReplaced else { return }
+        links.isGone(self, why ?? "\(end)")
+    }
+}

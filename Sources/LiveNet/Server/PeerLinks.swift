@@ -1,0 +1,238 @@
+/// What links need from their owner, which is a node or a test.
+protocol PeerLinkOwner: AnyObject {
+    var loop: Loop { get }
+    var log: Log { get }
+    var settings: NodeSettings { get }
+    /// A link is up or down, or brought a message.
+    func step(_ event: NodeEvent)
+    /// Called when `PeerLinks.deadline` may have changed.
+    func updateDeadline()
+}
+
+/// The links to the other members, one connection for each pair. The member with the lower number opens
+/// it. If that does not happen for a while, the other member opens it: it may be new, or have moved to an
+/// address that the first one does not know.
+///
+/// A link that breaks is opened again after a back-off that doubles up to a second, with jitter.
+final class PeerLinks {
+    private unowned let server: any PeerLinkOwner
+    private var refusals = RareLines()
+    private var established: SortedMap<NodeID, PeerLink> = [:]
+    private var dialling: SortedMap<NodeID, Dial> = [:]
+    /// Links whose handshake is not complete.
+    private var handshaking: [PeerLink] = []
+    private var keepAliveAt: Instant
+    private var prng = Prng(seed: randomNumber())
+
+    /// How often a keep-alive is sent over each link.
+    private static let keepAlive = Interval.seconds(1)
+    /// A link that has received nothing for this long is closed.
+    private static let silence = Interval.seconds(4)
+    /// How long a handshake may take, and how many may be under way.
+    private static let handshakeTime = Interval.seconds(4)
+    private static let handshakeLimit = 64
+
+    /// How long to wait for the member with the lower number to open the link.
+    private static let courtesy = Interval.seconds(2)
+
+    private struct Dial {
+        /// The member's address in the settings, then the one that it reports. Either may be wrong.
+        var addresses: [PeerAddress]
+        /// The address to try next; it changes when an attempt fails.
+        private var place = 0
+        var failures = 0
+        var retryAt: Instant?
+        var isReported = false
+
+        init(addresses: [PeerAddress], retryAt: Instant) {
+            self.addresses = addresses
+            self.retryAt = retryAt
+        }
+
+        var address: PeerAddress { addresses[place % addresses.count] }
+        mutating func tryNextAddress() { place = (place + 1) % addresses.count }
+    }
+
+    init(_ server: any PeerLinkOwner) {
+        self.server = server
+        keepAliveAt = server.loop.now + Self.keepAlive
+        // The messages of a turn share a record, which costs more than a short message.
+        server.loop.onTurnEnd { [weak self] in
+            for link in self?.established.values ?? [] { link.flush() }
+        }
+    }
+
+    /// The earliest time at which `onDeadline` has something to do.
+    var deadline: Instant {
+        dialling.values.reduce(keepAliveAt) { min($0, $1.retryAt ?? $0) }
+    }
+
+    /// Opens the links to the members with higher numbers, and after a while to the others.
+    func start() { know([]) }
+
+    /// Takes the addresses that the members report. If the settings have another address for a member,
+    /// both are tried in turn: the member may have moved, or may not know how others reach it.
+    func know(_ learned: [PeerAddress]) {
+        let own = server.settings.node.number
+        let all = server.settings.members + learned
+        for number in Set(all.map(\.id.number)) where number != own {
+            let addresses = all.filter { $0.id.number == number }
+            let key = NodeID(number)
+            guard !dialling.contains(key) else {
+                dialling.update(key) { $0.addresses = addresses }
+                continue
+            }
+            dialling[key] = Dial(
+                addresses: addresses,
+                retryAt: server.loop.now + (number < own ? Self.courtesy : .zero))
+        }
+        server.updateDeadline()
+    }
+
+    func onDeadline(_ now: Instant) {
+        for (peer, dial) in dialling {
+            if let time = dial.retryAt, time <= now { self.dial(peer) }
+        }
+        guard now >= keepAliveAt else { return }
+        keepAliveAt = now + Self.keepAlive
+        for link in handshaking where now - link.openedAt > Self.handshakeTime {
+            link.fail("the handshake took over \(Self.handshakeTime.milliseconds / 1000) s")
+        }
+        for link in established.values {
+            if now - link.heardAt > Self.silence {
+                link.fail("nothing was heard for \(Self.silence.milliseconds / 1000) s")
+            } else {
+                link.keepAlive()
+            }
+        }
+    }
+
+    func send(_ message: PeerMessage, to peer: NodeID) {
+        established[peer]?.send(message)
+    }
+
+    /// Takes a connection that another member opened.
+    func accept(_ stream: Stream, leftover: [UInt8]) {
+        // A member completes the handshake within milliseconds, so the oldest connection is not from a member.
+        if handshaking.count >= Self.handshakeLimit,
+            let oldest = handshaking.first(where: { $0.role == .acceptor })
+        {
+            handshaking.removeAll { $0 === oldest }
+            oldest.fail("too many connections that do not show who they are")
+        }
+        begin(PeerLink(self, server, stream, role: .acceptor), leftover: leftover)
+    }
+
+    private func dial(_ peer: NodeID) {
+        guard let address = dialling[peer]?.address else { return }
+        guard !established.contains(where: { $0.key.number == peer.number }) else {
+            // The other side has opened a link.
+            dialling.update(peer) { $0.retryAt = server.loop.now + Self.courtesy }
+            return
+        }
+        dialling.update(peer) { $0.retryAt = nil }
+        Connector(
+            loop: server.loop, host: address.endpoint.host, port: address.endpoint.port,
+            limitMilliseconds: 2_000,
+            // Each name server that is silent delays a lookup by 5 s.
+            lookupMilliseconds: 12_000
+        ) { [weak self] result in
+            guard let self else { return }
+            switch result {
+            case .success(let stream):
+                begin(
+                    PeerLink(
+                        self, server, stream, role: .initiator, expected: peer,
+                        upgrade: address.transport == .upgrade ? address.endpoint : nil))
+            case .failure(let error):
+                dialling.update(peer) { $0.tryNextAddress() }
+                retry(peer, "\(error)")
+            }
+        }
+    }
+
+    private func begin(_ link: PeerLink, leftover: [UInt8] = []) {
+        handshaking.append(link)
+        link.start(leftover: leftover)
+    }
+
+    private func retry(_ peer: NodeID, _ why: String) {
+        guard let dial = dialling[peer] else { return }
+        if !dial.isReported {
+            server.log.info("link down", ["peer": "\(peer)", "why": .text(why)])
+        }
+        let isOthers = peer.number < server.settings.node.number
+        let wait =
+            isOthers
+            ? Self.courtesy : .milliseconds(min(1_000, 50 << Int64(min(dial.failures, 5))))
+        let jittered = wait + prng.interval(from: .zero, to: wait / 4)
+        dialling.update(peer) {
+            $0.failures += 1
+            $0.isReported = true
+            $0.retryAt = server.loop.now + jittered
+        }
+        server.updateDeadline()
+    }
+
+    // MARK: What links report
+
+    /// The handshake is complete: the other end has the key and is this member.
+    func isEstablished(_ link: PeerLink, with peer: NodeID) {
+        handshaking.removeAll { $0 === link }
+        guard peer.number != server.settings.node.number,
+            link.expected?.number ?? peer.number == peer.number
+        else {
+            link.fail("\(peer) is not the member that was expected")
+            return
+        }
+        if let old = established[peer] {
+            // Both members have opened a link. The one from the member with the lower number stays.
+            let isOthers = (link.role == .initiator) == (peer.number < server.settings.node.number)
+            guard !isOthers else { return link.replace() }
+            established[peer] = nil
+            server.step(.peerDown(peer))
+            old.replace()
+        }
+        established[peer] = link
+        dialling.update(NodeID(peer.number)) {
+            $0.failures = 0
+            $0.isReported = false
+        }
+        server.log.info(
+            "link up", ["peer": "\(peer)", "tls": .text(link.speaksTLS ? "yes" : "no")])
+        server.step(.peerUp(peer))
+    }
+
+    /// The link's stream is gone.
+    func isGone(_ link: PeerLink, _ why: String) {
+        handshaking.removeAll { $0 === link }
+        if let peer = link.peer, established[peer] === link {
+            established[peer] = nil
+            server.log.info("link down", ["peer": "\(peer)", "why": .text(why)])
+            dialling.update(NodeID(peer.number)) { $0.isReported = true }
+            server.step(.peerDown(peer))
+        } else {
+            // Count all strangers together, because each of them comes from a new port.
+            let from = link.expected.map(\.description)
+            if let line = refusals.admit(from ?? "strangers", server.loop.now) {
+                server.log.warning(
+                    "link refused",
+                    [
+                        "peer": .text(from ?? link.address), "why": .text(why),
+                        "refused": .int(line.count),
+                    ])
+            }
+            // Another program may listen at this address.
+            if let peer = link.expected { dialling.update(peer) { $0.tryNextAddress() } }
+        }
+        if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), why) }
+    }
+
+    /// Cuts all links.
+    func close() {
+        dialling = [:]
+        for link in established.values + handshaking { link.replace() }
+        established = [:]
+        handshaking = []
+    }
+}

@@ -1,0 +1,54 @@
+/// The metrics of single queues. Clients choose the names, and each name costs Prometheus memory, so few are shown.
+enum QueueMetrics {
+    private static let mostShown = 100
+    /// The node serves nobody while it looks at them.
+    private static let mostCompared = 10_000
+
+    /// Lines in the format of Prometheus. `list` gives the queues from a name on.
+    static func text(_ list: (String) -> QueueAnswer?) -> String {
+        let shown = fullest(list).map { (label($0.name), $0.view) }
+        var text = ""
+        func gauge(_ name: String, _ help: String, _ value: (QueueView) -> some Numeric) {
+            text += "# HELP parley_queue_\(name) \(help)\n# TYPE parley_queue_\(name) gauge\n"
+            for (label, view) in shown {
+                text += "parley_queue_\(name){queue=\"\(label)\"} \(value(view))\n"
+            }
+        }
+        gauge("depth", "Messages that can be taken now.", \.ready)
+        gauge("in_flight", "Messages that workers have.", \.taken)
+        gauge("delayed", "Messages whose delay has not ended.", \.delayed)
+        gauge("dead_letters", "Messages that were delivered too often.", \.dead)
+        gauge("waiting_consumers", "Workers that wait for a message.", \.waiting)
+        gauge("oldest_age_seconds", "How long the oldest message has been there.") {
+            Double($0.oldest.milliseconds) / 1_000
+        }
+        return text
+    }
+
+    /// Those with the most dead letters, then with the most messages.
+    private static func fullest(_ list: (String) -> QueueAnswer?) -> ArraySlice<NamedQueue> {
+        var found: [NamedQueue] = []
+        var next: String? = ""
+        while let name = next, found.count < mostCompared,
+            case .list(let page, let rest)? = list(name)
+        {
+            found += page
+            next = rest
+        }
+        func weight(_ view: QueueView) -> (Int, Int) {
+            (view.dead, view.ready + view.taken + view.delayed)
+        }
+        return found.sorted { weight($0.view) > weight($1.view) }.prefix(mostShown)
+    }
+
+    /// Escapes what the text format requires in a label's value. Stored names may have line breaks.
+    static func label(_ name: String) -> String {
+        name.unicodeScalars.map { scalar in
+            switch scalar {
+            case "\\", "\"": "\\\(scalar)"
+            case "\n": "\\n"
+            default: "\(scalar)"
+            }
+        }.joined()
+    }
+}

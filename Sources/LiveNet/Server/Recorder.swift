@@ -1,0 +1,278 @@
+import Glibc
+
+/// Records the inputs of one node, so that `parley-sim replay --recording` can repeat its run.
+///
+/// ## Overview
+///     step ──► block in memory ──(some milliseconds)──► queue ──► thread ──► files
+///
+/// An event is recorded before its step. Every 20 ms, at the end of a turn, the block gets a check of the
+/// node's state and goes to the thread.
+///
+/// ## Function
+/// A recording must not disturb the node. If the disk is too slow or fails, the recording ends with a
+/// line in the log; the loop never waits for it. If the process traps, the block in memory is still
+/// written; its last event is the one that caused the trap.
+final class Recorder {
+    /// How long events gather in a block. `kill -9` may lose as much.
+    private static let pause = Interval.milliseconds(20)
+    /// How often the whole state is checked, if it is small.
+    private static let wholePeriod = Interval.seconds(5)
+
+    private let log: Log
+    private let thread: RecorderThread
+    private var writer: RecordingWriter
+    private var handedAt: Instant
+    private var completeAt: Instant
+    private var isOver = false
+
+    /// Begins a recording of a node made at `now`; `nil`, with a line in the log, when it cannot.
+    static func begin(
+        _ settings: NodeSettings, log: Log, _ node: Node, _ durable: DurableState, now: Instant
+    ) -> Recorder? {
+        guard let directory = settings.recordDirectory else { return nil }
+        let files: RecordingFiles
+        do throws(RecordingFilesError) {
+            files = try RecordingFiles(
+                directory: directory, node: settings.node,
+                id: Recording.id(of: node.configuration), limit: settings.recordLimit)
+        } catch {
+            log.warning("not recording: \(error)")
+            return nil
+        }
+        let recorder = Recorder(log, files, now)
+        let path = files.path
+        // The start is written here, without the thread: the state may be larger than the thread's queue.
+        var outcome = RecordingFiles.Outcome.written
+        func emit(_ block: [UInt8]) {
+            if outcome == .written { outcome = files.seal(block) }
+        }
+        recorder.writer.writeStart(node.configuration, durable, emit: emit)
+        recorder.writer.writeStarted(node)
+        emit(recorder.writer.takeBlock())
+        guard outcome == .written else {
+            recorder.report(outcome)
+            return nil
+        }
+        recorder.thread.start()
+        CrashFlush.arm(recorder)
+        log.info(
+            "recording",
+            [
+                "file": .text(path), "bytes": .int(files.byteCount),
+                "limit": .int(settings.recordLimit),
+            ]
+        )
+        return recorder
+    }
+
+    private init(_ log: Log, _ files: RecordingFiles, _ now: Instant) {
+        self.log = log
+        thread = RecorderThread(files)
+        writer = RecordingWriter(startingAt: now)
+        handedAt = now
+        completeAt = now
+    }
+
+    // MARK: Steps
+
+    /// Records an event. Call it before its step, with the same time.
+    @inline(__always)
+    func record(_ event: NodeEvent, at now: Instant) {
+        if !isOver { writer.write(event, at: now) }
+    }
+
+    /// Takes the effects of the step. Returns true if `endBlock` is due.
+    @inline(__always)
+    func stepped(_ effects: [NodeEffect]) -> Bool {
+        guard !isOver else { return false }
+        writer.take(effects)
+        return writer.isCheckDue || writer.isBlockFull
+    }
+
+    /// Adds a check to the block, and hands the block to the thread if it is full.
+    func endBlock(_ node: Node) {
+        writer.check(node)
+        if writer.isBlockFull { hand() }
+    }
+
+    /// When `handOver` is due.
+    var deadline: Instant {
+        !isOver && writer.hasRecords ? handedAt + Recorder.pause : .distantFuture
+    }
+
+    /// Adds a check to the block and hands the block to the thread.
+    func handOver(_ node: Node, _ now: Instant) {
+        if now - completeAt >= Recorder.wholePeriod, node.contentBytes <= RecordingWriter.cheapState
+        {
+            completeAt = now
+            writer.checkWhole(node)
+        } else {
+            writer.check(node)
+        }
+        handedAt = now
+        hand()
+    }
+
+    private func hand() {
+        switch thread.push(writer.takeBlock()) {
+        case .taken: break
+        case .behind:
+            isOver = true
+            log.warning(
+                "recording stopped: its disk does not keep up", ["events": .int(writer.steps)])
+        case .over(let outcome): report(outcome)
+        }
+    }
+
+    private func report(_ outcome: RecordingFiles.Outcome) {
+        isOver = true
+        let fields: LogFields = ["events": .int(writer.steps)]
+        switch outcome {
+        case .written: break
+        case .full:
+            log.warning(
+                "recording stopped: it is full; a larger RECORD_LIMIT, or a restart, makes room",
+                fields)
+        case .failed(let line): log.warning("recording stopped: \(line)", fields)
+        }
+    }
+
+    /// Writes the last check and the end of the recording. Call it when the node stops.
+    func close(_ node: Node) {
+        CrashFlush.disarm()
+        if !isOver {
+            writer.checkWhole(node)
+            writer.end(.stopped)
+            _ = thread.push(writer.takeBlock())
+            isOver = true
+        }
+        thread.stop()
+    }
+
+    /// Writes the block that is in memory. Called when the loop's thread traps.
+    fileprivate func flushFromTrap() {
+        guard !isOver, thread.waitUntilIdle() else { return }
+        isOver = true
+        thread.appendNow(writer.takeBlock())
+    }
+}
+
+/// Writes the last block when the process traps. Swift does so with `ud2` or `brk` when a precondition fails.
+///
+/// Such a signal comes from an instruction of the loop's thread itself, never from inside the allocator
+/// or a lock. So the handler may use both.
+private enum CrashFlush {
+    nonisolated(unsafe) private static var recorder: Recorder?
+    nonisolated(unsafe) private static var owner = pthread_t()
+
+    static func arm(_ recorder: Recorder) {
+        self.recorder = recorder
+        owner = pthread_self()
+        for number in [SIGILL, SIGTRAP] {
+            signal(number) { number in
+                CrashFlush.flush()
+                // The process ends as it would without this handler, with a core dump if the system makes one.
+                signal(number, SIG_DFL)
+                raise(number)
+            }
+        }
+    }
+
+    static func disarm() { recorder = nil }
+
+    private static func flush() {
+        guard let recorder, pthread_equal(owner, pthread_self()) != 0 else { return }
+        self.recorder = nil
+        recorder.flushFromTrap()
+    }
+}
+
+/// The thread that writes blocks to files.
+final class RecorderThread: @unchecked Sendable {
+    // All variables but `files` are guarded by the monitor. The files belong to the thread from
+    // `start` to `stop`, and to the caller before and after, and while `waitUntilIdle` holds.
+
+    /// The most bytes that may wait. If there are more, the disk is too slow.
+    private static let queueLimit = 32 << 20
+
+    /// What becomes of a pushed block.
+    enum Answer {
+        case taken
+        case behind
+        case over(RecordingFiles.Outcome)
+    }
+
+    private let files: RecordingFiles
+    private let monitor = Monitor()
+    private var thread: pthread_t?
+    private var queue: [[UInt8]] = []
+    private var queuedBytes = 0
+    private var isWriting = false
+    private var isStopping = false
+    private var outcome = RecordingFiles.Outcome.written
+
+    init(_ files: RecordingFiles) { self.files = files }
+
+    func start() { thread = startThread("recorder") { self.run() } }
+
+    /// Queues a block that is not sealed yet.
+    func push(_ block: [UInt8]) -> Answer {
+        let (answer, isAwaited) = monitor.locked { enqueue(block) }
+        if isAwaited { monitor.signal() }
+        return answer
+    }
+
+    private func enqueue(_ block: [UInt8]) -> (Answer, isAwaited: Bool) {
+        guard outcome == .written else { return (.over(outcome), false) }
+        guard queuedBytes + block.count <= Self.queueLimit else { return (.behind, false) }
+        queue.append(block)
+        queuedBytes += block.count
+        return (.taken, queue.count == 1 && !isWriting)
+    }
+
+    /// Lets the thread write what is queued and waits for its end.
+    func stop() {
+        monitor.locked { isStopping = true }
+        monitor.signal()
+        if let thread { pthread_join(thread, nil) }
+        files.close()
+    }
+
+    /// Waits for a second at most until nothing is queued or being written.
+    func waitUntilIdle() -> Bool {
+        for _ in 0..<200 {
+            if monitor.locked({ queue.isEmpty && !isWriting }) { return true }
+            usleep(5_000)
+        }
+        return false
+    }
+
+    /// Writes a block from the caller's thread; for the end of a process that traps.
+    func appendNow(_ block: [UInt8]) { _ = files.seal(block) }
+
+    // MARK: - On the thread
+
+    private func run() {
+        while let blocks = monitor.locked(nextBlocks) {
+            var result = RecordingFiles.Outcome.written
+            for block in blocks where result == .written { result = files.seal(block) }
+            monitor.locked {
+                isWriting = false
+                outcome = result
+            }
+        }
+    }
+
+    private func nextBlocks() -> [[UInt8]]? {
+        while true {
+            if outcome != .written { queue = [] }
+            if !queue.isEmpty {
+                queuedBytes = 0
+                isWriting = true
+                return exchange(&queue, with: [])
+            }
+            if isStopping { return nil }
+            monitor.wait()
+        }
+    }
+}

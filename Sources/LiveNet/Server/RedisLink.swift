@@ -1,0 +1,131 @@
+/// Where the queues are copied to.
+public struct RedisSettings: Equatable, Sendable {
+    /// Where Redis listens.
+    public var endpoint: Endpoint
+    /// The ACL user; empty for the default user.
+    public var user: String
+    /// The password; empty for none.
+    public var password: String
+}
+
+/// Drives a node's `QueueCopy`: one connection to Redis, reopened whenever it is lost.
+final class RedisLink: StreamHandler {
+    /// What the copy knows, for metrics.
+    private(set) var copy: QueueCopy
+    private unowned let server: LiveNode
+    private let settings: RedisSettings
+    private let timer: Timer
+    private var connector: Connector?
+    private var stream: Stream?
+    private var codec = RedisCodec()
+    private var outbox = Outbox<QueueCopy.Effect>()
+    private var complaint: String?
+    /// The state that was logged last: whether the queues are copied, and since when.
+    private var said: (isCopied: Bool, since: Instant)?
+    let begunAt: Instant
+
+    init(_ server: LiveNode, _ settings: RedisSettings) {
+        self.server = server
+        self.settings = settings
+        copy = QueueCopy(
+            node: server.settings.node, user: settings.user, password: settings.password)
+        timer = Timer(loop: server.loop)
+        begunAt = server.loop.now
+        arm()
+    }
+
+    /// Ends the connection for good.
+    func stop() {
+        timer.close()
+        // This forgets the stream before closing it. Otherwise its end would start the timer again.
+        perform(.close)
+    }
+
+    private func arm() {
+        let wait = (copy.deadline ?? .distantFuture) - server.loop.now
+        timer.start(milliseconds: max(1, wait.milliseconds)) { [unowned self] in
+            step(.tick(QueueSight(server.node, live: server.node.liveMembers)))
+        }
+    }
+
+    private func step(_ event: QueueCopy.Event) {
+        let wasConnected = copy.isConnected
+        copy.step(event, at: server.loop.now, into: &outbox)
+        let effects = outbox.effects
+        outbox.removeAll()
+        for effect in effects { perform(effect) }
+        let isLost = wasConnected && !copy.isConnected
+        tell(copy.complaint ?? (isLost ? complaint ?? "connection closed" : nil))
+        arm()
+    }
+
+    private func perform(_ effect: QueueCopy.Effect) {
+        switch effect {
+        case .connect:
+            connector = Connector(
+                loop: server.loop, host: settings.endpoint.host, port: settings.endpoint.port
+            ) { [unowned self] result in
+                connector = nil
+                switch result {
+                case .success(let stream):
+                    self.stream = stream
+                    codec = RedisCodec()
+                    stream.start(self)
+                    step(.connected)
+                case .failure(let error):
+                    tell("\(error)")
+                    step(.closed)
+                }
+            }
+        case .close:
+            connector?.cancel()
+            connector = nil
+            let stream = stream
+            self.stream = nil
+            stream?.close()
+        case .send(let command): stream?.write { RedisCodec.encode(command, into: &$0) }
+        }
+    }
+
+    /// Logs one line when the copy fails, and one when it is complete again.
+    private func tell(_ trouble: String?) {
+        let address: LogFields = ["address": "\(settings.endpoint)"]
+        if let trouble {
+            guard said?.isCopied != false else { return }
+            said = (false, server.loop.now)
+            server.log.warning(
+                "the queues are not copied to Redis until this is over: \(trouble)", address)
+        } else if let whole = copy.completeAt, said?.isCopied != true, whole > said?.since ?? .zero
+        {
+            said = (true, whole)
+            server.log.info("queues are copied to Redis", address)
+        }
+    }
+
+    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
+        guard stream === self.stream else { return }
+        guard let values = codec.take(bytes) else {
+            complaint = "this is not Redis"
+            return stream.close()
+        }
+        for value in values where stream === self.stream {
+            // Log the first error: later ones are often only its consequences.
+            if case .error(let text) = value { tell(text) }
+            step(.answered(value))
+        }
+    }
+
+    func streamReachedEnd(_ stream: Stream) {
+        complaint = "Redis has closed the connection"
+        stream.close()
+    }
+
+    func stream(_ stream: Stream, backlog bytes: Int) {}
+
+    func stream(_ stream: Stream, closed end: StreamEnd) {
+        guard stream === self.stream else { return }
+        self.stream = nil
+        if end != .closedHere { complaint = "\(end)" }
+        step(.closed)
+    }
+}

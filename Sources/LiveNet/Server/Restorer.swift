@@ -1,0 +1,42 @@
+/// Makes the data directory of a node that begins a new cluster from a saved state.
+public enum Restorer {
+    /// Writes the state into an empty directory. `images` are the ids of the images whose files exist.
+    /// `round` tells several clusters from the same state apart.
+    public static func found(
+        _ node: NodeID, of members: [NodeID], in path: String, with state: ReplicatedState,
+        images: Set<String>, round: UInt64 = 1
+    ) throws(StorageError) {
+        let loop = Loop()
+        defer { loop.shutDown() }
+        let opened = try Storage.open(
+            loop: loop, path: path, node: node,
+            incarnation: state.newDirectory(of: node, round: round))
+        let storage = opened.storage
+        guard opened.isNew else {
+            storage.close()
+            throw .notEmpty(path: path)
+        }
+        let new = state.refounded(by: members, images: images, round: round)
+        let token = PersistToken(boot: opened.identity.boot, sequence: 1)
+        var failure: StorageFailure?
+        storage.onFailure = {
+            failure = $0
+            loop.stop()
+        }
+        // The log begins behind the snapshot, so the snapshot must be durable first.
+        storage.onSnapshotSaved = { _ in
+            storage.persist(
+                LogWrite(hardState: HardState(term: new.applied.term), startAfter: new.applied),
+                token)
+        }
+        storage.onPersisted = { _ in loop.stop() }
+        storage.saveSnapshot(Snapshot(point: new.applied, chunks: new.snapshotChunks()), token)
+        loop.run()
+        failure = storage.close() ?? failure
+        if let failure { throw .failed(failure) }
+        // If the disk is lost and the same state is restored again, the new directory needs a higher boot than
+        // the lost one. Otherwise it could get that one's session, whose request numbers are used already.
+        let seconds = UInt64(max(0, WallTime.now.milliseconds / 1_000))
+        try Storage.change(path: path, boot: Boot(seconds))
+    }
+}

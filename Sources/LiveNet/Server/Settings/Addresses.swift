@@ -1,0 +1,233 @@
+/// The address for links to a member.
+public struct PeerAddress: Equatable, Sendable {
+    /// The protocol with which a connection begins.
+    public enum Transport: Equatable, Sendable {
+        /// The link itself.
+        case plain
+        /// HTTP, with `Upgrade: parley-peer`.
+        case upgrade
+    }
+
+    /// The member.
+    public var id: NodeID
+    /// The address.
+    public var endpoint: Endpoint
+    /// The protocol with which a connection begins.
+    public var transport: Transport
+
+    /// The address in the form of `PEERS` or `ALL_NODES`.
+    var text: String { (transport == .upgrade ? "http://" : "") + "\(endpoint)" }
+}
+
+extension PeerAddress {
+    /// Reads the form that `text` returns.
+    init?(id: NodeID, _ text: String) {
+        let isUpgrade = text.hasPrefix("http://")
+        guard let endpoint = Endpoint(text.dropFirst(isUpgrade ? 7 : 0)) else { return nil }
+        self.init(id: id, endpoint: endpoint, transport: isUpgrade ? .upgrade : .plain)
+    }
+}
+
+/// Reads lists of members, in any of these forms:
+///
+/// ```
+/// 1=host:port,2=host:port        node2:http://host:port, node3: http://host:port
+/// http://node1:8000;http://node2:8000        [{"id": 1, "address": "host:port"}]
+/// ```
+enum PeerList {
+    /// One address, and the name before it, which may be empty.
+    struct Entry {
+        var name: Substring
+        var endpoint: Endpoint
+        /// The part before `://`, in lower case.
+        var scheme: String?
+
+        /// Reads `name=host:port`, `name:host:port`, `name:http://host:port` or an address alone.
+        init?(_ text: String) {
+            var rest = text[...]
+            name = ""
+            if let mark = rest.firstRange(of: "://") {
+                let start = rest[..<mark.lowerBound].lastIndex { !$0.isLetter }
+                let begin = start.map { rest.index(after: $0) } ?? rest.startIndex
+                scheme = rest[begin..<mark.lowerBound].lowercased()
+                name = rest[..<begin]
+                rest = rest[mark.upperBound...]
+                if rest.hasSuffix("/RPC2") { rest = rest.dropLast(5) }
+                while rest.last == "/" { rest = rest.dropLast() }
+            } else if let mark = rest.firstIndex(of: "=") {
+                name = rest[...mark]
+                rest = rest[rest.index(after: mark)...]
+            } else if !rest.hasPrefix("["), let mark = rest.firstIndex(of: ":"),
+                Endpoint(rest[rest.index(after: mark)...]) != nil
+            {
+                name = rest[...mark]
+                rest = rest[rest.index(after: mark)...]
+            }
+            if let last = name.last, last == ":" || last == "=" { name = name.dropLast() }
+            guard let endpoint = Endpoint(rest) else { return nil }
+            self.endpoint = endpoint
+        }
+    }
+
+    /// Reads `PEERS`: members with the addresses of their links. Each needs a number, or a host whose
+    /// name ends in one.
+    static func tcp(_ text: String, variable: String) throws(SettingError) -> [PeerAddress] {
+        let form = "expected 1=host:port,2=host:port,..."
+        let entries = try entries(text, variable, form)
+        let ids = numbers(entries)
+        var members: [PeerAddress] = []
+        for (entry, id) in zip(entries, ids) {
+            guard let id else { throw SettingError(variable, text, form) }
+            members.append(
+                PeerAddress(
+                    id: NodeID(id), endpoint: entry.endpoint,
+                    transport: entry.scheme == "http" ? .upgrade : .plain))
+        }
+        return try sorted(members, variable, text)
+    }
+
+    /// Reads `ALL_NODES` and `PEER_NODES`: members with their HTTP addresses. A member's id is the number at
+    /// the end of its name, or of its host's name. If no entry has a name and the hosts do not have different
+    /// numbers, the id is the position in the list, unless the list seems to leave out the node itself.
+    static func http(_ text: String, variable: String) throws(SettingError) -> [PeerAddress] {
+        let entries = try entries(text, variable, "expected http://host:port,http://host:port,...")
+        var ids = numbers(entries)
+        let places = entries.indices.map { UInt32($0 + 1) }
+        if entries.allSatisfy({ $0.name.isEmpty }) {
+            if ids.contains(nil) || Set(ids).count < ids.count {
+                // Clusters have an odd number of members, so a list of an even number probably leaves out this node.
+                guard variable != "PEER_NODES" || (ids.count > 1 && ids.count % 2 == 1) else {
+                    throw SettingError(
+                        variable, text, "say which member each is: node2:http://host:port,...")
+                }
+                ids = places
+            }
+        } else if zip(ids, places).allSatisfy({ $0 == nil || $0 == $1 }) {
+            ids = places
+        } else if let place = ids.firstIndex(of: nil) {
+            throw SettingError(
+                variable, text,
+                "say which member \(entries[place].endpoint) is: nodeN:http://host:port")
+        }
+        let members = zip(ids, entries).map {
+            PeerAddress(id: NodeID($0 ?? 0), endpoint: $1.endpoint, transport: .upgrade)
+        }
+        return try sorted(members, variable, text)
+    }
+
+    /// The number at the end of a name: 2 for `node2` and for `2`.
+    static func number(atEndOf name: some StringProtocol) -> UInt32? {
+        let digits = name.utf8.reversed().prefix { $0 >= 48 && $0 <= 57 }
+        guard !digits.isEmpty, digits.count < 10 else { return nil }
+        let value = digits.reversed().reduce(UInt32(0)) { $0 * 10 + UInt32($1 - 48) }
+        return value > 0 ? value : nil
+    }
+
+    /// The entries of a list with commas, semicolons, spaces or ends of lines between them. A space beside `=` or
+    /// `:` is part of an entry: `node2: http://host:port`.
+    static func items(_ text: String) -> [String] {
+        var items: [String] = []
+        for part in text.split(whereSeparator: { $0 == "," || $0 == ";" }) {
+            var isFirst = true
+            for word in part.split(whereSeparator: \.isWhitespace).map({
+                WrittenValue.plain(String($0))
+            })
+            where !word.isEmpty {
+                let isJoined =
+                    "=:".contains(word.first ?? " ") || "=:".contains(items.last?.last ?? " ")
+                if isFirst || !isJoined {
+                    items.append(word)
+                } else {
+                    items[items.count - 1] += word
+                }
+                isFirst = false
+            }
+        }
+        return items
+    }
+
+    /// A list of members in JSON, rewritten as `name=address,...`; nil if it is something else.
+    static func text(of json: HandwrittenJSON) -> String? {
+        switch json {
+        case .text(let text): return text
+        case .list(let values):
+            let texts = values.map { text(of: $0) }
+            return texts.contains(nil) ? nil : texts.compactMap { $0 }.joined(separator: ",")
+        case .object(let fields):
+            func field(_ names: String...) -> String? {
+                // Prefer the earlier names, whatever the order in the object is.
+                for name in names {
+                    let found = fields.first { WrittenValue.folded($0.0) == name }?.1
+                    if case .text(let text)? = found { return text }
+                    if case .number(let text)? = found { return text }
+                }
+                return nil
+            }
+            if var address = field("address", "addr", "url", "host") {
+                if let port = field("port"), Entry(address) == nil { address += ":\(port)" }
+                return field("id", "nodeid", "name", "node").map { "\($0)=\(address)" }
+            }
+            // {"node1": "host:port", "node2": "host:port"}
+            let texts = fields.map { key, value -> String? in
+                guard case .text(let address) = value, number(atEndOf: key) != nil else {
+                    return nil
+                }
+                return "\(key)=\(address)"
+            }
+            return texts.isEmpty || texts.contains(nil)
+                ? nil : texts.compactMap { $0 }.joined(separator: ",")
+        case .null, .bool, .number: return nil
+        }
+    }
+
+    private static func entries(
+        _ text: String, _ variable: String, _ form: String
+    ) throws(SettingError) -> [Entry] {
+        var list = text
+        // An IPv6 address begins with a bracket, too.
+        if text.hasPrefix("{")
+            || (text.hasPrefix("[") && text.contains(where: { "{\"'".contains($0) }))
+        {
+            guard let json = try? HandwrittenJSON(text), let read = self.text(of: json) else {
+                throw SettingError(variable, text, form)
+            }
+            list = read
+        }
+        var entries: [Entry] = []
+        for item in items(list) {
+            guard let entry = Entry(item) else {
+                throw SettingError(
+                    variable, text, form + (item == text ? "" : "; \(item) lacks a host or a port"))
+            }
+            guard [nil, "http", "tcp"].contains(entry.scheme) else {
+                throw SettingError(
+                    variable, text, form + "; CLUSTER_KEY encrypts what members say to each other")
+            }
+            entries.append(entry)
+        }
+        guard !entries.isEmpty else { throw SettingError(variable, text, form) }
+        return entries
+    }
+
+    /// The number at the end of each entry's name, or of its host's name if it has none.
+    private static func numbers(_ entries: [Entry]) -> [UInt32?] {
+        entries.map { number(atEndOf: $0.name.isEmpty ? hostName($0.endpoint) : $0.name) }
+    }
+
+    /// The first label of a host name; empty for a numeric address.
+    private static func hostName(_ endpoint: Endpoint) -> Substring {
+        if endpoint.host.contains(":") { return "" }
+        let isNumeric = endpoint.host.utf8.allSatisfy { $0 == 46 || ($0 >= 48 && $0 <= 57) }
+        return isNumeric ? "" : endpoint.host.prefix { $0 != "." }
+    }
+
+    private static func sorted(
+        _ members: [PeerAddress], _ variable: String, _ text: String
+    ) throws(SettingError) -> [PeerAddress] {
+        let sorted = members.sorted { $0.id < $1.id }
+        for (one, next) in zip(sorted, sorted.dropFirst()) where one.id == next.id {
+            throw SettingError(variable, text, "two members have the id \(one.id.rawValue)")
+        }
+        return sorted
+    }
+}

@@ -1,0 +1,12 @@
+extension NodeSettings {
+    /// The key that `CLUSTER_KEY` or `CONFIG_FILE` names, for programs beside the node; nil if there is none.
+    public static func clusterKey(
+        in environment: [String: String]
+    ) throws(SettingError) -> EncryptionKey? {
+        let source = try SettingSource(arguments: [], environment: environment)
+        guard let text = source["CLUSTER_KEY"] else { return nil }
+        do { return try EncryptionKey(hex: text) } catch {
+            throw SettingError("CLUSTER_KEY has \(error)")
+        }
+    }
+}

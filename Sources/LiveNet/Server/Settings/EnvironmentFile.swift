@@ -1,0 +1,207 @@
+import Glibc
+
+/// The variables that systemd would pass to a node from an `EnvironmentFile=`, and what is misleading in that file.
+public struct EnvironmentFile {
+    /// The values by their names.
+    public private(set) var variables: [String: String] = [:]
+    /// One sentence for each line that does not do what it appears to do. None shows a value, which may be a secret.
+    public private(set) var warnings: [String] = []
+
+    private let bytes: [UInt8]
+    /// The line that last set each variable.
+    private var lines: [String: Int] = [:]
+
+    /// Reads a file as the systemd of this machine does. Throws if systemd would refuse to start the unit.
+    public init(path: String) throws(SettingError) {
+        try self.init(try readBytes(path), systemdVersion: Self.installedVersion)
+    }
+
+    init(_ bytes: [UInt8], systemdVersion: Int) throws(SettingError) {
+        self.bytes = bytes
+        guard !bytes.contains(0) else {
+            throw SettingError(
+                "systemd refuses a file with zero bytes, as UTF-16 has them: save it as UTF-8")
+        }
+        var parser = EnvironmentParser(bytes, systemdVersion: systemdVersion)
+        var (line, counted) = (1, 0)
+        while let statement = parser.next() {
+            line +=
+                SavedText.lines(of: Array(bytes[counted..<statement.range.lowerBound])).count - 1
+            counted = statement.range.lowerBound
+            switch statement.kind {
+            case .comment: check(comment: statement, line)
+            case .assignment: try assign(statement, line)
+            case .other: check(ignored: statement, line)
+            }
+        }
+    }
+
+    /// The version in the name of systemd's own library. Without systemd it is 252, that of Debian 12.
+    private static var installedVersion: Int {
+        var found = glob_t()
+        defer { globfree(&found) }
+        let pattern = "/usr/{lib,lib64,lib/*-linux-*}/systemd/libsystemd-shared-*.so"
+        guard glob(pattern, GLOB_BRACE, nil, &found) == 0, let path = found.gl_pathv[0] else {
+            return 252
+        }
+        let suffix = String(cString: path).split(separator: "shared-").last ?? ""
+        return Int(suffix.prefix(while: \.isNumber)) ?? 252
+    }
+
+    // MARK: Statements
+
+    private mutating func assign(
+        _ statement: EnvironmentParser.Statement, _ line: Int
+    ) throws(SettingError) {
+        guard let name = Self.utf8(statement.name), let value = Self.utf8(statement.value) else {
+            throw SettingError(
+                "systemd refuses the file, because line \(line) is not UTF-8: save it as UTF-8")
+        }
+        checkFollowingLines(of: statement, line)
+        guard Self.isName(name[...]) else {
+            // After a byte order mark, a comment is no comment any more, but it is still ignored.
+            if !Self.isComment(name) {
+                warn("systemd ignores line \(line): \(Self.fault(in: name))")
+            }
+            return
+        }
+        if let doubt = Setting.doubt(about: name, among: Setting.all.map(\.variable)) {
+            warn("line \(line): \(doubt)")
+        }
+        if let earlier = lines.updateValue(line, forKey: name), variables[name] != value {
+            warn("line \(earlier) has no effect: line \(line) sets \(name) again")
+        }
+        variables[name] = value
+        for fault in Self.faults(inValueOf: statement, value) {
+            warn("line \(line): the value of \(name) \(fault)")
+        }
+    }
+
+    private mutating func check(ignored statement: EnvironmentParser.Statement, _ line: Int) {
+        let text = WrittenValue.plain(String(decoding: statement.name, as: UTF8.self))
+        guard !text.isEmpty, !Self.isComment(text) else { return }
+        warn("systemd ignores line \(line): it is not of the form NAME=value")
+    }
+
+    private mutating func check(comment: EnvironmentParser.Statement, _ line: Int) {
+        let text = String(decoding: bytes[comment.range], as: UTF8.self)
+        if let separator = text.unicodeScalars.first(where: Self.falseLineBreaks.contains) {
+            warn(
+                "line \(line): \(PastedText.name(of: separator)) is no line break for systemd, "
+                    + "so what follows it is part of the comment")
+        }
+        // The file may be copied to a machine with an older systemd, so this does not depend on the version here.
+        let rest = bytes[comment.range.lowerBound...]
+        var older = EnvironmentParser(Array(rest.prefix(64 << 10)), systemdVersion: 253)
+        let length = older.next()?.range.count ?? 0
+        for (index, lost) in SavedText.lines(of: Array(rest.prefix(length))).enumerated() {
+            let text = WrittenValue.plain(String(decoding: lost, as: UTF8.self))
+            guard !text.isEmpty, !Self.isComment(text) else { continue }
+            warn(
+                "systemd before version 254 ignores line \(line + index)"
+                    + (Self.assignedName(text[...]).map { " (\($0))" } ?? "")
+                    + ": remove the backslash at the end of the comment above it")
+        }
+    }
+
+    /// Warns about lines that look like statements, but continue a value.
+    private mutating func checkFollowingLines(
+        of statement: EnvironmentParser.Statement, _ line: Int
+    ) {
+        if statement.hasOpenQuote {
+            warn("line \(line): a quote is never closed, so the value is the rest of the file")
+        }
+        let physical = SavedText.lines(of: Array(bytes[statement.range]))
+        for (index, bytes) in physical.enumerated().dropFirst() {
+            let text = WrittenValue.plain(String(decoding: bytes, as: UTF8.self))
+            // `node2=host:7000` may well continue a list.
+            let name = Self.assignedName(text[...]).flatMap { $0 == $0.uppercased() ? $0 : nil }
+            guard name != nil || Self.isComment(text) else { continue }
+            warn(
+                "line \(line + index) \(name.map { "does not set \($0)" } ?? "is no comment"): "
+                    + "a backslash or an open quote makes it part of the value in line \(line)")
+        }
+    }
+
+    /// With a newer systemd, each comment of a continued run reports the same line.
+    private mutating func warn(_ sentence: String) {
+        if warnings.last != sentence { warnings.append(sentence) }
+    }
+
+    // MARK: Names and values
+
+    /// Editors may show these as line breaks.
+    private static let falseLineBreaks = Set("\u{0B}\u{0C}\u{85}\u{2028}\u{2029}".unicodeScalars)
+
+    /// systemd does not accept noncharacters as UTF-8.
+    private static func utf8(_ bytes: [UInt8]) -> String? {
+        let text = String(validating: bytes, as: UTF8.self)
+        let isRefused = text?.unicodeScalars.contains { $0.properties.isNoncharacterCodePoint }
+        return isRefused == true ? nil : text
+    }
+
+    private static func isNameCharacter(_ scalar: Unicode.Scalar) -> Bool {
+        scalar.isASCII
+            && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar) || scalar == "_")
+    }
+
+    private static func isName(_ text: Substring) -> Bool {
+        text.first?.isNumber == false && text.unicodeScalars.allSatisfy(isNameCharacter)
+    }
+
+    private static func isComment(_ text: String) -> Bool {
+        ["#", ";"].contains(WrittenValue.plain(text).unicodeScalars.first)
+    }
+
+    /// The name, if the string looks like an assignment.
+    private static func assignedName(_ text: Substring) -> String? {
+        guard let sign = text.firstIndex(of: "=") else { return nil }
+        let name = WrittenValue.plain(String(text[..<sign]))
+        return isName(name[...]) ? name : nil
+    }
+
+    private static func fault(in name: String) -> String {
+        if name.unicodeScalars.first == "\u{FEFF}" {
+            return "it begins with a byte order mark; save the file as UTF-8 without one"
+        }
+        let words = name.split(whereSeparator: \.isWhitespace)
+        if words.count == 2, words[0] == "export" { return "remove export before \(words[1])" }
+        guard let other = name.unicodeScalars.first(where: { !isNameCharacter($0) }) else {
+            return "a name cannot begin with a digit"
+        }
+        return "a name cannot contain " + (other == " " ? "a space" : PastedText.name(of: other))
+    }
+
+    private static func faults(
+        inValueOf statement: EnvironmentParser.Statement, _ value: String
+    ) -> [String] {
+        var faults: [String] = []
+        let words = statement.unquoted.split(
+            omittingEmptySubsequences: false, whereSeparator: EnvironmentParser.isBlank
+        ).dropFirst().map { String(decoding: $0, as: UTF8.self) }
+        if words.contains(where: { $0.hasPrefix("#") }) {
+            faults.append("includes the # and what follows: a comment needs its own line")
+        } else if let other = words.compactMap({ assignedName($0[...]) }).first(where: { name in
+            Setting.all.contains { $0.variable == name }
+        }) {
+            faults.append("includes the assignment to \(other), which needs its own line")
+        }
+        if statement.hasExpansion {
+            faults.append("has a $ or ` that systemd does not expand; if that is meant, use '...'")
+        }
+        if statement.dropsBackslash {
+            faults.append(
+                "loses a backslash: write two to keep one; to continue the line, let LF follow it directly"
+            )
+        }
+        let hidden = value.unicodeScalars.first {
+            !" \t\r\n".unicodeScalars.contains($0)
+                && (PastedText.isInvisible($0) || $0.properties.isWhitespace
+                    || $0.properties.generalCategory == .control)
+        }
+        if let hidden {
+            faults.append("has the invisible character \(PastedText.name(of: hidden))")
+        }
+        return faults
+    }
+}

@@ -1,0 +1,124 @@
+import Glibc
+
+/// Reads `ACCESS_ISSUERS`: entries `ISSUER=SOURCE`, separated like those of other lists.
+///
+/// ```
+/// https://a.example.org=/etc/parley/a.pem             public keys in PEM, or a JWK set
+/// https://b.example.org=https://b.example.org/keys    a JWKS URL
+/// https://c.example.org=/etc/parley/c.json            an `IssuerFile`
+/// ```
+///
+/// An issuer that is named several times has the keys of all its entries.
+enum IssuerList {
+    private static let variable = "ACCESS_ISSUERS"
+    private static let form =
+        "expected an issuer and its keys: https://id.example.org=/etc/parley/id.pem"
+
+    static func providers(_ text: String) throws(SettingError) -> [IdentityProvider] {
+        var found: [(name: String, sources: [KeySource], policy: IssuerPolicy?)] = []
+        for item in try items(text) {
+            let (name, location) = try entry(item)
+            let (sources, policy) = try read(location)
+            guard let index = found.firstIndex(where: { $0.name == name }) else {
+                found.append((name, sources, policy))
+                continue
+            }
+            guard policy == nil, found[index].policy == nil else {
+                throw SettingError(
+                    variable, item, "the issuer is named twice: list all its keys in keys_from")
+            }
+            found[index].sources += sources
+        }
+        var names: Set<String> = []
+        for name in found.flatMap({ [$0.name] + ($0.policy?.aliases ?? []) })
+        where !names.insert(name).inserted {
+            throw SettingError(variable, name, "the issuer is named twice, once as an alias")
+        }
+        return try found.map { entry throws(SettingError) in
+            try IdentityProvider(
+                Issuer(name: entry.name, policy: entry.policy ?? IssuerPolicy()),
+                sources: entry.sources)
+        }
+    }
+
+    /// A list of entries, or an object from issuers to sources, in the form of the variable.
+    static func text(of json: HandwrittenJSON) throws(SettingError) -> String {
+        let entries: [String?] =
+            switch json {
+            case .list(let values): values.map(\.string)
+            case .object(let fields):
+                fields.map { field in field.value.string.map { "\(field.key)=\($0)" } }
+            case .null, .bool, .number, .text: [nil]
+            }
+        guard !entries.contains(nil) else {
+            throw SettingError(
+                "\(variable) in JSON must be [\"ISSUER=FILE\", ...] or {\"ISSUER\": \"FILE\", ...}")
+        }
+        return entries.compactMap { $0 }.joined(separator: ",")
+    }
+
+    private static func items(_ text: String) throws(SettingError) -> [String] {
+        var text = text
+        if text.hasPrefix("[") || text.hasPrefix("{") {
+            let json: HandwrittenJSON
+            do { json = try HandwrittenJSON(text) } catch {
+                throw SettingError(variable, text, "is not JSON: \(error)")
+            }
+            text = try self.text(of: json)
+        }
+        return text.split(separator: ",").flatMap { part -> [String] in
+            // A path may have spaces and semicolons, if there is such a file.
+            let part = WrittenValue.plain(String(part))
+            let halves = part.split(separator: "=")
+            let isOneEntry =
+                halves.count == 2 && access(WrittenValue.path(String(halves[1])), F_OK) == 0
+            return isOneEntry ? [part] : PeerList.items(part)
+        }
+    }
+
+    private static func entry(
+        _ item: String
+    ) throws(SettingError) -> (name: String, location: String) {
+        // Both an issuer and a URL may have a query with equals signs; a path seldom has one.
+        let beforeURL = item.indices.first { index in
+            let rest = item[index...].dropFirst().drop { $0 == "\"" || $0 == "'" }
+            return item[index] == "=" && rest.drop(while: \.isLetter).hasPrefix("://")
+        }
+        guard let separator = beforeURL ?? item.lastIndex(of: "=") else {
+            throw SettingError(variable, item, form)
+        }
+        let name = WrittenValue.plain(String(item[..<separator]))
+        let location = WrittenValue.plain(String(item[separator...].dropFirst()))
+        guard !name.isEmpty, !location.isEmpty else { throw SettingError(variable, item, form) }
+        // A name with a colon must be a URI (RFC 7519, section 2). Anything else is the rest of another entry.
+        let isMerged =
+            name.contains(":") && name.contains { $0.isWhitespace || $0 == ";" }
+            || name.contains("=") && !name.contains("?")
+        guard !isMerged else {
+            throw SettingError(variable, item, "each issuer needs its own entry; \(form)")
+        }
+        if let hidden = name.unicodeScalars.first(where: PastedText.isInvisible) {
+            throw SettingError(
+                variable, item,
+                "the issuer has the invisible character \(PastedText.name(of: hidden))")
+        }
+        return (name, location)
+    }
+
+    private static func read(
+        _ location: String
+    ) throws(SettingError) -> (sources: [KeySource], policy: IssuerPolicy?) {
+        do throws(SettingError) {
+            let source = try KeySource(location)
+            guard case .file(let path) = source, let file = try IssuerFile(path: path) else {
+                return ([source], nil)
+            }
+            return (file.sources, file.policy)
+        } catch { throw SettingError(variable, location, "\(error)") }
+    }
+}
+
+extension HandwrittenJSON {
+    /// The value if it is a string.
+    var string: String? { if case .text(let text) = self { text } else { nil } }
+}

@@ -1,0 +1,56 @@
+/// The settings that say who may use a node.
+extension NodeSettings {
+    /// Where browsers reach the nodes.
+    ///
+    /// A node knows only its own HTTP port, and assumes that all members are laid out alike: if it has the ports
+    /// 7001 and 8001, the member at 7002 serves HTTP at 8002. Without an HTTP port, clients use the members' ports.
+    var publicURLs: [String] {
+        guard namedURLs.isEmpty else { return namedURLs }
+        // Without an address of its own, the node's entry only completes the list.
+        let listed = members.filter { $0.id != node || !address.isEmpty }
+        guard let http else { return listed.map { "\($0.endpoint)" } }
+        let own = listed.first { $0.id == node }
+        return listed.map { member in
+            let offset = own.map { Int(member.endpoint.port) - Int($0.endpoint.port) } ?? 0
+            let port = UInt16(exactly: Int(http.port) + offset) ?? http.port
+            return "\(Endpoint(host: member.endpoint.host, port: port))"
+        }
+    }
+
+    /// The web pages that may use the node.
+    var pages: WelcomePages { access == .closed ? .all : .on(hosts: publicURLs) }
+
+    /// The identity providers, by every `iss` that their tokens may have.
+    public var issuers: [String: Issuer] { IdentityProvider.issuers(of: providers) }
+
+    /// The identity providers that `ACCESS_ISSUERS` or `CONFIG_FILE` names, for programs beside the node.
+    public static func providers(
+        in environment: [String: String]
+    ) throws(SettingError) -> [IdentityProvider] {
+        let source = try SettingSource(arguments: [], environment: environment)
+        return try IssuerList.providers(source["ACCESS_ISSUERS"] ?? "")
+    }
+
+    mutating func readAccess(_ source: SettingSource) throws(SettingError) {
+        access =
+            try source.value("ACCESS", "open, watch or closed") { text in
+                AccessMode.allCases.first { "\($0)" == text.lowercased() }
+            } ?? .open
+        providers = try IssuerList.providers(source["ACCESS_ISSUERS"] ?? "")
+        for url in PeerList.items(source["PUBLIC_URLS"] ?? "") {
+            let parts = url.split(separator: "/")
+            let hasScheme = ["http:", "https:"].contains(parts.first?.lowercased())
+            guard parts.count == (hasScheme ? 2 : 1), !url.contains("@") else {
+                throw SettingError(
+                    "PUBLIC_URLS", url, "expected an address such as https://host:8000")
+            }
+            namedURLs.append(parts.joined(separator: "//"))
+        }
+        guard access == .open || keySource == .cluster else {
+            throw SettingError(
+                "ACCESS=\(access) needs CLUSTER_KEY: it keeps strangers from being members, and the keys for "
+                    + "tokens follow from it. Make one with `openssl rand -hex 32` and give it to all members"
+            )
+        }
+    }
+}

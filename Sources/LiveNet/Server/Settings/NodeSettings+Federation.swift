@@ -1,0 +1,114 @@
+import Glibc
+
+/// The settings for other clusters.
+public struct FederationSettings: Equatable, Sendable {
+    /// The name that the other clusters use for this one.
+    public var name: ClusterName
+    /// The other clusters, ascending by name.
+    public var peers: [FederationPeer] = []
+    /// How often each of them gets a heartbeat.
+    public var heartbeatInterval = Interval.seconds(30)
+    /// How long the answer to a heartbeat may take.
+    public var heartbeatTimeout = Interval.seconds(2)
+    /// The XML-RPC address that the other clusters are told; `nil` if this node has none.
+    public var address: String?
+
+    /// Makes settings without peers.
+    public init(name: ClusterName) { self.name = name }
+}
+
+/// The settings that concern other clusters.
+extension NodeSettings {
+    mutating func readFederation(_ source: SettingSource) throws(SettingError) {
+        let peers = try Self.peers(source)
+        federation = FederationSettings(name: try Self.clusterName(source, node, members, peers))
+        federation.peers = peers
+        if let own = peers.first(where: { $0.name == federation.name }) {
+            throw SettingError(
+                "FEDERATION_PEERS", source["FEDERATION_PEERS"] ?? "",
+                "\(own.name) is this cluster itself (FEDERATION_ID)")
+        }
+        federation.heartbeatInterval =
+            try Self.seconds(source, "HEARTBEAT_INTERVAL", upTo: 3_600) ?? .seconds(30)
+        federation.heartbeatTimeout =
+            try Self.seconds(source, "HEARTBEAT_TIMEOUT", upTo: 60) ?? .seconds(2)
+        federation.address = try Self.address(source, xmlRPC)
+    }
+
+    private static func clusterName(
+        _ source: SettingSource, _ node: NodeID, _ members: [PeerAddress],
+        _ peers: [FederationPeer]
+    ) throws(SettingError) -> ClusterName {
+        let rule = "a name of letters, digits, '-', '_' and '.'"
+        if let name = try source.value("FEDERATION_ID", rule, { isName($0[...]) ? $0 : nil }) {
+            return ClusterName(name)
+        }
+        guard peers.isEmpty || members.count == 1 else {
+            throw SettingError(
+                "FEDERATION_PEERS is set and the cluster has \(members.count) members: give all of "
+                    + "them the same FEDERATION_ID, a name for the cluster")
+        }
+        return ClusterName("\(node)")
+    }
+
+    private static func isName(_ text: Substring) -> Bool {
+        !text.isEmpty && text.utf8.count <= 64
+            && text.allSatisfy {
+                $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0))
+            }
+    }
+
+    /// `node2:http://host:port,...`; a name that comes several times has several addresses.
+    private static func peers(_ source: SettingSource) throws(SettingError) -> [FederationPeer] {
+        guard let text = source["FEDERATION_PEERS"] else { return [] }
+        var peers: [FederationPeer] = []
+        for item in PeerList.items(text) {
+            let parts = item.split(maxSplits: 1) { $0 == ":" || $0 == "=" }
+            guard parts.count == 2, isName(parts[0]), let address = RPCAddress(parts[1]) else {
+                let right = "expected node2:http://host:port,node3:http://host:port,..."
+                // A token must not end up in the log.
+                throw text.contains("@")
+                    ? SettingError("FEDERATION_PEERS: \(right) at \(parts.first ?? "")")
+                    : SettingError("FEDERATION_PEERS", text, "\(right) at \(item)")
+            }
+            let name = ClusterName(String(parts[0]))
+            if let place = peers.firstIndex(where: { $0.name == name }) {
+                peers[place].addresses.append(address)
+            } else {
+                peers.append(FederationPeer(name: name, addresses: [address]))
+            }
+        }
+        return peers.sorted { $0.name < $1.name }
+    }
+
+    /// A time in seconds, with a fraction if need be.
+    private static func seconds(
+        _ source: SettingSource, _ variable: String, upTo most: Int
+    ) throws(SettingError) -> Interval? {
+        try source.value(variable, "seconds from 0.05 to \(most)") {
+            guard let value = Double($0), value >= 0.05, value <= Double(most) else { return nil }
+            return .milliseconds(Int64(value * 1_000))
+        }
+    }
+
+    private static func address(
+        _ source: SettingSource, _ edge: Endpoint?
+    ) throws(SettingError) -> String? {
+        if let address = try source.value(
+            "XMLRPC_ADDRESS", "http://host:port", { RPCAddress($0) })
+        {
+            return "\(address)"
+        }
+        guard var edge else { return nil }
+        if ["0.0.0.0", "::"].contains(edge.host) { edge.host = machineName }
+        return "http://\(edge)"
+    }
+
+    private static var machineName: String {
+        var name = [CChar](repeating: 0, count: 256)
+        guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }
+        let text = String(
+            decoding: name.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return text.isEmpty ? "localhost" : text
+    }
+}

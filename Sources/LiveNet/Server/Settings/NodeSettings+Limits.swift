@@ -1,0 +1,56 @@
+/// The settings that limit what clients may do and store.
+extension NodeSettings {
+    mutating func readLimits(_ source: SettingSource) throws(SettingError) {
+        limits.stateBytes =
+            try source.size("STATE_LIMIT", from: 1 << 20, "a size of at least 1M, as 512M or 2G")
+            ?? limits.stateBytes
+        clientMemory =
+            try source.size(
+                "CLIENT_MEMORY", from: 16 << 20, "a size of at least 16M, as 256M or 1G")
+            ?? clientMemory
+        // A token may have 16 KiB, and a third more in Basic authentication.
+        edge.http.maximumRequestLineBytes = 24 << 10
+        edge.http.maximumFieldBytes = 32 << 10
+        threads =
+            try source.number("THREADS", of: "threads", in: 1...64)
+            ?? Self.threads(cores: usableCores())
+        // Every event applies so much while the node catches up, and a request to /health takes about ten events.
+        limits.applyBatch = 96
+        limits.imageQuota = UInt64(
+            try source.size("IMAGE_QUOTA", from: 1, "a size, as 500M or 50G") ?? 0)
+        limits.inactivityTimeout =
+            try source.seconds("INACTIVITY_TIMEOUT", in: 0...31_536_000) ?? .zero
+        limits.cleanupInterval =
+            try source.seconds("CLEANUP_INTERVAL", in: 1...86_400) ?? .seconds(60)
+        limits.drainSpan = try source.seconds("DRAIN_TIME", in: 0...3_600) ?? .seconds(5)
+        limits.rateLimit =
+            try source.number("RATE_LIMIT", of: "requests a second", in: 0...1_000_000) ?? 1_000
+        limits.rateBurst =
+            try source.number("RATE_BURST", of: "requests", in: 1...2_000_000)
+            ?? max(1, 2 * limits.rateLimit)
+        limits.callerRate =
+            try source.number(
+                "CALLER_RATE_LIMIT", of: "requests a second", in: 0...10_000_000)
+            ?? 10 * limits.rateLimit
+        limits.callerConnections =
+            try source.number("CALLER_CONNECTIONS", of: "connections", in: 0...10_000_000) ?? 0
+        limits.roomLimit =
+            try source.number("ROOM_LIMIT", of: "rooms", in: 0...10_000_000) ?? 10_000
+        limits.memberLimit =
+            try source.number("MEMBER_LIMIT", of: "members", in: 0...10_000_000) ?? 10_000
+        var history = StateLimits().history
+        history.count =
+            try source.number("HISTORY_COUNT", of: "messages", in: 1...10_000_000) ?? history.count
+        history.bytes =
+            try source.size("HISTORY_BYTES", from: 1 << 16, "a size of at least 64K, as 64M or 1G")
+            ?? history.bytes
+        history.age = try source.seconds("HISTORY_AGE", in: 0...3_153_600_000) ?? .zero
+        limits.history = history
+        edge.pingInterval = try source.seconds("PING_INTERVAL", in: 1...3_600) ?? .seconds(25)
+        edge.pongTimeout = try source.seconds("PING_TIMEOUT", in: 1...3_600) ?? .seconds(20)
+    }
+
+    /// One core is left to the node's machine. With two, handing requests over would cost more than it gains; more
+    /// than eight threads would only wait for that machine.
+    static func threads(cores: Int) -> Int { max(1, min(cores - 1, 8)) }
+}

@@ -1,0 +1,327 @@
+/// All settings of a node process, checked.
+///
+/// The first of these that has a value counts: flags, environment, file, defaults. The error for a bad
+/// value is one line that names the variable, the value and what would be right.
+public struct NodeSettings: Sendable {
+    /// Which member the node is.
+    public var node: NodeID
+    /// All members, the node itself too, ascending.
+    public var members: [PeerAddress]
+    /// The node's address for the other members; empty if no list has it.
+    public var address = ""
+    /// Keys in `CONFIG_FILE` that are not settings.
+    public private(set) var ignoredKeys: [String] = []
+    /// Where chat clients connect; `nil`: nowhere.
+    public var webSocket: Endpoint?
+    /// Where other clusters connect.
+    public var xmlRPC: Endpoint?
+    /// The settings for other clusters.
+    public var federation = FederationSettings(name: ClusterName("node1"))
+    /// Where HTTP clients connect.
+    public var http: Endpoint?
+    /// Where members connect without HTTP.
+    public var tcp: Endpoint?
+    /// The data directory.
+    public var dataDirectory: String
+    /// The directory of the images.
+    public var imageDirectory: String
+    /// What to do if the end of the log is damaged and may have been acknowledged.
+    public var lostTail = LostTail.askMembers
+    /// The members' shared key.
+    public var key = EncryptionKey.none
+    /// Where that key came from.
+    public var keySource = KeySource.none
+    /// The key of clients that send images in frames.
+    public var clientKey = EncryptionKey.none
+    /// Whether clients need tokens.
+    public var access = AccessMode.open
+    /// The identity providers whose tokens count.
+    public var providers: [IdentityProvider] = []
+    /// `PUBLIC_URLS`; empty if it is not set.
+    var namedURLs: [String] = []
+    /// The files of the certificate for clients that use TLS, and of its key.
+    public var certificate: (certificate: String, key: String)?
+    /// Times of consensus.
+    public var raft = RaftConfiguration()
+    /// Bounds of the node's own work.
+    public var limits = NodeLimits()
+    /// Bounds and times of one client's connection.
+    public var edge = EdgeLimits()
+    /// The most bytes that the node holds for all clients together.
+    public var clientMemory = 256 << 20
+    /// How many threads serve clients. A single one is the node's own.
+    public var threads = 1
+    /// Where the queues are copied to; `nil`: nowhere.
+    public var redis: RedisSettings?
+    /// Where the node's inputs are recorded; `nil`: nowhere.
+    public var recordDirectory: String?
+    /// The most bytes that recordings of the node take there.
+    public var recordLimit = 256 << 20
+    /// The log.
+    public var logLevel = LogLevel.info
+    /// How its lines look.
+    public var logFormat = LogFormat.text
+    /// Where it goes; `nil`: standard error.
+    public var logFile: String?
+
+    /// The same settings for a data directory whose node has this id.
+    func of(_ directory: NodeID) -> NodeSettings {
+        var settings = self
+        settings.node = directory
+        for place in members.indices where members[place].id == node {
+            settings.members[place].id = directory
+        }
+        settings.members.sort { $0.id < $1.id }
+        return settings
+    }
+
+    /// Reads all settings.
+    public init(arguments: [String], environment: [String: String]) throws(SettingError) {
+        let source = try SettingSource(arguments: arguments, environment: environment)
+        let node = try Self.node(source)
+        self.node = node
+        ignoredKeys = source.ignored
+        members = try Self.members(source, node)
+        address = members.first { $0.id == node }?.text ?? ""
+        if address.isEmpty {
+            // This entry only completes the list: other machines cannot connect to this address.
+            let own = Endpoint(host: "127.0.0.1", port: 9090)
+            members.append(PeerAddress(id: node, endpoint: own, transport: .upgrade))
+            members.sort { $0.id < $1.id }
+        }
+        dataDirectory = source.path("DATA_DIR") ?? "data/\(node)"
+        imageDirectory = source.path("SHARED_DIR") ?? dataDirectory + "/images"
+        lostTail = try Self.lostTail(source, members)
+        try readKeys(source)
+        try readAccess(source)
+        try readEdges(source)
+        try readFederation(source)
+        try readTimes(source)
+        try readLog(source)
+        try readRecord(source)
+        try readRedis(source)
+        try readLimits(source)
+    }
+
+    private static func node(_ source: SettingSource) throws(SettingError) -> NodeID {
+        let number = try source.value(
+            "NODE_ID", "a number from 1, or a name that ends in one"
+        ) {
+            $0.utf8.allSatisfy { $0 < 128 } ? PeerList.number(atEndOf: $0) : nil
+        }
+        return NodeID(number ?? 1)
+    }
+
+    /// The members in the lists. This node may be missing.
+    private static func members(
+        _ source: SettingSource, _ node: NodeID
+    ) throws(SettingError) -> [PeerAddress] {
+        var lists: [(variable: String, members: [PeerAddress])] = []
+        if let text = source["PEERS"] {
+            lists.append(("PEERS", try PeerList.tcp(text, variable: "PEERS")))
+        } else if let text = source.filePeers {
+            lists.append(("CONFIG_FILE", try PeerList.tcp(text, variable: "CONFIG_FILE")))
+        }
+        for variable in ["ALL_NODES", "PEER_NODES"] {
+            guard let text = source[variable] else { continue }
+            lists.append((variable, try PeerList.http(text, variable: variable)))
+        }
+        guard let first = lists.first else { return [] }
+        for other in lists.dropFirst()
+        where ids(other.members, with: node) != ids(first.members, with: node) {
+            throw SettingError("\(first.variable) and \(other.variable) name different members")
+        }
+        // The guides say that `PEER_NODES` lists only the other members.
+        guard first.variable == "PEER_NODES" || first.members.contains(where: { $0.id == node })
+        else {
+            throw SettingError("\(first.variable) does not name this node, which is \(node)")
+        }
+        return first.members
+    }
+
+    private static func ids(_ members: [PeerAddress], with node: NodeID) -> [NodeID] {
+        let all = members.map(\.id)
+        return all.contains(node) ? all : (all + [node]).sorted()
+    }
+
+    private static func lostTail(
+        _ source: SettingSource, _ members: [PeerAddress]
+    ) throws(SettingError) -> LostTail {
+        if try source.flag("ACCEPT_LOSS") { return .accept }
+        return members.count == 1 ? .refuse : .askMembers
+    }
+
+    /// Where the members' key came from.
+    public enum KeySource: Sendable {
+        /// `CLUSTER_KEY`, which only members have.
+        case cluster
+        /// `ENCRYPTION_KEY`, which clients have too.
+        case clients
+        /// There is no key: anyone who can listen in on the network can read the links.
+        case none
+    }
+
+    private mutating func readKeys(_ source: SettingSource) throws(SettingError) {
+        func key(_ variable: String) throws(SettingError) -> EncryptionKey? {
+            guard let text = source[variable] else { return nil }
+            do { return try EncryptionKey(hex: text) } catch {
+                throw SettingError("\(variable) has \(error)")
+            }
+        }
+        let shared = try key("ENCRYPTION_KEY")
+        clientKey = shared ?? .none
+        if let own = try key("CLUSTER_KEY") {
+            (self.key, keySource) = (own, .cluster)
+        } else if let shared {
+            (self.key, keySource) = (shared, .clients)
+        }
+        let isInsecure = try source.flag("INSECURE")
+        if keySource == .none, !isInsecure,
+            let remote = members.first(where: { !$0.endpoint.isLoopback })
+        {
+            throw SettingError(
+                "CLUSTER_KEY is not set and member \(remote.id) is on another machine "
+                    + "(\(remote.endpoint)): make a key with `openssl rand -hex 32` and give it to all "
+                    + "members, or set INSECURE=1")
+        }
+        switch (source.path("TLS_CERT"), source.path("TLS_KEY")) {
+        case (let certificate?, let key?): self.certificate = (certificate, key)
+        case (nil, nil): break
+        default: throw SettingError("TLS_CERT and TLS_KEY belong together: set both or none")
+        }
+    }
+
+    /// Reads the certificate for clients that use TLS, and its key; nil if there is none. The error names
+    /// the setting.
+    public func loadCertificate() throws(SettingError) -> TLSContext? {
+        guard let files = certificate else { return nil }
+        func bytes(_ variable: String, _ path: String) throws(SettingError) -> [UInt8] {
+            do { return try readBytes(path) } catch {
+                throw SettingError(variable, path, "\(error)")
+            }
+        }
+        let certificate = try bytes("TLS_CERT", files.certificate)
+        let key = try bytes("TLS_KEY", files.key)
+        do throws(TLSError) {
+            return try TLSContext.server(certificate: certificate, key: key)
+        } catch {
+            let isKey = error.part == .key
+            throw SettingError(
+                isKey ? "TLS_KEY" : "TLS_CERT", isKey ? files.key : files.certificate, "\(error)")
+        }
+    }
+
+    /// The addresses of the members as `PEERS` or `CONFIG_FILE` names them; for clients.
+    public static func peers(
+        in environment: [String: String]
+    ) throws(SettingError) -> [Endpoint] {
+        let source = try SettingSource(arguments: [], environment: environment)
+        guard let text = source["PEERS"] ?? source.filePeers else { return [] }
+        return try PeerList.tcp(text, variable: "PEERS").map(\.endpoint)
+    }
+
+    // MARK: Edges
+
+    private mutating func readEdges(_ source: SettingSource) throws(SettingError) {
+        let bind = try Self.bind(source)
+        let own = members.first { $0.id == node }
+        let variables = ["WEBSOCKET_PORT", "XMLRPC_PORT", "PORT"]
+        let isChosen = variables.contains { source[$0] != nil } || bind.port != nil
+        func port(_ variable: String, _ usual: UInt16) throws(SettingError) -> UInt16? {
+            try source.port(variable) ?? (isChosen ? nil : usual)
+        }
+        func endpoint(_ host: String?, _ port: UInt16?) -> Endpoint? {
+            port.map { Endpoint(host: host ?? "0.0.0.0", port: $0) }
+        }
+        webSocket = endpoint(source["WEBSOCKET_HOST"], try port("WEBSOCKET_PORT", 8080))
+        edge.allowsCompression =
+            try source.value("WEBSOCKET_DEFLATE", "on or off") {
+                ["on": true, "off": false][$0.lowercased()]
+            } ?? true
+        xmlRPC = endpoint(source["XMLRPC_HOST"], try port("XMLRPC_PORT", 9090))
+        http = endpoint(bind.host, try port("PORT", 8000))
+        // In a list of TCP addresses, this node's own entry says where it listens for links.
+        let named = own?.transport == .plain && members.count > 1 ? own?.endpoint : nil
+        tcp = endpoint(
+            bind.host ?? (named?.isLoopback == true ? named?.host : nil),
+            bind.port ?? named?.port ?? (isChosen ? nil : 7000))
+    }
+
+    private static func bind(
+        _ source: SettingSource
+    ) throws(SettingError) -> (host: String?, port: UInt16?) {
+        guard let text = source["BIND"] else { return (nil, nil) }
+        if let endpoint = Endpoint(text) { return (endpoint.host, endpoint.port) }
+        guard !text.contains(":") || text.hasPrefix("["), !text.contains("/") else {
+            throw SettingError("BIND", text, "expected address or address:port")
+        }
+        return (text.hasPrefix("[") ? text.filter { !"[]".contains($0) } : text, nil)
+    }
+
+    // MARK: The rest
+
+    private mutating func readTimes(_ source: SettingSource) throws(SettingError) {
+        if let time = try source.number("RAFT_HEARTBEAT_MS", of: "milliseconds", in: 10...10_000) {
+            raft.heartbeat = .milliseconds(Int64(time))
+        }
+        let election = try source.value("RAFT_ELECTION_MS", "milliseconds as 400-800") {
+            text -> ClosedRange<Int64>? in
+            let parts = text.split(separator: "-").map { Int64($0) }
+            guard parts.count <= 2, let lower = parts.first ?? nil, lower <= 120_000,
+                let upper = parts.count == 2 ? parts[1] : lower * 2,
+                lower < upper, upper <= 120_000
+            else { return nil }
+            return lower...upper
+        }
+        if let election {
+            raft.electionLower = .milliseconds(election.lowerBound)
+            raft.electionUpper = .milliseconds(election.upperBound)
+        }
+        // Not a setting: it must be the same on all members.
+        raft.readLease = .milliseconds(200)
+        guard raft.electionLower >= raft.heartbeat * 2 else {
+            throw SettingError(
+                "RAFT_ELECTION_MS", "\(raft.electionLower.milliseconds)",
+                "must be at least twice RAFT_HEARTBEAT_MS, \(raft.heartbeat.milliseconds)")
+        }
+    }
+
+    private mutating func readRedis(_ source: SettingSource) throws(SettingError) {
+        guard var host = source["REDIS_HOST"] else { return }
+        // Its value may hold a password, so it is not shown.
+        guard !host.contains("@") else {
+            throw SettingError(
+                "REDIS_HOST takes a host alone: put the user into REDIS_USER and the password into REDIS_PASSWORD"
+            )
+        }
+        guard !host.lowercased().hasPrefix("rediss:") else {
+            throw SettingError(
+                "REDIS_HOST", host, "the copy has no TLS: name a port of Redis without it")
+        }
+        if host.lowercased().hasPrefix("redis://") { host = String(host.dropFirst(8)) }
+        while host.last == "/" { host.removeLast() }
+        let named = Endpoint(host)
+        guard !host.contains("/"), named != nil || Endpoint("[\(host)]:1") != nil else {
+            throw SettingError("REDIS_HOST", host, "expected a host, or host:port")
+        }
+        let port = try source.port("REDIS_PORT")
+        redis = RedisSettings(
+            endpoint: Endpoint(host: named?.host ?? host, port: port ?? named?.port ?? 6379),
+            user: source["REDIS_USER"] ?? "", password: source["REDIS_PASSWORD"] ?? "")
+    }
+
+    private mutating func readRecord(_ source: SettingSource) throws(SettingError) {
+        recordDirectory = source.path("RECORD")
+        recordLimit =
+            try source.size(
+                "RECORD_LIMIT", from: 1 << 20, "a size of at least 1M, as 256M or 4G")
+            ?? recordLimit
+    }
+
+    private mutating func readLog(_ source: SettingSource) throws(SettingError) {
+        logLevel =
+            try source.value("LOG_LEVEL", "debug, info, warning or error", LogLevel.init) ?? .info
+        logFormat = try source.value("LOG_FORMAT", "text or json", LogFormat.init) ?? .text
+        logFile = source.path("LOG_FILE")
+    }
+}

@@ -1,0 +1,29 @@
+extension Setting {
+    /// A warning for each name that looks like a typo of a vital setting. Without its members a node
+    /// would begin a cluster of its own, and without its key it could not connect to any other member.
+    public static func doubts(about names: some Sequence<String>) -> [String] {
+        // Only vital settings: other programs have variables such as NODE_IP.
+        let vital = [
+            "PEERS", "ALL_NODES", "PEER_NODES", "CONFIG_FILE", "CLUSTER_KEY", "ENCRYPTION_KEY",
+            "ACCESS", "ACCESS_ISSUERS",
+        ]
+        return names.sorted().compactMap { doubt(about: $0, among: vital) }
+    }
+
+    /// A warning if the name is no setting, but looks like a typo of one of these.
+    static func doubt(about name: String, among settings: [String]) -> String? {
+        guard !all.contains(where: { $0.variable == name }),
+            let near = WrittenValue.nearest(to: name, among: settings),
+            WrittenValue.differences(name, near) < 2
+        else { return nil }
+        return "there is no setting \(name): did you mean \(near)?"
+    }
+
+    /// The names of all variables with which the process was started.
+    public static var environmentNames: [String] {
+        let bytes = (try? readBytes("/proc/self/environ")) ?? []
+        return bytes.split(separator: 0).map {
+            String(decoding: $0.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self)
+        }
+    }
+}

@@ -1,0 +1,110 @@
+/// The sources of settings: flags, the environment, a file, defaults. The first one that has a value counts.
+struct SettingSource {
+    private var flags: [String: String] = [:]
+    private let environment: [String: String]
+    private var file: [String: String] = [:]
+    /// The members that the file names, as text in the form of `PEERS`.
+    private(set) var filePeers: String?
+    /// Keys of the file that are no settings.
+    private(set) var ignored: [String] = []
+    /// Used as they are, without line ends: a password may have spaces and quotation marks around it.
+    private static let secrets = ["REDIS_PASSWORD", "REDIS_USER"]
+
+    /// Reads flags (`--name value`, `--name=value`, or `--name` for a switch) and the file they or the environment name.
+    init(arguments: [String], environment: [String: String]) throws(SettingError) {
+        self.environment = environment
+        var rest = arguments[...]
+        while let argument = rest.popFirst() {
+            let parts = argument.split(
+                separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            guard let setting = Setting.all.first(where: { $0.flag == parts[0] }) else {
+                let name = String(parts[0])
+                let near = WrittenValue.nearest(to: name, among: Setting.all.map(\.flag)) ?? name
+                let hint =
+                    WrittenValue.differences(name, near) < 3 ? "did you mean \(near)? " : ""
+                throw SettingError("unknown argument \(argument); \(hint)--help lists them all")
+            }
+            if parts.count == 2 {
+                flags[setting.variable] = String(parts[1])
+            } else if setting.form == "1", rest.first?.hasPrefix("--") ?? true {
+                flags[setting.variable] = "1"
+            } else if let value = rest.popFirst() {
+                flags[setting.variable] = value
+            } else {
+                throw SettingError("\(argument) needs a value: \(setting.form)")
+            }
+        }
+        if let path = path("CONFIG_FILE") {
+            let read = try SettingsFile(path: path)
+            (file, filePeers, ignored) = (read.values, read.peers, read.ignored)
+        }
+    }
+
+    /// The value of a variable, cleaned up (`WrittenValue`). An empty value counts as absent.
+    subscript(variable: String) -> String? {
+        let isSecret = Self.secrets.contains(variable)
+        return value(of: variable) { isSecret ? WrittenValue.secret($0) : WrittenValue.plain($0) }
+    }
+
+    /// A variable that names a file or a directory.
+    func path(_ variable: String) -> String? { value(of: variable, WrittenValue.path) }
+
+    private func value(of variable: String, _ plain: (String) -> String) -> String? {
+        for source in [flags, environment, file] {
+            if let value = source[variable].map(plain), !value.isEmpty { return value }
+        }
+        return nil
+    }
+
+    /// Parses a variable's value with `form`; nil without a value. If `form` returns nil, the error says
+    /// what was expected.
+    func value<Value>(
+        _ variable: String, _ expected: String, _ form: (String) -> Value?
+    ) throws(SettingError) -> Value? {
+        guard let text = self[variable] else { return nil }
+        if let value = form(text) { return value }
+        throw SettingError(variable, text, "expected \(expected)")
+    }
+
+    /// True for 1, false for 0 and without a value.
+    func flag(_ variable: String) throws(SettingError) -> Bool {
+        try value(variable, "1 or 0") { ["0": false, "1": true][$0] } ?? false
+    }
+
+    /// A whole number in this range; the error names the unit.
+    func number(
+        _ variable: String, of unit: String, in range: ClosedRange<Int>
+    ) throws(SettingError) -> Int? {
+        try value(variable, "\(unit) from \(range.lowerBound) to \(range.upperBound)") {
+            Int($0).flatMap { range.contains($0) ? $0 : nil }
+        }
+    }
+
+    /// A time in whole seconds.
+    func seconds(_ variable: String, in range: ClosedRange<Int>) throws(SettingError) -> Interval? {
+        try number(variable, of: "seconds", in: range).map { .seconds(Int64($0)) }
+    }
+
+    /// A port.
+    func port(_ variable: String) throws(SettingError) -> UInt16? {
+        try number(variable, of: "a port", in: 1...65_535).map { UInt16($0) }
+    }
+
+    /// A size: `512M`, `2 GB`, `65536K` or a plain number of bytes.
+    func size(
+        _ variable: String, from least: Int, _ expected: String
+    ) throws(SettingError) -> Int? {
+        try value(variable, expected) { text in
+            let units: [Character: Int] = ["K": 10, "M": 20, "G": 30]
+            // 512MB, 512 MiB and 512M are the same.
+            var text = text.uppercased().filter { !$0.isWhitespace }[...]
+            if text.hasSuffix("B") { text = text.dropLast(text.hasSuffix("IB") ? 2 : 1) }
+            let shift = text.last.flatMap { units[$0] }
+            guard let count = Int(shift == nil ? text : text.dropLast()),
+                shift == nil || (0..<1 << 20).contains(count)
+            else { return nil }
+            let bytes = count << (shift ?? 0)
+            return bytes >= least ? bytes : nil
+        }
+    }
+}

@@ -1,0 +1,308 @@
+import Glibc
+
+/// An open data directory, with what was recovered from it.
+public struct OpenedStorage {
+    /// The open directory.
+    public let storage: Storage
+    /// Where the node starts from.
+    public let durable: DurableState
+    /// The identity of the directory, with the current boot.
+    public let identity: DirectoryIdentity
+    /// True if an incomplete batch at the end of the log was cut off. It was never acknowledged, unless
+    /// `durable.mayLackTail` is true.
+    public let tornTail: Bool
+    /// True when the directory was empty and is new now.
+    public let isNew: Bool
+}
+
+/// The data directory: makes log writes and snapshots durable and says when they are.
+///
+/// ## Overview
+/// Group commit: at the end of a loop's turn all writes of the turn become one batch, which the storage thread writes
+/// and syncs. Writes that arrive meanwhile go into the next batch. `LogWriter` defines the format and the rules.
+///
+/// ## Function
+/// `onPersisted` gets the highest token of a batch, which covers all lower ones. The first error is
+/// final: `onFailure` is called once, and nothing becomes durable after it.
+public final class Storage {
+    /// A batch of this many bytes or more takes no further writes.
+    private static let batchLimit = 8 << 20
+
+    private let loop: Loop
+    private let executor: FileExecutor
+    private let thread: StorageThread
+    private var writer: LogWriter
+    private var waiting: [(write: LogWrite, token: PersistToken)] = []
+    private var inFlight: (end: LogPosition, token: PersistToken)?
+    /// One completion for each list of the storage thread that is not done and does not belong to the
+    /// log, oldest first.
+    private var completions: [() -> Void] = []
+    private var failure: StorageFailure?
+    private var isClosed = false
+
+    /// Every log write up to this token is durable.
+    public var onPersisted: ((PersistToken) -> Void)?
+    /// The snapshot of this token is durable.
+    public var onSnapshotSaved: ((PersistToken) -> Void)?
+    /// A write or a sync failed: the node must stop. Comes once.
+    public var onFailure: ((StorageFailure) -> Void)?
+
+    /// Syncs since the directory was opened, for metrics.
+    public private(set) var syncs: UInt64 = 0
+    /// Bytes written since the directory was opened, for metrics.
+    public private(set) var bytesWritten: UInt64 = 0
+    /// Batches that are durable, for metrics.
+    public private(set) var batches: UInt64 = 0
+    /// How long the last batch took on the storage thread.
+    public private(set) var lastBatch = Interval.zero
+
+    /// Opens the data directory at `path` for `node`, making it where it does not exist, locks it,
+    /// recovers what it holds and makes that durable. Reads and writes on the calling thread. `watcher`
+    /// is called after each file operation, on the thread that performed it.
+    public static func open(
+        loop: Loop, path: String, node: NodeID,
+        segmentLimit: Int = LogWriter.usualSegmentLimit, lostTail: LostTail = .askMembers,
+        incarnation: Incarnation? = nil, watcher: (@Sendable (FileOperation) -> Void)? = nil
+    ) throws(StorageError) -> OpenedStorage {
+        let executor = try FileExecutor(path: path)
+        executor.watcher = watcher
+        // The last run may have ended with a failed sync, so sync what is read now before it is used.
+        let names = try executor.names()
+        // Delete temporary files first: a crash may have left them on a full disk, and some file systems
+        // need free space even to overwrite a file.
+        try perform(names.filter { DataFile(name: $0) == .temporary }.map { .delete($0) }, executor)
+        let last = names.filter { if case .log = DataFile(name: $0) { true } else { false } }.max()
+        if let last {
+            do { try executor.rewrite(last) } catch { throw .failed(error) }
+        }
+        var recovered = try recover(executor, path, node, segmentLimit, lostTail)
+        let isNew = recovered == nil
+        if isNew {
+            let incarnation = incarnation ?? Incarnation(randomNumber())
+            try perform(DataDirectory.format(incarnation: incarnation, node: node), executor)
+            recovered = try recover(executor, path, node, segmentLimit, lostTail)
+        }
+        if lostTail == .askMembers, let found = recovered, found.durable.mayLackTail,
+            isAlone(found)
+        {
+            // The settings name other members, but the log has none: no member can send the lost end of
+            // the log again.
+            recovered = try recover(executor, path, node, segmentLimit, .refuse)
+        }
+        guard let recovered else { preconditionFailure("a formatted directory is not empty") }
+        try perform(recovered.operations, executor)
+        let storage = Storage(loop: loop, executor: executor, writer: recovered.writer)
+        return OpenedStorage(
+            storage: storage, durable: recovered.durable, identity: recovered.identity,
+            tornTail: recovered.tornTail, isNew: isNew)
+    }
+
+    /// Reads the state in the directory at `path`, whatever its node id is. Its data stay as they are.
+    public static func read(path: String) throws(StorageError) -> DurableState {
+        let executor = try FileExecutor(path: path, isReader: true)
+        defer { executor.close() }
+        do {
+            let found = try DataDirectory.recover(
+                names: try executor.names(), lostTail: .accept, read: { executor.content(of: $0) })
+            return found?.durable ?? DurableState()
+        } catch let error as RecoveryError {
+            throw .refused(path: path, error)
+        } catch {
+            throw .unreadable(path: path, code: EIO)
+        }
+    }
+
+    /// Changes the identity of the directory at `path`: its node id, for a node that has lost an earlier
+    /// directory, or its boot.
+    public static func change(
+        path: String, node: NodeID? = nil, boot: Boot? = nil
+    ) throws(StorageError) {
+        let executor = try FileExecutor(path: path)
+        defer { executor.close() }
+        guard let bytes = executor.content(of: DataFile.identityName),
+            let old = try? DirectoryIdentity(decoding: bytes)
+        else { throw .unreadable(path: path, code: EIO) }
+        let new = DirectoryIdentity(
+            incarnation: old.incarnation, node: node ?? old.node, boot: boot ?? old.boot)
+        try perform(new.saveOperations(), executor)
+    }
+
+    private static func recover(
+        _ executor: FileExecutor, _ path: String, _ node: NodeID, _ segmentLimit: Int,
+        _ lostTail: LostTail
+    ) throws(StorageError) -> Recovered? {
+        let names = try executor.names()
+        do {
+            return try DataDirectory.recover(
+                names: names, node: node, segmentLimit: segmentLimit, machine: machineBoot(),
+                lostTail: lostTail, read: { executor.content(of: $0) })
+        } catch {
+            if case .unreadable(let file) = error, let code = executor.readError {
+                throw .failed(StorageFailure(step: "read \(file)", directory: path, code: code))
+            }
+            throw .refused(path: path, error)
+        }
+    }
+
+    /// True if the directory's own node is the only voter.
+    private static func isAlone(_ found: Recovered) -> Bool {
+        let id = found.identity.node
+        let configuration = NodeConfiguration(
+            id: id, members: [id], incarnation: found.identity.incarnation, boot: found.boot,
+            seed: 0)
+        let node = try? Node(configuration, durable: found.durable, now: .zero)
+        return node?.raft.quorum.voters == [id]
+    }
+
+    /// Identifies the machine's current boot by the random UUID that Linux gives it; nil if that cannot be read.
+    static func machineBoot() -> MachineBoot? {
+        guard let file = fopen("/proc/sys/kernel/random/boot_id", "r") else { return nil }
+        defer { fclose(file) }
+        var line = [CChar](repeating: 0, count: 64)
+        guard fgets(&line, 64, file) != nil else { return nil }
+        let digits = line.prefix { $0 > 32 }.filter { $0 != 45 }.prefix(16)
+        let text = String(decoding: digits.map { UInt8(bitPattern: $0) }, as: UTF8.self)
+        return UInt64(text, radix: 16).map { MachineBoot($0) }
+    }
+
+    private static func perform(
+        _ operations: [FileOperation], _ executor: FileExecutor
+    ) throws(StorageError) {
+        do {
+            try executor.perform(operations)
+        } catch {
+            throw .failed(error)
+        }
+    }
+
+    private init(loop: Loop, executor: FileExecutor, writer: LogWriter) {
+        self.loop = loop
+        self.executor = executor
+        self.writer = writer
+        thread = StorageThread(executor: executor)
+        syncs = executor.syncs
+        bytesWritten = executor.bytesWritten
+        let waker = loop.addWaker { [weak self] in self?.onReport() }
+        loop.onTurnEnd { [weak self] in self?.beginBatch() }
+        thread.start(waker: waker)
+    }
+
+    deinit { precondition(isClosed, "storage was released before close") }
+
+    /// Makes a log write durable after all earlier ones; tokens ascend.
+    public func persist(_ write: LogWrite, _ token: PersistToken) {
+        precondition(!isClosed)
+        guard failure == nil else { return }
+        waiting.append((write, token))
+    }
+
+    /// Makes a snapshot durable; the log's writes go on meanwhile.
+    public func saveSnapshot(_ snapshot: Snapshot, _ token: PersistToken) {
+        precondition(!isClosed)
+        guard failure == nil else { return }
+        let index = snapshot.point.index
+        completions.append { [unowned self] in
+            writer.saved(index)
+            onSnapshotSaved?(token)
+        }
+        thread.perform(writer.save(snapshot))
+    }
+
+    /// Removes the files of the log that a durable snapshot covers.
+    public func compact(through index: LogIndex) {
+        precondition(!isClosed)
+        guard failure == nil else { return }
+        let operations = writer.compact(through: index)
+        guard !operations.isEmpty else { return }
+        completions.append {}
+        thread.perform(operations.makeIterator())
+    }
+
+    /// Makes all requested writes durable, seals the log and releases the lock. Blocks until the disk is
+    /// done. No handler is called any more; a failure is returned instead.
+    @discardableResult
+    public func close() -> StorageFailure? {
+        guard !isClosed else { return failure }
+        isClosed = true
+        onPersisted = nil
+        onSnapshotSaved = nil
+        onFailure = nil
+        thread.stop()
+        loop.retireWaker()
+        onReport()
+        do {
+            while failure == nil, let operations = nextBatch() {
+                try executor.perform(operations)
+                completeBatch()
+            }
+            if failure == nil {
+                let seal = writer.seal()
+                try executor.perform(seal)
+                if !seal.isEmpty { try executor.perform(writer.syncOperations) }
+            }
+        } catch {
+            failure = error
+        }
+        syncs = executor.syncs
+        bytesWritten = executor.bytesWritten
+        executor.close()
+        return failure
+    }
+
+    // MARK: - The log
+
+    private func beginBatch() {
+        guard inFlight == nil, !waiting.isEmpty, failure == nil, !isClosed else { return }
+        guard let operations = nextBatch() else { return }
+        thread.performLog(operations)
+    }
+
+    /// Turns the oldest waiting writes into one batch; `nil` when nothing waits.
+    private func nextBatch() -> [FileOperation]? {
+        guard !waiting.isEmpty else { return nil }
+        var count = 0
+        var size = 0
+        while count < waiting.count, size < Self.batchLimit {
+            for entry in waiting[count].write.entries { size += entry.size }
+            count += 1
+        }
+        let token = waiting[count - 1].token
+        var operations = writer.append(waiting[..<count].map(\.write))
+        // An empty batch is durable as soon as all earlier ones are.
+        operations += writer.syncOperations
+        waiting.removeFirst(count)
+        inFlight = (writer.end, token)
+        return operations
+    }
+
+    private func completeBatch() {
+        guard let (end, token) = inFlight else {
+            preconditionFailure("a batch is done that was not begun")
+        }
+        inFlight = nil
+        writer.synced(through: end)
+        batches += 1
+        onPersisted?(token)
+    }
+
+    // MARK: - What the thread reports
+
+    private func onReport() {
+        guard failure == nil else { return }
+        let report = thread.takeReport()
+        syncs = report.syncs
+        bytesWritten = report.bytesWritten
+        // Lists that were completed before a failure count.
+        for _ in 0..<report.otherLists { completions.removeFirst()() }
+        if report.logLists > 0 {
+            precondition(report.logLists == 1, "one batch is under way at a time")
+            lastBatch = report.lastLogList
+            completeBatch()
+        }
+        if let failure = report.failure {
+            self.failure = failure
+            waiting = []
+            onFailure?(failure)
+        }
+    }
+}

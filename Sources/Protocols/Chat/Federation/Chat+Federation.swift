@@ -1,0 +1,517 @@
+// What entries do to rooms that several clusters share. Chat itself calls `execute`, `join`, `forgetJoins`,
+// `decideDeletion` and `tellClusters`; all else serves these.
+extension Chat {
+    mutating func execute(
+        _ operation: FederationOperation, _ entry: inout Applied
+    ) throws(Refusal) -> ChatAnswer {
+        switch operation {
+        case .join(let place, let room, let user, let at):
+            let guest = try admit(place, to: room, at: at, &entry)
+            if !rooms.hasSeat(guest, in: room) {
+                forgetEarlierStay(of: place.caller, in: room, entry)
+            }
+            return try rooms.join(room, user: user, via: guest, at: at, &entry)
+        case .leave(let place, let room, let user, let reason, let at):
+            let guest = try admit(place, to: room, at: at, &entry)
+            return try rooms.leave(room, user: user, via: guest, reason: reason, at: at, &entry)
+        case .send(let from, var submission):
+            clusters.meet(from)
+            guard let visit = clusters.table[from]?.visit else { throw .malformed }
+            submission.connection = .guest
+            return try rooms.send(submission, via: visit, limits: limits(of: entry), &entry)
+        case .message(let place, let room, let message):
+            try check(place, in: room, &entry)
+            receive(message, in: room, &entry)
+        case .memberEvent(let place, let room, let event):
+            try check(place, in: room, &entry)
+            // The answer to the join may be older than this event, and would undo it.
+            guard !isJoining(room) else { throw .hostUnavailable }
+            rooms.receive(event, in: room, &entry)
+            noteDone(place, entry)
+        case .prepareDeletion(let room, let transaction, let coordinator):
+            try prepareDeletion(of: room, transaction, coordinator)
+        case .finishDeletion(let room, let transaction, let isCommitted, let from):
+            try finishDeletion(of: room, transaction, isCommitted, from, &entry)
+        case .joinForeign(let room, let host, let user, let connection, let at):
+            let connection = MemberConnection(
+                session: entry.ticket.session, connection: connection)
+            return try join(room, host: host, user: user, via: connection, at: at, &entry)
+        case .rejoin(let room): rejoin(room)
+        case .delivered(let cluster, let number):
+            clusters.table.update(cluster) { cluster in
+                // A join stays until its answer is known.
+                cluster.outbox.removeAll { $0 <= number && !$1.isJoin }
+            }
+        case .joinAnswered(let cluster, let number, let answer, let since, let at):
+            joinAnswered(cluster, number, answer, since: since, at: at, &entry)
+        case .setAway(let cluster, let isAway, let at): setAway(cluster, isAway, at: at, &entry)
+        case .visit(let cluster, let visit): noteVisit(visit, to: cluster)
+        }
+        return .done
+    }
+
+    /// The leader found that a cluster is away, or back.
+    private mutating func setAway(
+        _ cluster: ClusterName, _ isAway: Bool, at: WallTime, _ entry: inout Applied
+    ) {
+        clusters.meet(cluster)
+        if isAway {
+            entry.marks.insert(.clusterFailed)
+            part(from: cluster, at: at, &entry)
+        } else if clusters.table[cluster]?.isAway == true {
+            entry.marks.insert(.clusterReturned)
+            clusters.table.update(cluster) { $0.isAway = false }
+            rejoinAll(of: cluster)
+        }
+    }
+
+    /// A new number means that the cluster has removed our users since, so they join again.
+    private mutating func noteVisit(_ visit: UInt64, to cluster: ClusterName) {
+        clusters.meet(cluster)
+        guard let known = clusters.table[cluster]?.ownVisit, visit > known else { return }
+        clusters.table.update(cluster) { $0.ownVisit = visit }
+        // A join under way may have been done before the host removed our users.
+        askAnew(cluster)
+        rejoinAll(of: cluster)
+    }
+
+    // MARK: - As the host
+
+    /// The seat that a cluster's users share in a room hosted here. Throws for an echo, and if there is no such room.
+    private mutating func admit(
+        _ place: CallPlace, to room: UniqueID, at: WallTime,
+        _ entry: inout Applied
+    ) throws(Refusal) -> MemberConnection {
+        clusters.meet(place.caller)
+        if let heard = clusters.table[place.caller]?.heard.stream, heard != 0, place.stream != 0,
+            heard != place.stream
+        {
+            // The cluster has lost its data, and does not know the users that it had here.
+            beginVisit(of: place.caller, at: at, &entry)
+        }
+        let isHosted = rooms.table.read(room) { $0.host == nil } == true
+        guard clusters.table.update(place.caller, { $0.isEcho(place) }) == false else {
+            entry.marks.insert(.federationEcho)
+            throw isHosted ? .superseded : .roomNotFound
+        }
+        guard isHosted, let visit = clusters.table[place.caller]?.visit else {
+            throw .roomNotFound
+        }
+        return MemberConnection(session: visit, connection: .guest)
+    }
+
+    /// Forgets the news of a room that a cluster has not received when it enters the room anew. The answer to
+    /// its join includes them, and older news would undo that answer.
+    ///
+    /// One item may already be on its way. So the present state follows for each user in the forgotten news.
+    private mutating func forgetEarlierStay(
+        of name: ClusterName, in room: UniqueID, _ entry: Applied
+    ) {
+        let gone = clusters.table.update(name) { cluster in
+            cluster.outbox.removeAll { _, item in
+                switch item {
+                case .message(room, _), .memberEvent(room, _): true
+                case .join, .leave, .message, .memberEvent, .commitDeletion, .rollbackDeletion:
+                    false
+                }
+            }
+        }
+        let members = rooms.table[room]?.members ?? OrderedMap()
+        var corrected = OrderedMap<TextKey, Nothing>()
+        for case .memberEvent(_, var event) in gone ?? [] {
+            let user = TextKey(event.user)
+            let isMember = members.contains(user)
+            guard entry.version >= 6 || isMember != (event.kind == .joined),
+                !corrected.contains(user)
+            else { continue }
+            corrected[user] = Nothing()
+            event.kind = isMember ? .joined : .left
+            event.memberCount = members.count
+            clusters.push(.memberEvent(room: room, event), to: name)
+        }
+    }
+
+    /// The other clusters that have users in a room hosted here, ascending.
+    public func guests(of room: UniqueID) -> [ClusterName] {
+        clusters.table.filter {
+            rooms.hasSeat(MemberConnection(session: $0.value.visit, connection: .guest), in: room)
+        }.map(\.key)
+    }
+
+    /// A cluster's users in a room hosted here, in order of name.
+    public func guests(of room: UniqueID, from name: ClusterName) -> [String] {
+        guard let visit = clusters.table[name]?.visit else { return [] }
+        let seat = MemberConnection(session: visit, connection: .guest)
+        return rooms.members(of: room).filter { rooms.isMember($0, of: room, via: seat) }
+    }
+
+    /// Removes the users of a cluster that is away. Its outbox keeps what must reach it when it comes back.
+    private mutating func part(
+        from name: ClusterName, at: WallTime, _ entry: inout Applied
+    ) {
+        guard clusters.table.contains(name) else { return }
+        var gone: [OutboxItem] = []
+        clusters.table.update(name) { cluster in
+            cluster.isAway = true
+            gone = cluster.outbox.removeAll { _, item in
+                switch item {
+                case .join, .message, .memberEvent: true
+                case .leave, .commitDeletion, .rollbackDeletion: false
+                }
+            }
+        }
+        for case .join(let room, let user, let asked) in gone {
+            if let asked {
+                entry.tell(
+                    .foreignJoin(by: asked, room: room, user: user, refused: .hostUnavailable))
+            }
+            // The host may have done it.
+            undoJoin(of: user, to: room, at: name)
+        }
+        beginVisit(of: name, at: at, &entry)
+    }
+
+    /// Removes all users of a cluster from the rooms here. Those who join later belong to another visit.
+    private mutating func beginVisit(
+        of name: ClusterName, at: WallTime, _ entry: inout Applied
+    ) {
+        guard let visit = clusters.table[name]?.visit else { return }
+        let next = clusters.beginVisit()
+        clusters.table.update(name) { $0.visit = next }
+        rooms.end(rooms.memberships(of: visit), reason: .nodeUnreachable, at: at, &entry)
+    }
+
+    /// Has the host remove a user who is not in the room here, although a join may have been done.
+    private mutating func undoJoin(of user: String, to room: UniqueID, at host: ClusterName) {
+        guard rooms.table[room]?.members[TextKey(user)] ?? 0 <= 0 else { return }
+        clusters.push(.leave(room: room, user: user, reason: .disconnected), to: host)
+    }
+
+    /// Decides a deletion, and tells the clusters that voted or have users in the room.
+    mutating func decideDeletion(
+        of room: UniqueID, _ transaction: UniqueID, _ verdict: DeletionVerdict,
+        _ entry: inout Applied
+    ) {
+        let present = guests(of: room)
+        let name = rooms.table.read(room) { $0.name } ?? ""
+        guard
+            let deletion = rooms.decideDeletion(of: room, transaction, verdict, &entry)
+        else { return }
+        var told = deletion.participants
+        for guest in present where !told.contains(guest) { told.append(guest) }
+        let item =
+            switch verdict {
+            case .commit:
+                OutboxItem.commitDeletion(room: room, transaction: transaction, name: name)
+            case .abort: OutboxItem.rollbackDeletion(room: room, transaction: transaction)
+            }
+        for cluster in told { clusters.push(item, to: cluster) }
+    }
+
+    /// Puts the news of an entry into the outboxes of the clusters that they concern.
+    mutating func tellClusters(from start: Int, _ entry: inout Applied) {
+        guard clusters.table.count > 0 else { return }
+        for effect in entry.effects[start...] {
+            guard let news = effect.chatNews else { continue }
+            switch news {
+            case .message(let room, let message):
+                tellGuests(of: room, .message(room: room, sequence: message.sequence))
+            case .member(let room, let event, _):
+                tellGuests(of: room, .memberEvent(room: room, event))
+            case .guestLeft(let room, let host, let user, let reason):
+                clusters.push(.leave(room: room, user: user, reason: reason), to: host)
+            case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped: break
+            }
+        }
+        boundOutboxes(&entry)
+    }
+
+    private mutating func tellGuests(of room: UniqueID, _ item: OutboxItem) {
+        guard rooms.table.read(room, { $0.host == nil }) == true else { return }
+        for guest in guests(of: room) { clusters.push(item, to: guest) }
+    }
+
+    /// A cluster whose outbox is full counts as away, and loses its oldest items.
+    private mutating func boundOutboxes(_ entry: inout Applied) {
+        // When a cluster comes back, all users in its rooms join again at once.
+        let joins = entry.version >= 7 ? rooms.membershipCount : 0
+        let limit = ForeignClusters.outboxLimit + joins
+        for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
+            entry.marks.insert(.clusterOutboxFull)
+            let start = entry.effects.count
+            if !cluster.isAway { part(from: name, at: displayTime(of: entry), &entry) }
+            clusters.table.update(name) { cluster in
+                while cluster.outbox.items.count > limit, let oldest = cluster.outbox.items.first {
+                    cluster.outbox.remove(oldest.key)
+                }
+            }
+            tellClusters(from: start, &entry)
+            return
+        }
+    }
+
+    /// The wall time of an entry, which only its news have.
+    private func displayTime(of entry: Applied) -> WallTime {
+        for news in entry.effects[entry.firstEffect...].compactMap(\.chatNews) {
+            switch news {
+            case .message(_, let message): return message.at
+            case .member(_, let event, _): return event.at
+            case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .guestLeft,
+                .historyJumped:
+                continue
+            }
+        }
+        return WallTime(milliseconds: 0)
+    }
+
+    // MARK: - As a cluster with a mirror
+
+    /// Makes a user of this cluster a member. In another cluster's room that takes the host's consent, unless
+    /// the user is a member already.
+    mutating func join(
+        _ room: UniqueID, host: ClusterName?, user: String, via connection: MemberConnection,
+        at: WallTime, _ entry: inout Applied
+    ) throws(Refusal) -> ChatAnswer {
+        let held = rooms.table[room]
+        if let held, held.host == nil || held.members[TextKey(user)] ?? 0 > 0 {
+            return try rooms.join(room, user: user, via: connection, at: at, &entry)
+        }
+        guard let host = held?.host ?? host else { throw .roomNotFound }
+        clusters.meet(host)
+        guard clusters.table[host]?.isAway == false else { throw .hostUnavailable }
+        let isAsked = clusters.table.read(host) { cluster in
+            cluster.outbox.isJoining(user, room)
+                && cluster.outbox.items.contains { item in
+                    guard case .join(room, let other, connection) = item.value else { return false }
+                    return TextKey(other) == TextKey(user)
+                }
+        }
+        if isAsked != true {
+            clusters.push(.join(room: room, user: user, asked: connection), to: host)
+        }
+        return .joinPending
+    }
+
+    /// Takes the host's answer to a join.
+    private mutating func joinAnswered(
+        _ name: ClusterName, _ number: UInt64, _ answer: FederationAnswer, since: UInt64?,
+        at: WallTime, _ entry: inout Applied
+    ) {
+        guard
+            let item = clusters.table.update(name, { $0.outbox.items[number] }) ?? nil,
+            case .join(let room, let user, let asked) = item
+        else { return }
+        clusters.table.update(name) { _ = $0.outbox.remove(number) }
+        // Its answer was lost, and later calls were taken. It goes to the end of the outbox.
+        if case .refused(.outOfOrder, _) = answer { return clusters.push(item, to: name) }
+        let host = rooms.table[room].map(\.host) ?? name
+        guard case .joined(let hosted, let members, let messages) = answer, hosted.id == room,
+            host == name
+        else {
+            joinRefused(room, user, asked, answer, of: name, at: at, &entry)
+            return
+        }
+        let since = since ?? 0
+        if since > rooms.table.read(room, { $0.history.lastSequence }) ?? 0 {
+            // The mirror has been removed since. A new one needs the beginning of the history, too.
+            return clusters.push(item, to: name)
+        }
+        if entry.version >= 6, let last = hosted.lastSequence, last < since {
+            // The host was restored from a backup that lacks the mirror's newest messages.
+            rooms.forgetHistory(of: room, &entry)
+            return clusters.push(item, to: name)
+        }
+        if entry.version >= 7, hosted.lastSequence == nil {
+            // An older system has taken the cluster's place. It sends no numbers, so do not expect any.
+            clusters.table.update(name) { ($0.heard, $0.ownVisit) = ((0, 0), 0) }
+        }
+        rooms.mirror(
+            hosted, of: name, members: members, messages: messages, at: at,
+            limits: limits(of: entry), &entry)
+        if let asked {
+            rooms.completeLeave(TextKey(user), of: room, at: at, &entry)
+            _ = try? rooms.join(room, user: user, via: asked, at: at, &entry)
+            entry.tell(.foreignJoin(by: asked, room: room, user: user, refused: nil))
+        }
+        // The history did not fit one answer: ask for the rest while there are clients in the room.
+        if let mirror = rooms.table[room], mirror.history.lastSequence > since,
+            mirror.history.lastSequence < mirror.lastAtHost, let user = rooms.seatedUser(in: room)
+        {
+            rejoin(user, room)
+        }
+        guard rooms.table[room]?.members[TextKey(user)] ?? 0 <= 0 else {
+            // The user left by another connection after this join was sent. The host will learn of that later, and
+            // must then learn that the user is still here.
+            let isLeaving = clusters.table.read(name) { cluster in
+                cluster.outbox.items.contains { key, item in
+                    if case .leave(room, user, _) = item { return key > number }
+                    return false
+                }
+            }
+            if isLeaving == true { rejoin(user, room) }
+            return
+        }
+        // The client has left meanwhile.
+        entry.tell(.guestLeft(room: room, host: name, user: user, reason: .disconnected))
+        if rooms.seatedUser(in: room) == nil { rooms.remove(room) }
+    }
+
+    private mutating func joinRefused(
+        _ room: UniqueID, _ user: String, _ asked: MemberConnection?, _ answer: FederationAnswer,
+        of host: ClusterName, at: WallTime, _ entry: inout Applied
+    ) {
+        var refusal = Refusal.hostUnavailable
+        if case .refused(.roomNotFound, _) = answer { refusal = .roomNotFound }
+        if case .refused(.invalidRequest, _) = answer { refusal = .malformed }
+        if let asked {
+            entry.tell(.foreignJoin(by: asked, room: room, user: user, refused: refusal))
+        }
+        if refusal == .hostUnavailable { undoJoin(of: user, to: room, at: host) }
+        // The host says that there is no such room.
+        if refusal == .roomNotFound { return endMirror(of: room, UniqueID.least, &entry) }
+        // An older system, which does not number visits, may refuse a user who is already in the room.
+        guard asked == nil, entry.version >= 7, clusters.table[host]?.ownVisit ?? 0 > 0 else {
+            return
+        }
+        // The host does not take a member back, who would then hear nothing of the room. The member's clients must
+        // join again.
+        let ended = rooms.memberships(with: TextKey(user), in: room)
+        for membership in ended {
+            entry.tell(
+                .foreignJoin(
+                    by: membership.connection, room: room, user: membership.user, refused: refusal))
+        }
+        rooms.end(ended, reason: .nodeUnreachable, at: at, &entry)
+        // The host does not report that the user has left.
+        let event = MemberEvent(
+            kind: .left, user: user, memberCount: 0, reason: .nodeUnreachable, at: at)
+        rooms.receive(event, in: room, &entry)
+    }
+
+    private mutating func endMirror(
+        of room: UniqueID, _ transaction: UniqueID, _ entry: inout Applied
+    ) {
+        guard let held = rooms.table[room], held.host != nil else { return }
+        rooms.remove(room)
+        entry.tell(
+            .roomDeleted(
+                room: room, name: held.name, transaction: transaction, asked: nil, without: []))
+    }
+
+    /// Throws unless a call has news of a mirrored room, and comes from the room's host.
+    private mutating func check(
+        _ place: CallPlace?, in room: UniqueID, _ entry: inout Applied
+    ) throws(Refusal) {
+        guard let host = rooms.table.read(room, { $0.host }) ?? nil else {
+            // The answer to the join may not include this, so the host must repeat it.
+            guard !isJoining(room) else { throw .hostUnavailable }
+            noteDone(place, entry)
+            throw .roomNotFound
+        }
+        guard let place else {
+            // The host names itself in its calls, so this one is not from the host.
+            guard clusters.table[host]?.heard.number ?? 0 == 0 else { throw .roomNotFound }
+            return
+        }
+        guard place.caller == host else { throw .roomNotFound }
+        guard clusters.table.update(host, { $0.isEcho(place) }) == false else {
+            entry.marks.insert(.federationEcho)
+            throw .superseded
+        }
+    }
+
+    /// Marks a call as done. An earlier copy of it may still wait in a node without a leader. When it arrives,
+    /// the mirror may be a new one, and the copy would undo the answer to its join.
+    private mutating func noteDone(_ place: CallPlace?, _ entry: Applied) {
+        guard entry.version >= 7, let place else { return }
+        clusters.table.update(place.caller) { $0.noteDone(place) }
+    }
+
+    /// True while a join to the room is on its way: it is the first item of its outbox. The answer to a later
+    /// item will include the present news.
+    private func isJoining(_ room: UniqueID) -> Bool {
+        clusters.table.contains { cluster in
+            guard case .join(room, _, _)? = cluster.value.outbox.items.first?.value else {
+                return false
+            }
+            return true
+        }
+    }
+
+    private mutating func receive(
+        _ message: ChatMessage, in room: UniqueID, _ entry: inout Applied
+    ) {
+        let isTaken = rooms.receive(
+            message, in: room, canJump: false, limits: limits(of: entry), &entry)
+        guard !isTaken else { return }
+        // Messages before this one are missing. The answer to a join will have them and this one. To refuse the call
+        // would hold up the host's other news, and two clusters could wait for each other.
+        entry.marks.insert(.federationGap)
+        rooms.table.update(room) { $0.lastAtHost = max($0.lastAtHost, message.sequence) }
+        if let user = rooms.seatedUser(in: room) { rejoin(user, room) }
+    }
+
+    private mutating func rejoin(_ room: UniqueID) {
+        guard let held = rooms.table[room] else { return }
+        for (user, seats) in held.members where seats > 0 { rejoin(user.text, room) }
+    }
+
+    /// Sends all joins without an answer again. Answers to the earlier calls are ignored.
+    private mutating func askAnew(_ host: ClusterName) {
+        clusters.table.update(host) { cluster in
+            for join in cluster.outbox.removeAll(where: { $1.isJoin }) { cluster.outbox.push(join) }
+        }
+    }
+
+    private mutating func rejoinAll(of host: ClusterName) {
+        for (room, user) in rooms.seated(inRoomsOf: host) { rejoin(user, room) }
+    }
+
+    /// Has a user who is in the room here join again at the host, unless a join is under way.
+    private mutating func rejoin(_ user: String, _ room: UniqueID) {
+        guard let host = rooms.table.read(room, { $0.host }) ?? nil else { return }
+        clusters.meet(host)
+        clusters.table.update(host) { cluster in
+            if !cluster.outbox.isJoining(user, room) {
+                cluster.outbox.push(.join(room: room, user: user, asked: nil))
+            }
+        }
+    }
+
+    /// Forgets which clients wait for the joins that satisfy `isOver`.
+    mutating func forgetJoins(where isOver: (UniqueID, String, MemberConnection) -> Bool) {
+        for (name, _) in clusters.table {
+            clusters.table.update(name) { $0.outbox.forgetAskers(where: isOver) }
+        }
+    }
+
+    // MARK: - Votes on deletions
+
+    private mutating func prepareDeletion(
+        of room: UniqueID, _ transaction: UniqueID, _ coordinator: ClusterName
+    ) throws(Refusal) {
+        guard let held = rooms.table[room] else { return }
+        guard held.host == coordinator else { throw .invalidState }
+        rooms.table.update(room) { $0.prepared = transaction }
+    }
+
+    private mutating func finishDeletion(
+        of room: UniqueID, _ transaction: UniqueID, _ isCommitted: Bool, _ from: ClusterName?,
+        _ entry: inout Applied
+    ) throws(Refusal) {
+        guard let held = rooms.table[room] else {
+            // The answer to the join may come later, and would bring the room back.
+            if isJoining(room), isCommitted { throw .hostUnavailable }
+            return
+        }
+        guard held.host != nil, from == nil || from == held.host else { throw .invalidState }
+        if isCommitted, from == nil, held.prepared != transaction {
+            // Any caller may claim this, so ask the host. If it has no such room, the mirror ends.
+            rejoin(room)
+        } else if isCommitted {
+            endMirror(of: room, transaction, &entry)
+        } else if held.prepared == transaction {
+            rooms.table.update(room) { $0.prepared = nil }
+        }
+    }
+}

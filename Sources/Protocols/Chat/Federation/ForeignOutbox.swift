@@ -1,0 +1,148 @@
+/// News for another cluster.
+public enum OutboxItem: Equatable, Sendable {
+    /// A user of this cluster joins a room there; the client `asked` waits for the answer.
+    case join(room: UniqueID, user: String, asked: MemberConnection?)
+    /// A user of this cluster left a room there.
+    case leave(room: UniqueID, user: String, reason: LeaveReason)
+    /// A message in the history of a room hosted here.
+    case message(room: UniqueID, sequence: UInt64)
+    /// A user joined a room hosted here, or left it.
+    case memberEvent(room: UniqueID, MemberEvent)
+    /// A room is deleted.
+    case commitDeletion(room: UniqueID, transaction: UniqueID, name: String)
+    /// A room is not deleted after all.
+    case rollbackDeletion(room: UniqueID, transaction: UniqueID)
+
+    var isJoin: Bool { if case .join = self { true } else { false } }
+
+    var byteCount: Int {
+        switch self {
+        case .join(_, let user, _), .leave(_, let user, _): 128 + user.utf8.count
+        case .message: 64
+        case .memberEvent(_, let event): 128 + event.user.utf8.count
+        case .commitDeletion(_, _, let name): 112 + name.utf8.count
+        case .rollbackDeletion: 96
+        }
+    }
+}
+
+/// The news for another cluster, in order, until it has confirmed them.
+///
+/// Numbers ascend and are never used again, so the receiver can recognise an echo.
+public struct ForeignOutbox: Equatable, Sendable {
+    /// The items by number.
+    public private(set) var items = OrderedMap<UInt64, OutboxItem>()
+    /// The number of the newest item, which may be gone.
+    public private(set) var lastNumber: UInt64 = 0
+    /// An estimate of the memory in use.
+    public private(set) var byteCount = 0
+    /// How many joins there are by room and user.
+    private var joins = OrderedMap<Pair<UniqueID, TextKey>, Int>()
+
+    init() {}
+
+    /// True while a join of the user to the room has no answer.
+    func isJoining(_ user: String, _ room: UniqueID) -> Bool {
+        joins.contains(Pair(room, TextKey(user)))
+    }
+
+    /// The number of the newest item, if it is this one.
+    package func lastNumber(of item: OutboxItem) -> UInt64? {
+        items[lastNumber] == item ? lastNumber : nil
+    }
+
+    mutating func push(_ item: OutboxItem) {
+        lastNumber += 1
+        insert(item, at: lastNumber)
+    }
+
+    private mutating func insert(_ item: OutboxItem, at number: UInt64) {
+        items[number] = item
+        byteCount += item.byteCount
+        if case .join(let room, let user, _) = item {
+            joins.update(Pair(room, TextKey(user)), default: 0) { $0 += 1 }
+        }
+    }
+
+    @discardableResult
+    mutating func remove(_ number: UInt64) -> OutboxItem? {
+        guard let item = items.removeValue(forKey: number) else { return nil }
+        byteCount -= item.byteCount
+        if case .join(let room, let user, _) = item {
+            let key = Pair(room, TextKey(user))
+            joins[key] = joins[key].flatMap { $0 > 1 ? $0 - 1 : nil }
+        }
+        return item
+    }
+
+    @discardableResult
+    mutating func removeAll(where isGone: (UInt64, OutboxItem) -> Bool) -> [OutboxItem] {
+        let gone = items.filter { isGone($0.key, $0.value) }.map(\.key)
+        return gone.compactMap { remove($0) }
+    }
+
+    /// Forgets which clients wait for the joins that satisfy `isOver`.
+    mutating func forgetAskers(where isOver: (UniqueID, String, MemberConnection) -> Bool) {
+        for (number, item) in items {
+            guard case .join(let room, let user, let asked?) = item, isOver(room, user, asked)
+            else { continue }
+            items[number] = .join(room: room, user: user, asked: nil)
+        }
+    }
+
+    /// Follows the messages in the histories, which have higher numbers now.
+    mutating func raiseNumbers(by step: UInt64) {
+        for (number, item) in items {
+            guard case .message(let room, let sequence) = item else { continue }
+            items[number] = .message(room: room, sequence: sequence + step)
+        }
+    }
+
+    // MARK: Binary form
+
+    func encode(into writer: inout ByteWriter) {
+        writer.write(lastNumber)
+        writer.write(count: items.count)
+        for (number, item) in items {
+            writer.write(number)
+            item.write(to: &writer)
+        }
+    }
+
+    package init(reading reader: inout ByteReader) throws(DecodeError) {
+        lastNumber = try reader.number()
+        var last: UInt64 = 0
+        for _ in 0..<(try reader.count(limit: reader.remaining)) {
+            let number = try reader.number()
+            guard number > last, number <= lastNumber else { throw .malformed }
+            insert(try OutboxItem(from: &reader), at: number)
+            last = number
+        }
+    }
+}
+
+extension OutboxItem: Wire {
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .join(let room, let user, let asked): writer.write(kind: 1, room, user, asked)
+        case .leave(let room, let user, let reason): writer.write(kind: 2, room, user, reason)
+        case .message(let room, let sequence): writer.write(kind: 3, room, sequence)
+        case .memberEvent(let room, let event): writer.write(kind: 4, room, event)
+        case .commitDeletion(let room, let transaction, let name):
+            writer.write(kind: 5, room, transaction, name)
+        case .rollbackDeletion(let room, let transaction): writer.write(kind: 6, room, transaction)
+        }
+    }
+
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 1: self = try reader.read(Self.join)
+        case 2: self = try reader.read(Self.leave)
+        case 3: self = try reader.read(Self.message)
+        case 4: self = try reader.read(Self.memberEvent)
+        case 5: self = try reader.read(Self.commitDeletion)
+        case 6: self = try reader.read(Self.rollbackDeletion)
+        default: throw .malformed
+        }
+    }
+}

@@ -1,0 +1,114 @@
+// What the node asks and tells the agent of chat, besides what the other files handle.
+extension ChatAgent: ServiceAgent {
+    @inline(__always)
+    public func deadline(_ node: NodeCore) -> Instant? { federation.wakeAt }
+
+    // MARK: Requests
+
+    /// Calls of other clusters have limits of their own.
+    public mutating func acceptsBeyondLimits(
+        _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
+        _ node: inout NodeCore
+    ) -> Bool {
+        guard case .chat(.call(let call, let context)) = request else { return false }
+        federation.onCall(call, context, from: connection, pendingCount, &node)
+        return true
+    }
+
+    public func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
+        guard case .chat(let request) = request else { return nil }
+        var facts = RequestFacts(fault: request.fault)
+        switch request {
+        // A list takes the longer the more rooms there are.
+        case .listRooms, .discoverRooms, .findRooms:
+            let query = request.roomQuery
+            let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
+            facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
+        case .createRoom: facts.growth = .full
+        case .sendMessage: facts.growth = isSent(request, node) ? .none : .full
+        case .joinRoom: facts.growth = .small
+        case .leaveRoom, .deleteRoom, .call: break
+        }
+        return facts
+    }
+
+    /// True if the state is nearly full and has the message already: its client is only told again.
+    private func isSent(_ request: ChatRequest, _ node: NodeCore) -> Bool {
+        guard
+            node.state.byteCount >= StateLedger.start(limit: node.configuration.limits.stateBytes),
+            case .sendMessage(let room, let user, _, let name?) = request
+        else { return false }
+        let keys = node.state.room(room)?.keys
+        return keys?.find(user: TextKey(user), name: TextKey(name)).message != nil
+    }
+
+    public func refusal(
+        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        _ node: inout NodeCore
+    ) -> RequestError? {
+        guard case .chat(let request) = request else { return nil }
+        if let error = refusal(of: request, from: connection, node) { return error }
+        guard case .createRoom(let name, _, _) = request else { return nil }
+        return reserveRefusal(ofRoom: name, node)
+    }
+
+    /// Lists the rooms that this node knows when no leader can say whether there are more.
+    public mutating func answersRefused(
+        _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
+        _ node: inout NodeCore
+    ) -> Bool {
+        guard refusal == .unavailable, case .chat(let request) = request,
+            let query = request.roomQuery, query.isGlobal,
+            node.clients.lists(of: connection) < ChatAgent.openLists
+        else { return false }
+        node.clients.countLists(1, of: connection)
+        listKnownRooms(query, for: connection, &node)
+        return true
+    }
+
+    public mutating func onRequest(
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        if case .chat(let request) = request { onRequest(request, from: connection, &node) }
+    }
+
+    public var waitingCount: Int { federation.waitingCount + lists.count }
+
+    // MARK: What happens
+
+    /// Another cluster has answered a call.
+    public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
+        if case .called(let id, let result) = event { onCalled(id, result, &node) }
+    }
+
+    public mutating func onNews(_ news: StateEffect, _ node: inout NodeCore) {
+        if let news = news.chatNews { hear(news, &node) }
+    }
+
+    // MARK: Inspection
+
+    public func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+        [
+            ("members", fanOut.members.count),
+            ("subscriptions", fanOut.subscribedRooms.count),
+            ("commands", commandCount),
+            ("calls", federation.calls.count),
+        ] + node.state.rooms.holdings
+    }
+
+    public func digest(into digest: inout Digest) {
+        fanOut.digest(into: &digest)
+        federation.digest(into: &digest)
+        digest.combine(commandCount)
+        if lists.count > 0 { digest.combine(lists.count) }
+    }
+
+    public func abstractDigest(into digest: inout Digest) {
+        for (number, asked) in asked {
+            digest.combine(number)
+            digest.combine(asked.since ?? .max)
+            asked.connection.digest(into: &digest)
+        }
+        for (number, _) in federation.asked { digest.combine(number) }
+    }
+}

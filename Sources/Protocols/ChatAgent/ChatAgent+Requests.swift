@@ -1,0 +1,102 @@
+// From a client's request to a command or a read.
+extension ChatAgent {
+    /// Takes on a request that is not refused.
+    mutating func onRequest(
+        _ request: ChatRequest, from connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        let at = node.wallTime
+        switch request {
+        case .listRooms, .discoverRooms, .findRooms:
+            node.clients.countLists(1, of: connection)
+            read(request.roomQuery ?? RoomQuery(), for: connection, &node)
+        case .createRoom(let name, let creator, let description):
+            let creation = RoomCreation(
+                id: UniqueID(drawing: &node.prng), name: name, creator: creator,
+                description: description, admin: node.configuration.id, at: at)
+            submit(.createRoom(creation), for: connection, &node)
+        case .joinRoom(let room, let user, let since, let limit):
+            fanOut.expectMembership(of: connection)
+            submit(
+                .join(room: room, user: user, connection: connection, at: at), since: since,
+                limit: limit, for: connection, &node)
+        case .leaveRoom(let room, let user):
+            submit(
+                .leave(room: room, user: user, connection: connection, at: at), for: connection,
+                &node)
+        case .deleteRoom(let room, let user): delete(room, as: user, for: connection, &node)
+        case .sendMessage(let room, let user, let content, let name):
+            if let host = federation.host(of: room, node) {
+                return federation.forward(
+                    room, user, content, name, to: host, for: connection, &node)
+            }
+            let submission = MessageSubmission(
+                room: room, user: user, connection: connection,
+                id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
+            submit(.send(submission), for: connection, &node)
+        case .call: preconditionFailure("a call of another cluster is no request of a client")
+        }
+    }
+
+    /// Why a valid request is refused now.
+    ///
+    /// Rooms and members are counted here and not where the log is applied: members of the cluster
+    /// may be told different limits, and must decide alike all the same.
+    func refusal(
+        of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
+    ) -> RequestError? {
+        let limits = node.configuration.limits
+        switch request {
+        case .createRoom(let name, _, _):
+            guard limits.roomLimit > 0, node.state.rooms.table.count >= limits.roomLimit,
+                node.state.rooms.room(named: name) == nil
+            else { return nil }
+            return .roomLimit
+        case .joinRoom(let room, let user, _, _):
+            if fanOut.isEnding(connection) { return .unavailable }
+            // Another cluster's room brings its history.
+            let isNew = node.state.room(room) == nil
+            if isNew, node.state.byteCount >= limits.stateBytes { return .stateFull }
+            return node.isFull(room, for: user) ? .roomFull : nil
+        case .leaveRoom, .sendMessage: return fanOut.isEnding(connection) ? .unavailable : nil
+        case .listRooms, .discoverRooms, .findRooms:
+            return node.clients.lists(of: connection) < ChatAgent.openLists ? nil : .overloaded
+        case .deleteRoom, .call: return nil
+        }
+    }
+}
+
+extension NodeCore {
+    /// True when the room has no place for the user.
+    func isFull(_ room: UniqueID, for user: String) -> Bool {
+        let limit = configuration.limits.memberLimit
+        guard limit > 0, let room = state.room(room) else { return false }
+        return room.memberCount >= limit && !room.members.contains(TextKey(user))
+    }
+}
+
+extension ChatRequest {
+    /// What is wrong with the request whatever the state is.
+    var fault: RequestError? {
+        switch self {
+        case .listRooms, .discoverRooms, .call: break
+        case .findRooms(let query):
+            guard query.invalidFields.isEmpty else { return .invalidRequest }
+        case .createRoom(let name, let creator, let description):
+            guard TextRules.isName(name), TextRules.isName(creator),
+                TextRules.isDescription(description)
+            else { return .invalidRequest }
+        case .joinRoom(_, let user, _, _):
+            guard TextRules.isName(user) else { return .invalidRequest }
+        case .leaveRoom(_, let user), .deleteRoom(_, let user):
+            guard TextRules.isLabel(user) else { return .invalidRequest }
+        case .sendMessage(_, let user, let content, let name):
+            guard TextRules.isLabel(user), name.map(TextRules.isLabel) ?? true else {
+                return .invalidRequest
+            }
+            guard TextRules.fits(content), TextRules.isContent(content) else {
+                return .invalidContent
+            }
+        }
+        return nil
+    }
+}

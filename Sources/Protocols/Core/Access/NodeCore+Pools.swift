@@ -1,0 +1,93 @@
+extension NodeCore {
+    // MARK: The replicated state
+
+    /// About how much memory the state needs for a command besides its bytes.
+    package static let commandOverhead = 400
+
+    /// True if the next entry must be recorded in the ledger.
+    package mutating func needsLedger(adding bytes: Int) -> Bool {
+        configuration.access == .closed
+            && state.byteCount + bytes >= StateLedger.start(limit: configuration.limits.stateBytes)
+    }
+
+    package mutating func updateLedger(_ report: ApplyReport, isMetered: Bool) {
+        guard isMetered else {
+            if !ledger.isEmpty { ledger = StateLedger() }
+            return
+        }
+        let caller = report.caller.map(TextKey.init)
+        for change in report.stateChanges { ledger.record(change, by: caller) }
+    }
+
+    /// Why the replicated state may not grow by a request of the present caller; nil if it may.
+    package mutating func growthRefusal(_ facts: RequestFacts) -> RequestError? {
+        guard facts.growth != .none else { return nil }
+        let used = state.byteCount
+        let budget = configuration.limits.stateBytes
+        let limit = facts.growth == .full ? budget : budget + max(1 << 20, budget / 8)
+        // Workers must be able to wait for messages however full the state is.
+        let isWait = facts.growth == .transient && facts.name == nil
+        guard used < limit || isWait else { return .stateFull }
+        guard configuration.access == .closed, let caller,
+            state.spokenVersion >= Command.callerSince
+        else { return nil }
+        // The caller may send as much to each of the other nodes at the same time.
+        let load = requests.loads[caller]
+        let members = state.members.count
+        let inFlight =
+            load.pendingBytes == 0
+            ? 0 : (load.pendingBytes + load.pending * Self.commandOverhead) * members
+        let start = Reserve.start(limit: budget)
+        guard used + facts.size * members + inFlight > start else { return nil }
+        let holdings = ledger.holdings(of: caller)
+        let held = facts.growth == .transient ? holdings.transientBytes : holdings.bytes
+        // What recovery needs must fit even if nothing of the reserve is left.
+        let allowance = facts.growth == .full ? 0 : max(64 << 10, budget / 512)
+        let share = Reserve.share(used: used, limit: budget) + allowance
+        // If all nodes admit a large request at once, half of the reserve must remain.
+        let overrun = max(budget - max(used, start), 0) / 2 + allowance
+        let room = min(
+            max(start - used, share - held),
+            max(start - used, 0) + overrun - facts.size * (members - 1))
+        guard facts.size + inFlight > room else { return nil }
+        guard facts.size > room else { return .overloaded }
+        mark(.reserveRefused)
+        return .stateFull
+    }
+
+    // MARK: Requests without an answer
+
+    /// The requests that count against `Waiting.limit`.
+    @inline(__always)
+    public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
+
+    /// True if the caller holds at least as much of a table of requests as is still free. So one caller gets
+    /// half of a table, and each of two a third.
+    @inline(__always)
+    public func exceedsRequestShare(_ caller: TextKey, pendingCount: Int, waits: Bool) -> Bool {
+        let limits = configuration.limits
+        let load = requests.loads[caller]
+        func exceeds(_ own: Int, _ used: Int, _ limit: Int) -> Bool {
+            own > 0 && own >= limit - used
+        }
+        let pending = load.pending + clients.listLoads[caller].pending
+        if exceeds(pending, pendingCount - requests.endingWaits, limits.pendingRequests)
+            || exceeds(load.pendingBytes, requests.bytes, limits.pendingBytes)
+        {
+            return true
+        }
+        guard waits else { return false }
+        return exceeds(load.waitingBytes, requests.waiting.bytes, limits.pendingBytes)
+            || exceeds(
+                load.waiting + watches.loads[caller].waiting,
+                waitCount, Waiting.limit)
+    }
+
+    package var callerWithMostWaits: String? {
+        func waits(_ caller: TextKey) -> Int {
+            requests.loads[caller].waiting + watches.loads[caller].waiting
+        }
+        let callers = requests.loads.table.map(\.key) + watches.loads.table.map(\.key)
+        return callers.max { waits($0) < waits($1) }?.text
+    }
+}

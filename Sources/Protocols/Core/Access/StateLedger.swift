@@ -1,0 +1,105 @@
+/// What each caller has added to the replicated state since that became nearly full.
+///
+/// ```
+/// ann sends 900 kB to the queue "a"     ann holds 900 kB, under the key "a"
+/// a worker acknowledges that message    ann holds nothing
+/// ```
+///
+/// Each node keeps a ledger of its own from the entries that it applies, so a caller is counted once however
+/// many nodes it uses. Below four fifths of the limit the ledger is empty and costs nothing. It is not part of
+/// snapshots: after a restart, callers get a new share of what is left of the reserve.
+package struct StateLedger: Equatable, Sendable {
+    /// What one caller holds.
+    struct Holdings: Equatable, Sendable {
+        var bytes = 0
+        /// The part of `bytes` that is transient.
+        var transientBytes = 0
+
+        fileprivate mutating func add(_ other: Holdings) {
+            bytes += other.bytes
+            transientBytes += other.transientBytes
+        }
+    }
+
+    /// The service's number in the highest byte, then a hash of the key, which keeps the ledger small.
+    private typealias KeyHash = UInt64
+
+    private var accounts = OrderedMap<TextKey, Holdings>()
+    private var charges = OrderedMap<Pair<KeyHash, TextKey>, Holdings>()
+
+    /// How many callers of one key are compared when memory is freed.
+    private static let creditWindow = 32
+
+    /// The size of the state from which the ledger is kept.
+    package static func start(limit: Int) -> Int { limit - limit / 5 }
+
+    var isEmpty: Bool { accounts.isEmpty }
+
+    func holdings(of caller: TextKey) -> Holdings { accounts[caller] ?? Holdings() }
+
+    /// The caller who holds the most.
+    package var largestHolder: String? {
+        accounts.max { $0.value.bytes < $1.value.bytes }?.key.text
+    }
+
+    /// Charges growth to the caller of the entry, and credits freed memory to those who were charged for its key.
+    mutating func record(_ change: StateChange, by caller: TextKey?) {
+        let hashes = change.keys.map { Self.hash(change.service, $0) }
+        guard change.bytes < 0 else {
+            guard let caller, let hash = hashes.first else { return }
+            let added = Holdings(
+                bytes: change.bytes, transientBytes: change.isTransient ? change.bytes : 0)
+            // The account's key shares its storage with all charges.
+            let known = accounts.keyAtMost(caller).flatMap { $0 == caller ? $0 : nil } ?? caller
+            accounts.update(known, default: Holdings()) { $0.add(added) }
+            charges.update(Pair(hash, known), default: Holdings()) { $0.add(added) }
+            return
+        }
+        var freed = -change.bytes
+        for hash in hashes {
+            if let caller { credit(&freed, to: Pair(hash, caller)) }
+            credit(&freed, under: hash...hash)
+        }
+        if hashes.isEmpty {
+            let first = KeyHash(change.service) << 56
+            credit(&freed, under: first...first + (1 << 56 - 1))
+        }
+    }
+
+    /// Whose bytes were freed under a shared key is not known. Small holders are credited first: otherwise a
+    /// caller whose data stays would pass its charge on to one whose data comes and goes.
+    private mutating func credit(_ freed: inout Int, under hashes: ClosedRange<KeyHash>) {
+        while freed > 0 {
+            var holders: [(charge: Pair<KeyHash, TextKey>, bytes: Int)] = []
+            for (charge, held) in charges.elements(from: Pair(hashes.lowerBound, TextKey(""))) {
+                guard hashes.contains(charge.first), holders.count < Self.creditWindow else {
+                    break
+                }
+                holders.append((charge, held.bytes))
+            }
+            guard !holders.isEmpty else { return }
+            for holder in holders.sorted(by: { $0.bytes < $1.bytes }) {
+                credit(&freed, to: holder.charge)
+            }
+        }
+    }
+
+    private mutating func credit(_ freed: inout Int, to charge: Pair<KeyHash, TextKey>) {
+        guard freed > 0, var held = charges[charge], var account = accounts[charge.second] else {
+            return
+        }
+        let bytes = min(freed, held.bytes)
+        let change = Holdings(bytes: -bytes, transientBytes: -min(bytes, held.transientBytes))
+        freed -= bytes
+        held.add(change)
+        account.add(change)
+        charges[charge] = held.bytes > 0 ? held : nil
+        accounts[charge.second] = account.bytes > 0 ? account : nil
+    }
+
+    private static func hash(_ service: UInt8, _ key: TextKey) -> KeyHash {
+        var digest = Digest()
+        digest.combine(key.text)
+        return KeyHash(service) << 56 | digest.value >> 8
+    }
+}

@@ -1,0 +1,89 @@
+/// Several commands that are done together or not at all.
+///
+/// They are applied in order. If one is refused or fails, such as a write that expects another version,
+/// the services are restored to their state before the batch. A command in a batch cannot wait.
+public struct Batch: Wire {
+    /// The commands, in order. They may be for different services.
+    public var commands: [ServiceMessage]
+    /// The client's idempotency key: a retry with the same key gets the first answer and changes nothing.
+    public var key: String?
+
+    /// The cluster version that brought batches and idempotency keys.
+    package static let since = IdempotencyKeys.since
+    /// The most commands in one batch that give the client something, such as messages:
+    /// their answers may be large.
+    package static let mostGiving = 8
+    /// The most commands in one batch.
+    public static let maximumCount = CommandLimits.batchCount
+
+    /// Makes a batch.
+    public init(_ commands: [ServiceMessage], key: String? = nil) {
+        self.commands = commands
+        self.key = key
+    }
+
+    /// Writes the commands and the key.
+    public func write(to writer: inout ByteWriter) { writer.write(fields: commands, key) }
+    /// Reads a batch.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        commands = try reader.read()
+        key = try reader.read()
+    }
+
+    /// True if the number of commands and the key are within their bounds.
+    package var isSound: Bool {
+        (1...Batch.maximumCount).contains(commands.count) && key.map(TextRules.isLabel) ?? true
+    }
+}
+
+/// The result of a batch.
+public enum BatchAnswer: Wire {
+    /// All commands were done: the answers, in the order of the commands.
+    case done([ServiceMessage])
+    /// Nothing was done, since the command at this position was refused.
+    case refused(at: Int, Refusal)
+    /// Nothing was done, since the command at this position failed with this answer.
+    case stopped(at: Int, ServiceMessage)
+    /// Nothing was done, since the key was used for a request with other commands.
+    case keyReused
+    /// Nothing was done, since too many keys are remembered.
+    case tooManyKeys
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .done(let answers): writer.write(kind: 0, answers)
+        case .refused(let place, let refusal): writer.write(kind: 1, place, refusal)
+        case .stopped(let place, let answer): writer.write(kind: 2, place, answer)
+        case .keyReused: writer.write(byte: 3)
+        case .tooManyKeys: writer.write(byte: 4)
+        }
+    }
+
+    /// Reads an answer.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 0: self = .done(try reader.read())
+        case 1: self = .refused(at: try reader.read(), try reader.read())
+        case 2: self = .stopped(at: try reader.read(), try reader.read())
+        case 3: self = .keyReused
+        case 4: self = .tooManyKeys
+        default: throw .malformed
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// Makes a message of a batch.
+    public init(_ batch: Batch) { self.init(service: 0, key: "", body: batch) }
+
+    /// The batch; nil if this is another message.
+    public var batch: Batch? {
+        service == 0 && !isAnswer && !isQuery ? try? Batch(decoding: body) : nil
+    }
+
+    /// The answer to a batch; nil if this is another message.
+    public var batchAnswer: BatchAnswer? {
+        service == 0 && isAnswer ? try? BatchAnswer(decoding: body) : nil
+    }
+}

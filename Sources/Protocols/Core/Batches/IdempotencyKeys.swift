@@ -1,0 +1,188 @@
+/// The answers to requests with an idempotency key, so that a retry is not done again.
+///
+/// ```
+/// POST /queue/jobs, key "order-17"  ──► done: message 8
+/// the answer gets lost; the client asks again, at another node
+/// POST /queue/jobs, key "order-17"  ──► message 8, and there is still one message
+/// ```
+///
+/// Only successful requests are remembered. One that changed nothing can be retried with the same key.
+///
+/// ## Owners
+/// The node puts the caller in front of each key, as in `web/ann:order-17`. Callers cannot block each other or
+/// learn each other's answers, and the last tenth of the table is a `Reserve`.
+///
+/// ## Slots
+/// `parley-slot/k3f9/18` replaces `parley-slot/k3f9/17`: a client that sends one request at a time through a
+/// slot needs one key, at any rate. A delayed copy of request 17 is refused from then on, and not done again.
+public struct IdempotencyKeys: TableService {
+    /// The answers by key.
+    public var table = EndingTable<RememberedAnswer>()
+
+    /// The number in snapshots.
+    public static let number: UInt8 = 6
+    /// The name in metrics.
+    public static let name = "idempotency_key"
+    /// Clients do not reach it by this way.
+    public static let scope = Need.everything
+    /// Idempotency keys came with cluster version 3.
+    public static let since: UInt32 = 3
+    /// How long an answer is remembered.
+    static let life = Interval.seconds(600)
+    /// The most keys.
+    static let limit = 100_000
+    /// The first cluster version that knows slots.
+    static let slotsSince: UInt32 = 11
+
+    /// Makes a state without keys.
+    public init() {}
+
+    /// There are no commands: only batches change this state.
+    public static func isSound(_ command: Nothing, for key: String) -> Bool { false }
+    /// Never called, since no command is sound.
+    public mutating func apply(
+        _ command: Nothing, to key: String, _ entry: inout Applied
+    ) throws(Refusal) -> Reply<Nothing> { throw .malformed }
+    /// There are no queries.
+    public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> Nothing {
+        Nothing()
+    }
+
+    /// The key under which a caller's key is remembered. The first colon ends the caller.
+    package static func scope(_ key: String, to caller: String) -> String {
+        var scoped: [UInt8] = []
+        for byte in caller.utf8 {
+            switch byte {
+            case UInt8(ascii: "%"): scoped += "%25".utf8
+            case UInt8(ascii: ":"): scoped += "%3A".utf8
+            default: scoped.append(byte)
+            }
+        }
+        return String(decoding: scoped + ":".utf8 + key.utf8, as: UTF8.self)
+    }
+
+    /// The first answer to these commands under this key. Nil if the key is new; an error
+    /// if it was used for other commands, or if there are too many keys.
+    func answer(
+        to commands: [ServiceMessage], named key: String, _ entry: borrowing Applied
+    ) -> BatchAnswer? {
+        if let known = table[TextKey(key)] {
+            let isSame = known.request == IdempotencyKeys.fingerprint(of: commands)
+            return isSame ? try? BatchAnswer(decoding: known.answer) : .keyReused
+        }
+        if let slot = IdempotencySlot(key, version: entry.version) {
+            let used = requests(in: slot)
+            if used.contains(where: { $0.sequence > slot.sequence }) { return .keyReused }
+            if !used.isEmpty { return nil }
+        }
+        let (count, limit) = (table.count, IdempotencyKeys.limit)
+        guard let caller = entry.caller else { return count < limit ? nil : .tooManyKeys }
+        let share = Reserve.share(used: count, limit: limit)
+        let fits = Reserve.admits(
+            1, held: keys(beginningWith: Self.scope("", to: caller), limit: share).count,
+            used: count,
+            limit: limit)
+        return fits ? nil : .tooManyKeys
+    }
+
+    mutating func remember(
+        _ answer: BatchAnswer, to commands: [ServiceMessage], named key: String,
+        _ entry: inout Applied
+    ) {
+        if let slot = IdempotencySlot(key, version: entry.version) {
+            for earlier in requests(in: slot) { set(earlier.key, nil, &entry) }
+        }
+        let remembered = RememberedAnswer(
+            request: IdempotencyKeys.fingerprint(of: commands),
+            until: entry.stamp + IdempotencyKeys.life, answer: answer.encoded())
+        set(TextKey(key), remembered, &entry)
+    }
+
+    private mutating func set(_ key: TextKey, _ answer: RememberedAnswer?, _ entry: inout Applied) {
+        let before = byteCount
+        table.set(key, answer)
+        entry.meter(byteCount - before, of: Self.number, keys: [key], isTransient: true)
+    }
+
+    /// The remembered requests of a slot: one at the most, unless they came before the cluster knew slots.
+    private func requests(in slot: IdempotencySlot) -> [(key: TextKey, sequence: UInt64)] {
+        keys(beginningWith: slot.prefix, limit: .max).compactMap { key in
+            guard let other = IdempotencySlot(key.text, version: Self.slotsSince),
+                other.prefix.utf8.elementsEqual(slot.prefix.utf8)
+            else { return nil }
+            return (key, other.sequence)
+        }
+    }
+
+    private func keys(beginningWith prefix: String, limit: Int) -> [TextKey] {
+        var keys: [TextKey] = []
+        for (key, _) in table.values.elements(from: TextKey(prefix)) {
+            guard keys.count < limit, key.text.utf8.starts(with: prefix.utf8) else { break }
+            keys.append(key)
+        }
+        return keys
+    }
+
+    /// The caller with the most keys, if keys have owners.
+    fileprivate var largestHolder: String? {
+        var largest: (owner: [UInt8], count: Int) = ([], 0)
+        var current = largest
+        // The keys of one caller follow each other.
+        for (key, _) in table.values {
+            let owner = key.text.utf8.prefix { $0 != UInt8(ascii: ":") }
+            if !owner.elementsEqual(current.owner) { current = (Array(owner), 0) }
+            current.count += 1
+            if current.count > largest.count { largest = current }
+        }
+        guard largest.count > 1 else { return nil }
+        var caller: [UInt8] = []
+        var rest = largest.owner[...]
+        while let byte = rest.popFirst() {
+            let isEscape = byte == UInt8(ascii: "%")
+            caller.append(isEscape && rest.starts(with: "3A".utf8) ? UInt8(ascii: ":") : byte)
+            if isEscape { rest = rest.dropFirst(2) }
+        }
+        return String(decoding: caller, as: UTF8.self)
+    }
+
+    private static func fingerprint(of commands: [ServiceMessage]) -> UInt64 {
+        var digest = Digest()
+        commands.digest(into: &digest)
+        return digest.value
+    }
+}
+
+/// The answer to a request with an idempotency key.
+public struct RememberedAnswer {
+    /// The fingerprint of the commands.
+    let request: UInt64
+    let until: ClusterTime
+    let answer: [UInt8]
+}
+
+extension RememberedAnswer: EndingValue {
+    /// When the answer is forgotten.
+    public var end: ClusterTime? { until }
+    /// An estimate of the memory in use.
+    public var weight: Int { 250 + answer.count }
+
+    /// Writes all fields.
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: request, until, answer)
+    }
+
+    /// Reads an answer.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(request: try reader.read(), until: try reader.read(), answer: try reader.read())
+    }
+}
+
+extension ReplicatedState {
+    /// How full the table of idempotency keys is.
+    package func idempotencyKeyUsage(hasOwners: Bool) -> PoolUsage {
+        let keys = services.state(of: IdempotencyKeys.self)
+        return PoolUsage(
+            "idempotency_keys", used: keys?.count ?? 0, limit: IdempotencyKeys.limit,
+            caller: hasOwners ? keys?.largestHolder : nil)
+    }
+}

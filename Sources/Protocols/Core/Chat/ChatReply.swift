@@ -1,0 +1,188 @@
+/// A message of chat to a client.
+public enum ChatReply: Writable {
+    /// The rooms this node administers.
+    case roomsList([RoomSummary])
+    /// The same if more rooms follow: `next` is the `after` of the next page.
+    case roomsPage([RoomSummary], next: String)
+    /// All rooms of the cluster and of those it is federated with.
+    case globalRoomsList([RoomSummary], Reach = Reach())
+    /// The room was made.
+    indirect case roomCreated(RoomSummary, createdAt: WallTime, members: [String])
+    /// The room was not made. `room` is the room that already has the name.
+    case createFailed(RequestError, room: UniqueID? = nil)
+    /// The client is a member; the history follows as `newMessage`s.
+    indirect case joined(JoinReply)
+    /// The client is not a member. `away` names the cluster that cannot be reached, if that is the reason.
+    case joinFailed(room: UniqueID, RequestError, away: ClusterName? = nil)
+    /// The client is no longer a member.
+    case left(room: UniqueID, user: String)
+    /// The client is still a member.
+    case leaveFailed(room: UniqueID, RequestError)
+    /// The message is durable on a majority.
+    case messageSent(
+        room: UniqueID, id: UniqueID, sequence: UInt64, at: WallTime, clientMessageID: String?)
+    /// The message was not sent, or the outcome is not known. `away` as for a join.
+    case messageFailed(
+        room: UniqueID, clientMessageID: String?, RequestError, away: ClusterName? = nil)
+    /// A member sent a message.
+    case newMessage(room: UniqueID, ChatMessage)
+    /// A user became a member.
+    case memberJoined(room: UniqueID, user: String, memberCount: Int, at: WallTime)
+    /// A user is no longer a member.
+    case memberLeft(
+        room: UniqueID, user: String, memberCount: Int, reason: LeaveReason, at: WallTime)
+    /// The deletion has begun. The client that asked gets the transaction, the members get the initiator.
+    case deletionBegun(room: UniqueID, transaction: UniqueID?, initiator: String?)
+    /// The room is deleted: to the client that asked.
+    case deletionDone(room: UniqueID, transaction: UniqueID)
+    /// The room is not deleted: to the client that asked. `reason` may say why.
+    case deletionFailed(
+        room: UniqueID, transaction: UniqueID?, RequestError, reason: String?)
+    /// The room is deleted: to its members.
+    case roomDeleted(room: UniqueID, name: String)
+    /// The answer to another cluster.
+    indirect case answer(FederationAnswer)
+
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .roomsList(let rooms): writer.write(kind: 1, rooms)
+        case .globalRoomsList(let rooms, let reach):
+            writer.write(kind: 2, rooms, reach.available, reach.unavailable)
+        case .roomCreated(let room, let createdAt, let members):
+            writer.write(kind: 3, room, createdAt, members)
+        case .createFailed(let error, let room): writer.write(kind: 4, error, room)
+        case .joined(let reply):
+            writer.write(
+                kind: 5, reply.room, reply.members, reply.historyFrom, reply.historyComplete)
+        case .joinFailed(let room, let error, let away): writer.write(kind: 6, room, error, away)
+        case .left(let room, let user): writer.write(kind: 7, room, user)
+        case .leaveFailed(let room, let error): writer.write(kind: 8, room, error)
+        case .messageSent(let room, let id, let sequence, let at, let name):
+            writer.write(kind: 9, room, id, sequence, at, name)
+        case .messageFailed(let room, let name, let error, let away):
+            writer.write(kind: 10, room, name, error, away)
+        case .newMessage(let room, let message): writer.write(kind: 11, room, message)
+        case .memberJoined(let room, let user, let count, let at):
+            writer.write(kind: 12, room, user, count, at)
+        case .memberLeft(let room, let user, let count, let reason, let at):
+            writer.write(kind: 13, room, user, count, reason, at)
+        case .deletionBegun(let room, let transaction, let initiator):
+            writer.write(kind: 14, room, transaction, initiator)
+        case .deletionDone(let room, let transaction): writer.write(kind: 15, room, transaction)
+        case .deletionFailed(let room, let transaction, let error, let reason):
+            writer.write(kind: 16, room, transaction, error, reason)
+        case .roomDeleted(let room, let name): writer.write(kind: 17, room, name)
+        case .answer(let answer): writer.write(kind: 18, answer)
+        case .roomsPage(let rooms, let next): writer.write(kind: 19, rooms, next)
+        }
+    }
+}
+
+extension ChatReply {
+    /// Tells members that a user joined or left.
+    package init(_ event: MemberEvent, in room: UniqueID) {
+        self =
+            switch event.kind {
+            case .joined:
+                .memberJoined(
+                    room: room, user: event.user, memberCount: event.memberCount, at: event.at)
+            case .left:
+                .memberLeft(
+                    room: room, user: event.user, memberCount: event.memberCount,
+                    reason: event.reason, at: event.at)
+            }
+    }
+}
+
+/// The administrator of a room.
+public enum RoomAdmin: Equatable, Sendable, CustomStringConvertible {
+    /// A node of this cluster.
+    case node(NodeID)
+    /// The other cluster that hosts the room.
+    case cluster(ClusterName)
+
+    /// The name for people.
+    public var description: String {
+        switch self {
+        case .node(let node): node.description
+        case .cluster(let name): name.text
+        }
+    }
+}
+
+/// The other clusters whose rooms are in a list.
+public struct Reach: Equatable, Sendable {
+    /// Those that answered, ascending.
+    public var available: [ClusterName]
+    /// Those that did not, ascending.
+    public var unavailable: [ClusterName]
+    /// How many rooms there are, if the list does not have all of them.
+    public var total: Int?
+    /// The list may be old, because the node has no leader to ask.
+    public var isOld = false
+    /// The `after` of the next page, if more rooms follow.
+    public var next: String?
+
+    /// Makes a reach; by default that of a cluster that is federated with none.
+    public init(available: [ClusterName] = [], unavailable: [ClusterName] = []) {
+        self.available = available
+        self.unavailable = unavailable
+    }
+}
+
+/// A room as lists show it.
+public struct RoomSummary: Writable {
+    /// The room's id.
+    public var id: UniqueID
+    /// Its name.
+    public var name: String
+    /// The description.
+    public var description: String
+    /// The user who made it and may delete it; empty if the host does not say.
+    public var creator: String
+    /// How many users are members.
+    public var memberCount: Int
+    /// The administrator.
+    public var admin: RoomAdmin
+    /// The host's XML-RPC address, for a room of another cluster.
+    public var address: String?
+
+    /// Makes a summary.
+    public init(
+        id: UniqueID, name: String, description: String, creator: String = "", memberCount: Int,
+        admin: RoomAdmin, address: String? = nil
+    ) {
+        self.id = id
+        self.name = name
+        self.description = description
+        self.creator = creator
+        self.memberCount = memberCount
+        self.admin = admin
+        self.address = address
+    }
+
+    public func write(to writer: inout ByteWriter) {
+        writer.write(
+            fields: id, name, description, creator, memberCount, admin.description, address)
+    }
+}
+
+/// The answer to a join.
+public struct JoinReply: Equatable, Sendable {
+    /// The room.
+    public var room: RoomSummary
+    /// The users who are members, in order of name.
+    public var members: [String]
+    /// The number of the first message that follows as history, or would follow if there were one.
+    public var historyFrom: UInt64
+    /// False if the history no longer has all messages that the client asked for.
+    public var historyComplete: Bool
+
+    /// Makes a reply.
+    public init(room: RoomSummary, members: [String], historyFrom: UInt64, historyComplete: Bool) {
+        self.room = room
+        self.members = members
+        self.historyFrom = historyFrom
+        self.historyComplete = historyComplete
+    }
+}

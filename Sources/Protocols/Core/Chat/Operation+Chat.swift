@@ -1,0 +1,6 @@
+extension Operation {
+    /// A command to chat.
+    public static func chat(_ command: ChatCommand) -> Operation {
+        .service(ServiceMessage(Chat.self, "", command: command))
+    }
+}

@@ -1,0 +1,88 @@
+// Queries about rooms.
+
+extension ReplicatedState {
+    /// The rooms.
+    public internal(set) var rooms: Rooms {
+        _read { yield services.chat.rooms }
+        _modify { yield &services.chat.rooms }
+    }
+
+    /// The clusters that this one is federated with.
+    public package(set) var clusters: ForeignClusters {
+        _read { yield services.chat.clusters }
+        _modify { yield &services.chat.clusters }
+    }
+
+    /// The limits of histories.
+    public var historyLimits: HistoryLimits { services.chat.historyLimits ?? limits.history }
+
+    // MARK: - Rooms
+
+    /// A room with its members and its history.
+    public func room(_ id: UniqueID) -> Room? { rooms.table[id] }
+
+    /// A room as lists show it.
+    public func summary(of room: UniqueID) -> RoomSummary? {
+        rooms.table[room].map { summary($0, standIn: standIn) }
+    }
+
+    /// The rooms hosted here, in the order in which they were made.
+    public var hostedRooms: [UniqueID] { rooms.positions.map(\.key.second) }
+
+    /// The oldest rooms hosted here, at most `limit`: those that `admin` administers, or all.
+    public func roomSummaries(admin: NodeID? = nil, limit: Int) -> [RoomSummary] {
+        var found: [RoomSummary] = []
+        let standIn = self.standIn
+        for id in hostedRooms {
+            guard found.count < limit, let room = rooms.table[id] else { break }
+            let summary = summary(room, standIn: standIn)
+            if admin == nil || summary.admin == admin.map({ .node($0) }) { found.append(summary) }
+        }
+        return found
+    }
+
+    /// The node that administers the rooms of nodes that are gone: the lowest with a session.
+    package var standIn: NodeID? {
+        for (node, record) in sessions.nodes where record.session != nil { return node }
+        return nil
+    }
+
+    private func summary(_ room: Room, standIn: NodeID?) -> RoomSummary {
+        // The node that made it, or the stand-in while that node has no session.
+        let admin = sessions.session(of: room.admin) == nil ? standIn ?? room.admin : room.admin
+        return RoomSummary(
+            id: room.id, name: room.name, description: room.description, creator: room.creator,
+            memberCount: room.memberCount,
+            admin: room.host.map { .cluster($0) } ?? .node(admin))
+    }
+
+    /// The members of a room, in order of name; empty if there is no such room.
+    public func members(of room: UniqueID) -> [String] {
+        rooms.members(of: room)
+    }
+
+    // MARK: - History
+
+    /// A room's messages after a sequence number, at most `limit`, oldest first. Older ones than
+    /// `firstSequence(in:)` are gone.
+    public func messages(in room: UniqueID, after sequence: UInt64, limit: Int) -> [ChatMessage] {
+        guard sequence < .max else { return [] }
+        return rooms.table.read(room) { $0.history.messages(from: sequence + 1, limit: limit) }
+            ?? []
+    }
+
+    /// A room's newest messages, at most `limit`, oldest first.
+    public func lastMessages(in room: UniqueID, limit: Int) -> [ChatMessage] {
+        rooms.table.read(room) { $0.history.last(limit) } ?? []
+    }
+
+    /// The number of the oldest message in a room's history; that of the next message if it is empty.
+    public func firstSequence(in room: UniqueID) -> UInt64? {
+        rooms.table.read(room) { $0.history.firstSequence }
+    }
+
+    /// The number of a room's newest message; 0 before the first.
+    public func lastSequence(in room: UniqueID) -> UInt64? {
+        rooms.table.read(room) { $0.history.lastSequence }
+    }
+}

@@ -1,0 +1,5 @@
+@_exported import ParleyChat
+@_exported import ParleyImages
+@_exported import ParleyRaft
+@_exported import ParleyRegisters
+@_exported import ParleyXMLRPC

@@ -1,0 +1,82 @@
+/// The methods of the interface between clusters, by their names in XML-RPC. Recordings have the number of a method:
+/// its place in this list, from 1.
+package enum FederationMethod: String, CaseIterable {
+    case heartbeat
+    case hostedRooms = "get_hosted_rooms"
+    case joinRoom = "join_room"
+    case leaveRoom = "leave_room"
+    case forwardMessage = "forward_message"
+    case messageBroadcast = "receive_message_broadcast"
+    case memberEventBroadcast = "receive_member_event_broadcast"
+    case memberDisconnected = "notify_member_disconnect"
+    case prepareDeletion = "prepare_delete_room"
+    case commitDeletion = "commit_delete_room"
+    case rollbackDeletion = "rollback_delete_room"
+
+    /// The names of the parameters and what the method does.
+    private var declaration: (parameters: [String], purpose: String) {
+        switch self {
+        case .heartbeat: ([], "{status, node_id, timestamp}")
+        case .hostedRooms: ([], "the rooms that this node hosts")
+        case .joinRoom:
+            (
+                ["room_id", "username", "client_node_id"],
+                "a user of client_node_id becomes a member"
+            )
+        case .leaveRoom:
+            (["room_id", "username", "client_node_id"], "the user is a member no more")
+        case .forwardMessage:
+            (["room_id", "username", "content", "sender_node_id"], "a member says something")
+        case .messageBroadcast: (["room_id", "message"], "the room's host tells what was said")
+        case .memberEventBroadcast:
+            (
+                ["room_id", "event_type", "event"],
+                "the room's host tells who came or went; event_type is member_joined or member_left"
+            )
+        case .memberDisconnected:
+            (["room_id", "username", "member_node_id", "reason"], "the user is gone")
+        case .prepareDeletion:
+            (["room_id", "transaction_id", "coordinator_node"], "votes READY or ABORT")
+        case .commitDeletion:
+            (
+                ["room_id", "transaction_id", "room_name"],
+                "the room is gone; room_name may be absent"
+            )
+        case .rollbackDeletion: (["room_id", "transaction_id"], "the room stays")
+        }
+    }
+
+    /// The names of the parameters.
+    var parameters: [String] { declaration.parameters }
+
+    /// What it does, for `system.methodHelp`.
+    package var help: String {
+        "\(rawValue)(\(parameters.joined(separator: ", "))): \(declaration.purpose)"
+    }
+
+    /// The types of the result and of the parameters, for `system.methodSignature`.
+    package var signature: [String] {
+        let result =
+            switch self {
+            case .hostedRooms: "array"
+            case .messageBroadcast, .memberEventBroadcast: "boolean"
+            case .heartbeat, .joinRoom, .leaveRoom, .forwardMessage, .memberDisconnected,
+                .prepareDeletion, .commitDeletion, .rollbackDeletion:
+                "struct"
+            }
+        return [result]
+            + parameters.map { ["message", "event"].contains($0) ? "struct" : "string" }
+    }
+}
+
+extension FederationMethod: Wire {
+    package func write(to writer: inout ByteWriter) {
+        writer.write(byte: UInt8(Self.allCases.prefix { $0 != self }.count + 1))
+    }
+
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        let number = Int(try reader.byte())
+        guard Self.allCases.indices.contains(number - 1) else { throw .malformed }
+        self = Self.allCases[number - 1]
+    }
+}

@@ -1,0 +1,153 @@
+/// The parts of calls and answers as values of XML-RPC, and back.
+///
+/// Readers return `nil` if a required member is missing, and ignore unknown members.
+extension RPCValue {
+    package static func id(_ id: UniqueID) -> RPCValue { .string(id.description) }
+
+    package static func time(_ time: WallTime) -> RPCValue { .string(CivilTime(time).text) }
+
+    /// A struct of these members; one without a value is left out.
+    package static func record(_ members: KeyValuePairs<String, RPCValue?>) -> RPCValue {
+        .structure(members.compactMap { name, value in value.map { RPCMember(name, $0) } })
+    }
+
+    package static func message(_ message: ChatMessage, in room: RPCValue) -> RPCValue {
+        .record([
+            "message_id": .id(message.id), "room_id": room,
+            "username": .string(message.user), "content": .string(message.content),
+            "sequence_number": .number(message.sequence), "timestamp": .time(message.at),
+        ])
+    }
+
+    static func memberEvent(_ event: MemberEvent, in room: RPCValue) -> RPCValue {
+        let isReasonTold = event.kind == .left && event.reason != .requested
+        return .record([
+            "room_id": room, "username": .string(event.user),
+            "member_count": .int(Int64(event.memberCount)), "timestamp": .time(event.at),
+            "reason": isReasonTold ? .string(event.reason.wireText) : nil,
+        ])
+    }
+
+    static func context(_ context: CallContext) -> RPCValue {
+        .record([
+            "caller": context.caller.map { .string($0.text) },
+            "stream": context.stream.map { .number($0) },
+            "number": context.number.map { .number($0) },
+            "since": context.since.map { .number($0) },
+            "client_message_id": context.clientMessageID.map { .string($0) },
+        ])
+    }
+
+    /// A room; `join_room` answers it with the names of its members.
+    package static func room(_ room: HostedRoom, members: [String]? = nil) -> RPCValue {
+        .record([
+            "room_id": .id(room.id), "room_name": .string(room.name),
+            "description": room.description.isEmpty ? .null : .string(room.description),
+            "creator_id": room.creator.isEmpty ? .null : .string(room.creator),
+            "member_count": .int(Int64(room.memberCount)), "admin_node": .string(room.host.text),
+            "node_address": room.address.map { .string($0) },
+            "last_sequence": room.lastSequence.map { .number($0) },
+            "members": members.map { names in .array(names.map { .string($0) }) },
+        ])
+    }
+
+    /// The time in a string or a `<dateTime.iso8601>`.
+    package var time: WallTime? {
+        switch self {
+        case .string(let text): return CivilTime.parse(text)
+        case .dateTime(let text):
+            // 20260102T03:04:05, the form of XML-RPC's own type, lacks the dashes.
+            let bytes = Array(text.utf8)
+            guard bytes.count >= 8, !bytes.contains(0x2D) else { return CivilTime.parse(text) }
+            let dash = [UInt8(ascii: "-")]
+            let full = bytes[..<4] + dash + bytes[4..<6] + dash + bytes[6...]
+            return CivilTime.parse(String(decoding: full, as: UTF8.self))
+        case .int, .bool, .double, .base64, .null, .array, .structure: return nil
+        }
+    }
+
+    package var id: UniqueID? { text.flatMap { UniqueID($0) } }
+}
+
+extension UniqueID {
+    /// The id of this text. A text that is no UUID always gives the same id, which nothing here has.
+    init(naming text: String) {
+        guard let id = UniqueID(text) else {
+            var (high, low) = (Digest(1), Digest(2))
+            high.combine(text)
+            low.combine(text)
+            self.init(high: high.value, low: low.value)
+            return
+        }
+        self = id
+    }
+}
+
+extension LeaveReason {
+    /// The reason's name between nodes; empty for a member that asked to leave.
+    public var wireText: String {
+        switch self {
+        case .requested: ""
+        case .disconnected: "User disconnected"
+        case .nodeUnreachable: "Node unreachable"
+        case .inactive: "Inactivity"
+        }
+    }
+
+    /// The reason of this name; `disconnected` for an unknown one.
+    public init(text: String) {
+        self = Self.allCases.first { $0.wireText == text } ?? .disconnected
+    }
+}
+
+extension CallContext {
+    /// Ignores members that are unknown or have another form.
+    init(_ value: RPCValue) {
+        self.init(
+            caller: value["caller"]?.text.map { ClusterName($0) }, stream: value["stream"]?.number,
+            number: value["number"]?.number, since: value["since"]?.number,
+            clientMessageID: value["client_message_id"]?.text)
+    }
+}
+
+extension ChatMessage {
+    /// The time is that of 1970 if it is missing or cannot be read.
+    package init?(_ value: RPCValue) {
+        guard let id = value["message_id"]?.text, let user = value["username"]?.text,
+            let content = value["content"]?.text,
+            let sequence = value["sequence_number"]?.number, sequence > 0
+        else { return nil }
+        self.init(
+            id: UniqueID(naming: id), sequence: sequence, user: user, content: content,
+            at: value["timestamp"]?.time ?? WallTime(milliseconds: 0))
+    }
+}
+
+extension MemberEvent {
+    /// The time is that of 1970 if it is missing or cannot be read.
+    init?(_ kind: Kind, _ value: RPCValue) {
+        guard let user = value["username"]?.text, let count = value["member_count"]?.number,
+            let count = Int(exactly: count)
+        else { return nil }
+        let reason = kind == .left ? value["reason"]?.text : nil
+        self.init(
+            kind: kind, user: user, memberCount: count,
+            reason: reason.map { LeaveReason(text: $0) } ?? .requested,
+            at: value["timestamp"]?.time ?? WallTime(milliseconds: 0))
+    }
+}
+
+extension HostedRoom {
+    /// A room that does not name its host belongs to the answering cluster.
+    package init?(_ value: RPCValue, of answering: ClusterName?) {
+        guard let id = value["room_id"]?.id, let name = value["room_name"]?.text,
+            let host = value["admin_node"]?.text.map({ ClusterName($0) }) ?? answering
+        else { return nil }
+        let count = value["member_count"]?.number.flatMap { Int(exactly: $0) }
+        self.init(
+            id: id, name: name, description: value["description"]?.text ?? "",
+            creator: value["creator_id"]?.text ?? "",
+            memberCount: count ?? value["members"]?.elements?.count ?? 0, host: host,
+            address: value["node_address"]?.text, lastSequence: value["last_sequence"]?.number)
+    }
+}

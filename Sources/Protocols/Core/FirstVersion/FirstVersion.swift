@@ -1,0 +1,156 @@
+/// Reads the data of clusters of version 1, which had only chat and registers. Only this
+/// folder knows their formats.
+///
+/// ## Overview
+/// No file is rewritten. When a node starts, `open` translates its snapshot in memory; `translate` does
+/// the same for each entry when it is applied. The log stays as it is. So a crash cannot interrupt a
+/// migration, and all members have equal entries, as Raft demands, whichever of them was updated first.
+///
+/// ## Function
+/// Members reach the end of version 1 in different ways, but must have the same state from then on:
+///
+/// ```
+/// node 1   snapshot of 1 ... 800 │ 801 ... 950 │ 951 noop │ 952 openNodeSession
+/// node 2   1 ... 940                           │  from node 1
+///          └───────── version 1 ───────────────┘          └ the first that the old program cannot have written
+/// ```
+///
+/// A snapshot of version 1 lacks parts of today's state: which entry created a room, and
+/// the digest of all earlier entries. So at the first entry of a later program, `end`
+/// derives the state anew from what every member has. No client is served before that.
+package enum FirstVersion {
+    /// The cluster version in the first entry of such a cluster.
+    package static let number: UInt32 = 1
+    /// The first byte of its commands.
+    private static let commandForm: UInt8 = 1
+
+    // MARK: - At the start
+
+    /// The state from the disk, with the snapshot in today's form. Throws if something cannot be translated.
+    package static func open(_ durable: DurableState) throws(StartRefusal) -> DurableState {
+        var durable = durable
+        if let snapshot = durable.snapshot, FirstSnapshot.isOne(snapshot.chunks) {
+            do throws(DecodeError) {
+                durable.snapshot?.chunks = try FirstSnapshot.translate(snapshot.chunks)
+            } catch {
+                throw .snapshotUnreadable(error)
+            }
+        }
+        var hasEnded = false
+        for entry in durable.entries {
+            if isCommand(entry) {
+                // A command of version 1 after entries of a later program: the old program
+                // has run here again, and did not understand those entries.
+                guard !hasEnded, (try? FirstCommand.read(entry.payload)) != nil else {
+                    throw .outdatedDirectory
+                }
+            } else if entry.kind == .command || entry.kind == .clusterVersion {
+                hasEnded = true
+            }
+        }
+        return durable
+    }
+
+    private static func isCommand(_ entry: Entry) -> Bool {
+        entry.kind == .command && entry.payload.first == commandForm
+    }
+
+    // MARK: - Applying
+
+    /// Returns an entry of a version 1 cluster in today's form. The first entry of a later
+    /// program calls `end` before it is applied itself.
+    static func translate(_ entry: Entry, _ state: inout ReplicatedState) -> Entry {
+        var kind = entry.kind
+        var payload = entry.payload
+        switch kind {
+        case .membership: break
+        case .noop:
+            if let limits = limits(payload) { state.services.chat.historyLimits = limits }
+        case .checkpoint:
+            // Digests of the old program do not match today's.
+            kind = .noop
+        case .command where isCommand(entry):
+            if let command = try? FirstCommand.read(payload) { payload = command.encoded() }
+        case .command, .clusterVersion: end(&state)
+        }
+        return Entry(
+            index: entry.index, term: entry.term, stamp: entry.stamp, kind: kind, payload: payload)
+    }
+
+    private static func limits(_ payload: [UInt8]) -> HistoryLimits? {
+        payload.first == 1 ? try? HistoryLimits(decoding: Array(payload.dropFirst())) : nil
+    }
+
+    // MARK: - The end
+
+    /// Ends version 1. Keeps the rooms hosted here, with their histories and message ids, and the registers.
+    ///
+    /// Drops sessions, room memberships and mirrors of other clusters' rooms, since all
+    /// nodes have restarted. Other clusters see a new visit, and join their users again.
+    package static func end(_ state: inout ReplicatedState) {
+        var sessions = Sessions()
+        for (node, record) in state.sessions.nodes {
+            var record = record
+            record.session = nil
+            sessions.insert(record, for: node)
+        }
+        state.sessions = sessions
+        state.rooms = rooms(of: state)
+        // A translated snapshot always states the limits, entries only if they were
+        // changed. All members must have nil for the default limits.
+        if state.historyLimits == state.limits.history { state.services.chat.historyLimits = nil }
+        startNewVisits(&state.clusters, after: state.applied.index)
+        state.services.change(Registers.self) { $0 = FirstRegisters.inOrder($0) }
+
+        state.clusterVersion = NodeConfiguration.oldestVersion
+        state.checkpoints = []
+        var digest = Digest()
+        for (id, room) in state.rooms.table {
+            digest.combine(id.low)
+            digest.combine(room.history.lastSequence)
+        }
+        state.rollingDigest = digest.value
+    }
+
+    private static func rooms(of state: ReplicatedState) -> Rooms {
+        let life = state.limits.messageKeyLife
+        let age = state.historyLimits.age
+        let hosted = state.rooms.table.map(\.value).filter { $0.host == nil }
+            .sorted { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) }
+        var rooms = Rooms()
+        for (place, room) in hosted.enumerated() {
+            let creation = RoomCreation(
+                id: room.id, name: room.name, creator: room.creator, description: room.description,
+                admin: room.admin, at: room.createdAt)
+            var kept = Room(creation, madeAt: LogIndex(UInt64(place) + 1))
+            kept.deletion = room.deletion
+            kept.history = room.history
+            if age > .zero { _ = kept.history.expire(at: state.stamp, age: age) }
+            kept.keys = room.keys
+            kept.keys.expire(at: state.stamp, life: life, limit: .max)
+            kept.sweepAt = kept.keys.oldest.map { $0 + life }
+            rooms.insert(kept)
+        }
+        return rooms
+    }
+
+    /// Numbers continue far above those that other clusters have seen, since they would
+    /// ignore lower ones as duplicates.
+    private static func startNewVisits(_ clusters: inout ForeignClusters, after index: LogIndex) {
+        var writer = ByteWriter()
+        writer.write(fields: index.rawValue << 16, 0 as UInt64)
+        var reader = ByteReader(writer.bytes)
+        guard let outbox = try? ForeignOutbox(reading: &reader) else {
+            preconditionFailure("an empty outbox can be read")
+        }
+        for name in clusters.table.keys {
+            let visit = clusters.beginVisit()
+            clusters.table.update(name) { cluster in
+                cluster.visit = visit
+                cluster.ownVisit = 0
+                cluster.heard = (0, 0)
+                cluster.outbox = outbox
+            }
+        }
+    }
+}

@@ -1,0 +1,232 @@
+/// A message between the image agents of two members.
+public enum ImageMessage: Wire {
+    /// Picks the coordinator.
+    case bully(BullyMessage)
+    /// Asks the receiver to put this piece on disk.
+    case store(StoredPiece)
+    /// In this turn, the sender has all bytes up to `through` on disk. If `isBehind`, it
+    /// could not take later pieces, and needs them again.
+    case stored(id: String, turn: UInt64, through: UInt64, isBehind: Bool)
+    /// Asks for these bytes of a safe piece.
+    case ask(id: String, offset: UInt64, count: UInt64)
+    /// The bytes that were asked for; empty if the sender does not have them.
+    case fetched(id: String, offset: UInt64, bytes: [UInt8])
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .bully(let message): writer.write(kind: 0, message)
+        case .store(let piece): writer.write(kind: 1, piece)
+        case .stored(let id, let turn, let through, let isBehind):
+            writer.write(kind: 2, id, turn, through, isBehind)
+        case .ask(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
+        case .fetched(let id, let offset, let bytes):
+            writer.write(kind: 4, id, offset, bytes)
+        }
+    }
+
+    /// Reads a message.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 0: self = .bully(try reader.read())
+        case 1: self = .store(try reader.read())
+        case 2:
+            self = .stored(
+                id: try reader.read(), turn: try reader.read(), through: try reader.read(),
+                isBehind: try reader.read())
+        case 3:
+            self = .ask(
+                id: try reader.read(), offset: try reader.read(), count: try reader.read())
+        case 4:
+            self = .fetched(
+                id: try reader.read(), offset: try reader.read(), bytes: try reader.read())
+        default: throw .malformed
+        }
+    }
+}
+
+/// A piece that a member is to put on disk.
+public struct StoredPiece {
+    package var id: String
+    /// The turn in which the client sent it, and the offset at which that turn began. Bytes
+    /// behind that offset from earlier turns are void.
+    package var turn: UInt64
+    package var turnStart: UInt64
+    package var offset: UInt64
+    package var bytes: [UInt8]
+
+    package init(id: String, turn: UInt64, turnStart: UInt64, offset: UInt64, bytes: [UInt8]) {
+        self.id = id
+        self.turn = turn
+        self.turnStart = turnStart
+        self.offset = offset
+        self.bytes = bytes
+    }
+}
+
+extension StoredPiece: Wire {
+    /// Writes all fields.
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: id, turn, turnStart, offset, bytes)
+    }
+
+    /// Reads a piece.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            id: try reader.read(), turn: try reader.read(), turnStart: try reader.read(),
+            offset: try reader.read(), bytes: try reader.read())
+    }
+}
+
+/// A client's request to send or read the content of an image. Everything else is an
+/// `ImageCommand` or `ImageQuery`.
+public enum ImageRequest: Wire {
+    /// Begins to send pieces, the first one at this offset. If `isChecked`, none of them is
+    /// added before `finish`.
+    case append(id: String, at: UInt64, isChecked: Bool)
+    /// The next piece, with its SHA-256.
+    case piece([UInt8], hash: [UInt8])
+    /// Ends this series of pieces. The image need not be whole.
+    case finish
+    /// Drops the pieces of this series, for example since their checksum is wrong.
+    case discard
+    /// Reads a part of a whole image.
+    case read(id: String, offset: UInt64, count: UInt64)
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .append(let id, let offset, let isChecked):
+            writer.write(kind: 0, id, offset, isChecked)
+        case .piece(let bytes, let hash): writer.write(kind: 1, bytes, hash)
+        case .finish: writer.write(byte: 2)
+        case .read(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
+        case .discard: writer.write(byte: 4)
+        }
+    }
+
+    /// True for requests that the node expects, since it asked for the next piece, or that
+    /// end what it has begun. The limits for clients' requests do not apply to them.
+    package var isAwaited: Bool {
+        switch self {
+        case .append: false
+        case .piece, .finish, .discard, .read: true
+        }
+    }
+
+    /// Reads a request.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 0:
+            self = .append(
+                id: try reader.read(), at: try reader.read(), isChecked: try reader.read())
+        case 1: self = .piece(try reader.read(), hash: try reader.read())
+        case 2: self = .finish
+        case 3:
+            self = .read(
+                id: try reader.read(), offset: try reader.read(), count: try reader.read())
+        case 4: self = .discard
+        default: throw .malformed
+        }
+    }
+}
+
+/// An answer to an `ImageRequest`.
+public enum ImageReply: Writable {
+    /// The client may send the next piece, of at most this many bytes.
+    case wantsPiece(Int)
+    /// All pieces of this series are safe. The image has this many safe bytes now.
+    case safe(UInt64, isWhole: Bool)
+    /// The client must continue at this offset instead: that many bytes are safe.
+    case elsewhere(UInt64)
+    /// The bytes that were asked for; fewer if a piece ends before.
+    case bytes([UInt8])
+    /// There is no such image.
+    case absent
+    /// The bytes after the last safe piece may be lost. The client should ask how many are
+    /// safe, and continue there.
+    case failed(RequestError)
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .wantsPiece(let most): writer.write(kind: 0, UInt64(most))
+        case .safe(let offset, let isWhole): writer.write(kind: 1, offset, isWhole)
+        case .elsewhere(let offset): writer.write(kind: 2, offset)
+        case .bytes(let bytes): writer.write(kind: 3, bytes)
+        case .absent: writer.write(byte: 4)
+        case .failed(let error): writer.write(kind: 5, error)
+        }
+    }
+}
+
+/// One operation on the files of images.
+public enum ImageFileStep: Writable {
+    /// Write these bytes at the offset and make them durable. Creates the file if necessary.
+    case write(id: String, offset: UInt64, [UInt8])
+    /// Read this many bytes from the offset.
+    case read(id: String, offset: UInt64, count: UInt64)
+    /// Give the file of a whole image its readable name, unless it has it.
+    case keep(id: String, name: String)
+    /// Remove the file, if there is one.
+    case remove(id: String)
+    /// List the ids of all images that have files.
+    case list
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .write(let id, let offset, let bytes): writer.write(kind: 0, id, offset, bytes)
+        case .read(let id, let offset, let count): writer.write(kind: 1, id, offset, count)
+        case .keep(let id, let name): writer.write(kind: 2, id, name)
+        case .remove(let id): writer.write(kind: 3, id)
+        case .list: writer.write(byte: 4)
+        }
+    }
+}
+
+/// The result of an `ImageFileStep`.
+public enum ImageFileResult: Wire {
+    /// It was done.
+    case done
+    /// The bytes that were read, and their SHA-256.
+    case bytes([UInt8], hash: [UInt8])
+    /// The images that have files. Those in `unnamed` have no readable name yet, since the
+    /// node stopped too early.
+    case names([String], unnamed: [String])
+    /// The disk is full, or reading or writing failed.
+    case failed
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .done: writer.write(byte: 0)
+        case .bytes(let bytes, let hash): writer.write(kind: 1, bytes, hash)
+        case .names(let names, let unnamed): writer.write(kind: 2, names, unnamed)
+        case .failed: writer.write(byte: 3)
+        }
+    }
+
+    /// Reads a result.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 0: self = .done
+        case 1: self = .bytes(try reader.read(), hash: try reader.read())
+        case 2: self = .names(try reader.read(), unnamed: try reader.read())
+        case 3: self = .failed
+        default: throw .malformed
+        }
+    }
+}
+
+/// A message between members to pick the coordinator.
+public enum BullyMessage: UInt8, WireCase {
+    /// Asks a member with a higher id whether it is alive.
+    case election = 1
+    /// The answer: the sender is alive, and takes over the election.
+    case ok = 2
+    /// The sender is the coordinator now.
+    case coordinator = 3
+    /// The sender still is the coordinator.
+    case heartbeat = 4
+}

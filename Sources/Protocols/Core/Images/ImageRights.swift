@@ -1,0 +1,62 @@
+extension Images {
+    /// With `write own-image*:` a caller may upload images, and read and delete those that it uploaded.
+    public static let ownScope = "own-image"
+    /// With `read image-by-id*:` a caller may read every image whose id it knows, but not list them.
+    public static let byIDScope = "image-by-id"
+}
+
+/// Decides which right a request about images needs: the general one, or a narrower one that the caller has.
+package struct ImageRights {
+    let access: Access
+    let images: Images
+    /// The node has applied all that was committed when the request came.
+    let isCurrent: Bool
+    /// A decision depends on the owner of an image that this node may not know yet.
+    package private(set) var hasUnknownImage = false
+
+    static let own = Need(Images.ownScope, nil, isWrite: true)
+    private static let byID = Need(Images.byIDScope, nil, isWrite: false)
+
+    package init(_ access: Access, _ images: Images, isCurrent: Bool) {
+        self.access = access
+        self.images = images
+        self.isCurrent = isCurrent
+    }
+
+    /// The right for a command or query to `Images`, for which `general` would suffice.
+    package mutating func need(for message: ServiceMessage, general: Need) -> Need {
+        guard let id = general.name, !access.allows(general) else { return general }
+        if message.isQuery, access.allows(Self.byID) { return Self.byID }
+        guard access.allows(Self.own) else { return general }
+        if message.command(to: Images.self)?.newImage != nil { return Self.own }
+        guard let image = images[id] else {
+            // If there is no such image, the caller may hear that.
+            if !isCurrent { hasUnknownImage = true }
+            return isCurrent ? Self.own : general
+        }
+        return image.isOwned(by: access.callerKey) ? Self.own : general
+    }
+
+    /// The right to send bytes of an image. If the image is not known here yet, `ImageAgent.onTurn` checks its
+    /// owner: the bytes follow at once, so the request cannot wait.
+    package func need(toAppendTo id: String) -> Need {
+        let general = Need(Images.scope, id, isWrite: true)
+        guard !access.allows(general), access.allows(Self.own) else { return general }
+        return images[id]?.isOwned(by: access.callerKey) == false ? general : Self.own
+    }
+}
+
+extension NodeCore {
+    /// The client's caller, if it may change this image only as its owner.
+    package func requiredOwner(of id: String, for connection: ConnectionID) -> TextKey? {
+        guard configuration.access == .closed, let access = clients.access(of: connection),
+            !access.allows(Need(Images.scope, id, isWrite: true))
+        else { return nil }
+        return access.callerKey
+    }
+}
+
+extension ReplicatedState {
+    /// What all nodes know of images.
+    public var images: Images { services.state(of: Images.self) ?? Images() }
+}

@@ -1,0 +1,124 @@
+/// The binary form of a node's configuration, version 7.
+extension NodeConfiguration {
+    /// The version of the form; a field more or less is a new one.
+    static let formVersion: UInt8 = 7
+    /// The most members a configuration may name.
+    static let maximumMembers = 1_024
+
+    package func write(to writer: inout ByteWriter) {
+        writer.write(
+            kind: NodeConfiguration.formVersion, id, members, incarnation, address, boot)
+        writer.write(fixed64: seed)
+        raft.write(to: &writer)
+        state.write(to: &writer)
+        limits.write(to: &writer)
+        writer.write(fields: federation.name, federation.peers)
+        federation.write(to: &writer)
+        writer.write(fields: versions.lowerBound, versions.upperBound, hasImages, access)
+    }
+
+    /// Reads a configuration; one of which no node can be made is malformed.
+    package init(from reader: inout ByteReader) throws(DecodeError) {
+        guard try reader.byte() == NodeConfiguration.formVersion else { throw .malformed }
+        let id: NodeID = try reader.read()
+        let members: [NodeID] = try reader.ascending(limit: NodeConfiguration.maximumMembers)
+        guard members.contains(id) else { throw .malformed }
+        let incarnation: Incarnation = try reader.read()
+        let address = try reader.string()
+        self.init(
+            id: id, members: members, incarnation: incarnation, boot: Boot(try reader.number()),
+            seed: try reader.fixed64())
+        self.address = address
+        try raft.read(from: &reader)
+        try state.read(from: &reader)
+        try limits.read(from: &reader)
+        guard limits.snapshotPartBytes > 0, limits.checkpointEntries > 0 else { throw .malformed }
+        federation.name = try reader.read()
+        federation.peers = try reader.ascending(limit: NodeConfiguration.maximumMembers)
+        try federation.read(from: &reader)
+        let oldest: UInt32 = try reader.read()
+        let newest: UInt32 = try reader.read()
+        guard oldest <= newest else { throw .malformed }
+        versions = oldest...newest
+        hasImages = try reader.read()
+        access = try reader.read()
+    }
+}
+
+/// A part of the configuration that has a table of what is in its form.
+protocol FieldGroup {
+    /// Times, limits and the like, in the order of the form.
+    static var fields: [PartialKeyPath<Self>] { get }
+}
+
+extension RaftConfiguration: FieldGroup {
+    static var fields: [PartialKeyPath<Self>] {
+        [
+            \.heartbeat, \.electionLower, \.electionUpper, \.readLease, \.diskStall,
+            \.inflightCount, \.inflightBytes, \.appendBytes, \.uncommittedBytes, \.trailingBytes,
+        ]
+    }
+}
+
+extension StateLimits: FieldGroup {
+    static var fields: [PartialKeyPath<Self>] {
+        [
+            \.historyCount, \.historyBytes, \.historyAge, \.historyBlockBytes, \.nodeSessionLife,
+            \.clientSessionLife, \.messageKeyLife, \.messageKeyCount, \.outcomesPerSession,
+            \.clientSessions,
+        ]
+    }
+}
+
+extension NodeLimits: FieldGroup {
+    static var fields: [PartialKeyPath<Self>] {
+        [
+            \.requestTimeout, \.proposalRetry, \.pendingRequests, \.pendingBytes, \.clientBacklog,
+            \.snapshotLogBytes, \.snapshotPartBytes, \.stateBytes, \.applyBatch, \.joinHistory,
+            \.history, \.checkpointEntries, \.upgradeDelay, \.inactivityTimeout, \.cleanupInterval,
+            \.drainSpan, \.rateLimit, \.rateBurst, \.roomLimit, \.memberLimit, \.imageBytes,
+            \.imageQuota, \.callerRate, \.callerConnections,
+        ]
+    }
+}
+
+extension FederationConfiguration: FieldGroup {
+    static var fields: [PartialKeyPath<Self>] {
+        [
+            \.heartbeatInterval, \.heartbeatTimeout, \.callTimeout, \.listTimeout, \.voteTimeout,
+            \.retryPause,
+        ]
+    }
+}
+
+extension FieldGroup {
+    fileprivate func write(to writer: inout ByteWriter) {
+        for field in Self.fields {
+            switch field {
+            case let field as KeyPath<Self, Interval>: writer.write(fields: self[keyPath: field])
+            case let field as KeyPath<Self, Int>: writer.write(fields: self[keyPath: field])
+            case let field as KeyPath<Self, UInt64>: writer.write(self[keyPath: field])
+            case let field as KeyPath<Self, HistoryLimits?>:
+                writer.write(fields: self[keyPath: field])
+            default: preconditionFailure("\(field) has no form")
+            }
+        }
+    }
+
+    fileprivate mutating func read(from reader: inout ByteReader) throws(DecodeError) {
+        for field in Self.fields {
+            switch field {
+            case let field as WritableKeyPath<Self, Interval>:
+                self[keyPath: field] = try reader.read()
+            case let field as WritableKeyPath<Self, Int>:
+                self[keyPath: field] = try reader.read()
+                guard self[keyPath: field] >= 0 else { throw .malformed }
+            case let field as WritableKeyPath<Self, UInt64>:
+                self[keyPath: field] = try reader.read()
+            case let field as WritableKeyPath<Self, HistoryLimits?>:
+                self[keyPath: field] = try reader.read()
+            default: preconditionFailure("\(field) has no form")
+            }
+        }
+    }
+}

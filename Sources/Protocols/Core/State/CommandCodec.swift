@@ -1,0 +1,100 @@
+/// The binary form of commands, as they stand in the log.
+///
+/// A leading byte names the form, so that a later version can read logs of this one. The form is
+/// strict: every command has exactly one encoding.
+///
+/// ```
+/// form (2) · session · sequence · acknowledgedBelow · [6 · caller] · kind of operation · its fields
+/// ```
+extension Command {
+    /// The form that this version writes.
+    public static let form: UInt8 = 2
+    /// Precedes the caller; no operation has this kind.
+    private static let callerTag: UInt8 = 6
+
+    /// The command's binary form.
+    public func encoded() -> [UInt8] {
+        var writer = ByteWriter(capacity: 24 + operation.weight)
+        writer.write(byte: Command.form)
+        writer.write(session.rawValue)
+        writer.write(sequence)
+        writer.write(acknowledgedBelow)
+        if let caller { writer.write(kind: Command.callerTag, caller) }
+        operation.write(to: &writer)
+        return writer.bytes
+    }
+
+    /// Reads the caller, if one precedes the operation.
+    static func caller(from reader: inout ByteReader) throws(DecodeError) -> String? {
+        var ahead = reader
+        guard try ahead.byte() == callerTag else { return nil }
+        reader = ahead
+        return try reader.string()
+    }
+
+    /// Reads the binary form; throws on anything that `encoded` does not write.
+    public init(decoding bytes: [UInt8]) throws(DecodeError) {
+        var reader = ByteReader(bytes)
+        let header = try RequestNumbering(ofCommand: &reader)
+        let caller = try Command.caller(from: &reader)
+        let operation = try Operation(from: &reader)
+        try reader.finish()
+        self.init(
+            session: header.session, sequence: header.sequence,
+            acknowledgedBelow: header.acknowledgedBelow, operation: operation, caller: caller)
+    }
+}
+
+extension RequestNumbering {
+    /// Reads the part of a command that says whose request it is; readable even if the operation is not.
+    init(ofCommand reader: inout ByteReader) throws(DecodeError) {
+        guard try reader.byte() == Command.form else { throw .malformed }
+        self = try reader.read()
+    }
+}
+
+extension Operation: Wire {
+    /// About how many bytes the operation takes, in the log and while it waits.
+    var weight: Int {
+        switch self {
+        case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits: 64
+        case .service(let command): 64 + command.key.utf8.count + command.body.count
+        case .cancel(_, _, let key): 64 + key.utf8.count
+        }
+    }
+
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .openNodeSession(let node, let incarnation, let boot, let at):
+            writer.write(kind: 0, node, incarnation, boot, at)
+        case .openClientSession: writer.write(kind: 1)
+        case .keepAlive: writer.write(kind: 2)
+        case .expireSessions(let at): writer.write(kind: 3, at)
+        case .service(let command): writer.write(kind: 4, command)
+        case .cancel(let sequence, let service, let key):
+            writer.write(kind: 5, sequence, UInt64(service), key)
+        case .withdrawWaits(let session): writer.write(kind: 7, session)
+        }
+    }
+
+    /// Reads an operation.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        switch try reader.byte() {
+        case 0:
+            self = .openNodeSession(
+                node: try reader.read(), incarnation: try reader.read(),
+                boot: Boot(try reader.read()), at: try reader.read())
+        case 1: self = .openClientSession
+        case 2: self = .keepAlive
+        case 3: self = .expireSessions(at: try reader.read())
+        case 4: self = .service(try reader.read())
+        case 5:
+            let sequence = try reader.number()
+            guard let service = UInt8(exactly: try reader.number()) else { throw .malformed }
+            self = .cancel(sequence: sequence, service: service, key: try reader.read())
+        case 7: self = .withdrawWaits(of: try reader.read())
+        default: throw .malformed
+        }
+    }
+}

@@ -1,0 +1,413 @@
+/// What applying an entry tells besides its effects.
+public struct ApplyReport: Equatable, Sendable {
+    /// The earlier entry after which this replica's state was not the leader's: halt.
+    public var mismatch: LogIndex?
+    /// The rare paths that were taken.
+    public var marks = MarkSet()
+    /// What the entry may have changed for users, besides chat.
+    public var changed: [ServiceKey] = []
+    /// Whose command it was, and by how much the state changed; only for a metered entry.
+    var caller: String?
+    var stateChanges: [StateChange] = []
+
+    /// Makes a report of nothing.
+    public init() {}
+}
+
+/// What the log's entries apply to; equal on all replicas that applied the same entries.
+///
+/// ## Overview
+/// `apply` follows from the state and the entry alone. Time is the entry's stamp, which never goes
+/// back; wall times in commands are only passed on. Any payload is safe to apply: what cannot be
+/// read changes nothing but the digest.
+///
+/// ## Function
+/// The effects of a command begin with its `outcome`, and the facts it caused follow. A node's
+/// opened session has no number, so that `nodeSessionOpened`, after the end of its earlier
+/// session, stands in place of the outcome; a refusal comes as an outcome of session 0.
+///
+/// A rolling digest takes in each entry's effects and the state's size. Replicas that once decide
+/// differently differ in it from then on; `checkpoint` entries carry the leader's.
+public struct ReplicatedState: Equatable, Sendable {
+    /// The stamp of the last applied entry.
+    public internal(set) var stamp = ClusterTime.zero
+    /// The last applied entry.
+    public internal(set) var applied = SnapshotPoint.zero
+    /// The version that all members speak; 0 before the first membership.
+    public package(set) var clusterVersion: UInt32 = 0
+    /// The first membership, ascending by id; empty before it is applied.
+    public package(set) var founders: [Member] = []
+    /// The voting members, ascending by id.
+    public package(set) var members: [Member] = []
+    /// The members that get the log without a vote.
+    public package(set) var learners: [Member] = []
+    /// How often the cluster was founded anew from a backup: numbers of one epoch are above all of
+    /// those before.
+    public package(set) var epoch: UInt64 = 0
+    /// Exactly-once.
+    public package(set) var sessions = Sessions()
+    /// What is done for users.
+    public package(set) var services: ServiceTable
+    /// What the replicas must agree on.
+    public internal(set) var rollingDigest: UInt64 = 0
+    /// The rolling digest after recent entries at multiples of `checkpointEntries`.
+    public internal(set) var checkpoints: [CheckpointPayload] = []
+    /// Bounds; equal on all replicas.
+    public let limits: StateLimits
+    /// How many entries lie between two checkpoints; equal on all replicas.
+    public let checkpointEntries: UInt64
+    /// The newest version of a cluster that this program knows.
+    public let newestVersion: UInt32
+
+    /// Scratch space for `roll`, empty between entries; kept for its storage.
+    private var written = ByteWriter()
+
+    /// How many checkpoints are remembered.
+    public static let checkpointLimit = 64
+
+    /// Makes the state before the first entry.
+    package init(
+        services: ServiceTable, limits: StateLimits, checkpointEntries: UInt64,
+        newestVersion: UInt32
+    ) {
+        self.services = services
+        precondition(checkpointEntries > 0, "checkpoints need a distance")
+        self.limits = limits
+        self.checkpointEntries = checkpointEntries
+        self.newestVersion = newestVersion
+    }
+
+    /// No session has a greater number yet, but for those of other clusters' users.
+    var lastSession: SessionID { SessionID(epoch << 40 + applied.index.rawValue) }
+
+    /// An estimate of the memory in use, for the budget of the whole state.
+    public var byteCount: Int { sessions.byteCount + services.byteCount }
+
+    /// The version that members may speak in the log.
+    public var spokenVersion: UInt32 {
+        min(max(clusterVersion, NodeConfiguration.oldestVersion), newestVersion)
+    }
+
+    /// The rolling digest after an entry, if it was remembered.
+    public func digest(at index: LogIndex) -> UInt64? {
+        checkpoints.last { $0.index == index }?.digest
+    }
+
+    // MARK: - Applying
+
+    /// Applies the next entry; entries must come one by one, in the order of the log.
+    @discardableResult
+    public mutating func apply(
+        _ logged: Entry, into effects: inout [StateEffect]
+    ) -> ApplyReport {
+        apply(logged, into: &effects, isMetered: false)
+    }
+
+    /// The same; the report of a metered entry says what a `StateLedger` needs.
+    package mutating func apply(
+        _ logged: Entry, into effects: inout [StateEffect], isMetered: Bool
+    ) -> ApplyReport {
+        let logged =
+            clusterVersion == FirstVersion.number
+            ? FirstVersion.translate(logged, &self) : logged
+        precondition(
+            logged.index == applied.index.next,
+            "entry \(logged.index.rawValue) after \(applied.index.rawValue)")
+        var report = ApplyReport()
+        stamp = max(stamp, logged.stamp)
+        applied = SnapshotPoint(index: logged.index, term: logged.term)
+        var entry = Applied(
+            index: logged.index, stamp: stamp, epoch: epoch, version: spokenVersion,
+            members: members, ticket: Ticket(session: SessionID(0), sequence: 0), limits: limits,
+            effects: [],
+            firstEffect: effects.count)
+        entry.isMetered = isMetered
+        swap(&entry.effects, &effects)
+        switch logged.kind {
+        case .noop: break
+        case .command: applyCommand(logged.payload, &entry)
+        case .membership: applyMembership(logged.payload, &entry)
+        case .clusterVersion: applyClusterVersion(logged.payload, &entry)
+        case .checkpoint: applyCheckpoint(logged.payload, &report, &entry)
+        }
+        services.finish(&entry)
+        settle(&entry)
+        roll(logged, effects: entry.effects[entry.firstEffect...])
+        swap(&entry.effects, &effects)
+        report.marks = entry.marks
+        report.changed = entry.changed
+        if isMetered { (report.caller, report.stateChanges) = (entry.caller, entry.stateChanges) }
+        return report
+    }
+
+    private mutating func applyMembership(_ payload: [UInt8], _ entry: inout Applied) {
+        guard let membership = try? MembershipPayload(decoding: payload) else { return }
+        if spokenVersion >= 8 {
+            // It was to stay again when this was under way already.
+            for member in members where !membership.members.contains(member) {
+                services.change(Members.self) { $0.leave(member.id) }
+            }
+        }
+        members = membership.members
+        learners = membership.learners
+        // The first one names the cluster.
+        guard founders.isEmpty else { return }
+        founders = members
+        clusterVersion = max(clusterVersion, membership.clusterVersion)
+        entry.marks.insert(.membershipAdopted)
+    }
+
+    private mutating func applyClusterVersion(_ payload: [UInt8], _ entry: inout Applied) {
+        guard let raised = try? ClusterVersionPayload(decoding: payload),
+            raised.clusterVersion > clusterVersion
+        else { return }
+        clusterVersion = raised.clusterVersion
+        entry.marks.insert(.clusterVersionRaised)
+    }
+
+    private mutating func applyCheckpoint(
+        _ payload: [UInt8], _ report: inout ApplyReport, _ entry: inout Applied
+    ) {
+        guard let leader = try? CheckpointPayload(decoding: payload),
+            let own = digest(at: leader.index)
+        else { return }
+        entry.marks.insert(.checkpointCompared)
+        if own != leader.digest { report.mismatch = leader.index }
+    }
+
+    private mutating func roll(_ logged: Entry, effects: ArraySlice<StateEffect>) {
+        var digest = Digest(rollingDigest)
+        digest.combine(logged.index.rawValue)
+        digest.combine(logged.term.rawValue << 8 | UInt64(logged.kind.rawValue))
+        digest.combine(UInt64(bitPattern: stamp.nanoseconds))
+        if !effects.isEmpty {
+            for effect in effects { effect.write(to: &written) }
+            digest.combine(written.bytes)
+            written.bytes.removeAll(keepingCapacity: true)
+        }
+        digest.combine(byteCount)
+        rollingDigest = digest.value
+        guard logged.index.rawValue % checkpointEntries == 0 else { return }
+        checkpoints.append(CheckpointPayload(index: logged.index, digest: rollingDigest))
+        if checkpoints.count > ReplicatedState.checkpointLimit { checkpoints.removeFirst() }
+    }
+
+    // MARK: - Commands
+
+    private mutating func applyCommand(_ payload: [UInt8], _ entry: inout Applied) {
+        var reader = ByteReader(payload)
+        guard let header = try? RequestNumbering(ofCommand: &reader) else { return }
+        entry.ticket = header.ticket
+        if entry.version >= Command.callerSince {
+            entry.caller = try? Command.caller(from: &reader)
+        }
+        var operation = try? Operation(from: &reader)
+        if !reader.isAtEnd { operation = nil }
+        if case .openNodeSession(let node, let incarnation, let boot, let at) = operation {
+            openNode(node, incarnation: incarnation, boot: boot, at: at, &entry)
+            return
+        }
+        if case .withdrawWaits(let session) = operation, entry.version >= Operation.withdrawSince {
+            return withdrawWaits(of: session, &entry)
+        }
+        let sessionBytes = sessions.byteCount
+        let outcome = decide(header, operation, &entry)
+        if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
+        // It goes before the facts that the command caused, of which there are seldom many.
+        entry.effects.append(.outcome(session: header.session, sequence: header.sequence, outcome))
+        for place in (entry.firstEffect..<entry.effects.count - 1).reversed() {
+            entry.effects.swapAt(place, place + 1)
+        }
+    }
+
+    /// A client's session, and the outcomes that it keeps, count for the caller who uses it.
+    private func meterSession(
+        _ session: SessionID, _ outcome: Outcome, since bytes: Int, _ entry: inout Applied
+    ) {
+        let session = if case .sessionOpened(let opened) = outcome { opened } else { session }
+        guard sessions.table.read(session, { $0.node == nil }) == true else { return }
+        entry.meter(sessions.byteCount - bytes, of: 0, keys: [TextKey("\(session.rawValue)")])
+    }
+
+    /// Executes a request if it is new, and remembers its outcome.
+    private mutating func decide(
+        _ header: RequestNumbering, _ operation: Operation?, _ entry: inout Applied
+    ) -> Outcome {
+        if header.session.rawValue == 0, case .expireSessions(let at) = operation {
+            // Harmless however often it is done, and needed when no session is left.
+            expire(at: at, &entry)
+            return .done
+        }
+        let isRepeatable = operation?.isRepeatable ?? false
+        switch sessions.admit(header, isRepeatable: isRepeatable, at: stamp) {
+        case .execute:
+            let outcome = operation.map { execute($0, &entry) } ?? .refused(.malformed)
+            sessions.record(outcome, of: header, limit: limits.outcomesPerSession)
+            return outcome
+        case .duplicate(let outcome):
+            entry.marks.insert(.duplicateRequest)
+            return outcome
+        case .refused(let refusal):
+            entry.marks.insert(.sessionRefused)
+            return .refused(refusal)
+        }
+    }
+
+    private mutating func execute(_ operation: Operation, _ entry: inout Applied) -> Outcome {
+        switch operation {
+        case .openNodeSession:
+            preconditionFailure("a node's session is opened without one")
+        case .openClientSession:
+            return openClient(&entry)
+        case .keepAlive:
+            return .done
+        case .withdrawWaits:
+            // The cluster version does not know it yet.
+            return .refused(.malformed)
+        case .expireSessions(let at):
+            expire(at: at, &entry)
+            return .done
+        case .service(let command):
+            let batch = command.batch
+            let since = batch.map { services.since($0) } ?? services.since(command.service)
+            // All members decide alike, also those that do not know the service yet.
+            guard since <= spokenVersion else { return .refused(.malformed) }
+            if let batch {
+                let answer = services.apply(batch, &entry)
+                if case .done = answer {
+                    for command in batch.commands { noteChange(by: command, &entry) }
+                }
+                return .answered(answer.encoded())
+            }
+            do throws(Refusal) {
+                switch try services.apply(command, &entry) {
+                case .done(let answer, let isDone):
+                    if isDone { noteChange(by: command, &entry) }
+                    return .answered(answer)
+                case .waiting:
+                    noteChange(by: command, &entry)
+                    sessions.tickets.wait(entry.ticket, for: command)
+                    return .waiting
+                }
+            } catch {
+                return .refused(error)
+            }
+        case .cancel(let sequence, let service, let key):
+            let ticket = Ticket(session: entry.ticket.session, sequence: sequence)
+            sessions.refuse(ticket)
+            sessions.tickets.remove(ticket)
+            cancel(ticket, of: service, key, &entry)
+            return .done
+        }
+    }
+
+    /// Each is named once, however many commands were about it.
+    @inline(__always)  // A call would copy the state.
+    private func noteChange(by command: ServiceMessage, _ entry: inout Applied) {
+        let key = ServiceKey(command.service, TextKey(command.key))
+        if !entry.changed.contains(key) { entry.changed.append(key) }
+    }
+
+    /// Hands out the answers that came for commands which have waited.
+    private mutating func settle(_ entry: inout Applied) {
+        for late in entry.settled {
+            guard sessions.settle(late.ticket, late.answer, at: stamp, version: entry.version)
+            else { continue }
+            entry.effects.append(
+                .outcome(
+                    session: late.ticket.session, sequence: late.ticket.sequence,
+                    .answered(late.answer)))
+        }
+        sessions.tickets.sweep(at: stamp)
+    }
+
+    // MARK: - Sessions
+
+    private mutating func openNode(
+        _ node: NodeID, incarnation: Incarnation, boot: Boot, at: WallTime,
+        _ entry: inout Applied
+    ) {
+        let opening = sessions.openNode(
+            node, incarnation: incarnation, boot: boot, members: members + learners,
+            id: entry.newSession, at: stamp)
+        switch opening {
+        case .open(let session, let superseded):
+            if let superseded {
+                entry.marks.insert(.nodeSessionSuperseded)
+                end(superseded, SessionEnd(isNode: true, at: at), &entry)
+                entry.effects.append(.nodeSessionEnded(node: node, superseded))
+            }
+            entry.effects.append(.nodeSessionOpened(node: node, boot: boot, session))
+        case .refused(let refusal):
+            entry.marks.insert(.sessionRefused)
+            entry.effects.append(
+                .outcome(
+                    session: SessionID(0), sequence: entry.ticket.sequence, .refused(refusal)))
+        }
+    }
+
+    private mutating func openClient(_ entry: inout Applied) -> Outcome {
+        let id = entry.newSession
+        for ended in sessions.openClient(id: id, limit: limits.clientSessions, at: stamp) {
+            end(ended, SessionEnd(isNode: false, at: WallTime(milliseconds: 0)), &entry)
+        }
+        return .sessionOpened(id)
+    }
+
+    private mutating func expire(at: WallTime, _ entry: inout Applied) {
+        services.expire(&entry)
+        let ended = sessions.expire(
+            at: stamp, limits: limits, keepsWaiting: spokenVersion >= Members.since)
+        for (session, node) in ended {
+            entry.marks.insert(.sessionExpired)
+            end(session, SessionEnd(isNode: node != nil, at: at), &entry)
+            if let node { entry.effects.append(.nodeSessionEnded(node: node, session)) }
+        }
+    }
+
+    /// Ends what the services keep for a session that is over.
+    private mutating func end(
+        _ session: SessionID, _ why: SessionEnd, _ entry: inout Applied
+    ) {
+        for (ticket, held) in sessions.tickets.removeAll(of: session) {
+            cancel(ticket, of: held.service, held.key, &entry)
+            if why.isNode { continue }
+            entry.effects.append(
+                .outcome(session: session, sequence: ticket.sequence, .refused(.sessionExpired)))
+        }
+        services.end(session, why, &entry)
+        entry.meter(-Int.max, of: 0, keys: [TextKey("\(session.rawValue)")])
+    }
+
+    /// Takes the commands of a session out of the lines in which they wait. The session itself goes on.
+    private mutating func withdrawWaits(of session: SessionID, _ entry: inout Applied) {
+        let outcome = Outcome.refused(.hostUnavailable)
+        for (ticket, held) in sessions.withdrawWaits(of: session, as: outcome) {
+            entry.marks.insert(.waitWithdrawn)
+            cancel(ticket, of: held.service, held.key, &entry)
+            entry.effects.append(.outcome(session: session, sequence: ticket.sequence, outcome))
+        }
+    }
+
+    private mutating func cancel(
+        _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout Applied
+    ) {
+        services.cancel(ticket, of: service, key, &entry)
+        entry.changed.append(ServiceKey(service, TextKey(key)))
+    }
+
+    /// Feeds the whole state: equal states have equal snapshots.
+    public func digest(into digest: inout Digest) {
+        for chunk in snapshotChunks() { digest.combine(chunk) }
+    }
+}
+
+extension Operation {
+    /// True for what may be done any number of times, so that it needs no number.
+    fileprivate var isRepeatable: Bool {
+        switch self {
+        case .keepAlive, .expireSessions: true
+        case .openNodeSession, .openClientSession, .service, .cancel, .withdrawWaits: false
+        }
+    }
+}

@@ -1,0 +1,230 @@
+/// The states of all services. A call goes to the service whose number it bears.
+///
+/// The core names chat, so chat is a field, and comes first. The other services are only known as
+/// `any Service`: a change to one of them does not recompile the core.
+public struct ServiceTable: Sendable {
+    public package(set) var chat = Chat()
+    private var others: [any Service]
+    /// One for each of `others`, so that an entry does not have to ask every service.
+    private var summaries: [Summary]
+    /// The memory of all services but chat.
+    public private(set) var otherByteCount = 0
+    /// When something ends by itself in one of the services.
+    public private(set) var nextExpiry: ClusterTime?
+
+    private struct Summary {
+        let number: UInt8
+        let type: any Service.Type
+        var byteCount = 0
+        var nextExpiry: ClusterTime?
+    }
+
+    /// Makes the state before the first command. Entries and snapshots go through the services in this order.
+    public init(_ types: [any Service.Type]) {
+        others = types.map { $0.init() }
+        summaries = types.map { Summary(number: $0.number, type: $0) }
+    }
+
+    /// The same services, before their first command.
+    var emptied: ServiceTable { ServiceTable(summaries.map(\.type)) }
+
+    /// An estimate of the memory in use.
+    public var byteCount: Int { chat.byteCount + otherByteCount }
+
+    public var sizes: [ServiceSize] {
+        all.map { ServiceSize(name: Swift.type(of: $0).name, count: $0.count, bytes: $0.byteCount) }
+    }
+
+    private var all: [any Service] { [chat] + others }
+
+    @inline(__always)
+    private func index(of number: UInt8) -> Int? {
+        summaries.firstIndex { $0.number == number }
+    }
+
+    /// The service of this number; nil if there is none.
+    public func type(of number: UInt8) -> (any Service.Type)? {
+        number == Chat.number ? Chat.self : index(of: number).map { summaries[$0].type }
+    }
+
+    /// The first cluster version whose nodes all know the service of this number.
+    public func since(_ service: UInt8) -> UInt32 { type(of: service)?.since ?? .max }
+
+    /// What the node has to know of a command or a query.
+    public func traits(of request: ServiceMessage) -> CommandTraits {
+        type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isSound: false)
+    }
+
+    // MARK: Reading
+
+    /// The state of one service; nil if it is not in the table.
+    public func state<S: Service>(of _: S.Type) -> S? {
+        if S.self == Chat.self { return chat as? S }
+        guard let index = index(of: S.number), summaries[index].type == S.self else { return nil }
+        // `as?` would take several times as long.
+        func read<Stored: Service>(_ stored: Stored) -> S {
+            withUnsafePointer(to: stored) { UnsafeRawPointer($0).load(as: S.self) }
+        }
+        return read(others[index])
+    }
+
+    /// Nil if no service knows the query.
+    public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+        if query.service == Chat.number { return chat.answer(encoded: query, at: time) }
+        return index(of: query.service).flatMap { others[$0].answer(encoded: query, at: time) }
+    }
+
+    /// The answer as it is true now; see `Service.complete`.
+    func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+        index(of: answer.service).map { others[$0].complete(answer, at: time) } ?? answer
+    }
+
+    /// True if a command of a batch will be done; see `Service.isSure`.
+    func isSure(_ command: ServiceMessage, isFirst: Bool) -> Bool {
+        guard let index = index(of: command.service) else { return false }
+        return others[index].isSure(encoded: command, isFirst: isFirst)
+    }
+
+    /// What one of the services still needs of a member that is to leave.
+    func obstacle(toLeaving member: NodeID, others rest: [NodeID]) -> MemberObstacle? {
+        for service in others {
+            if let obstacle = service.obstacle(toLeaving: member, others: rest) { return obstacle }
+        }
+        return nil
+    }
+
+    // MARK: Changing
+
+    public mutating func apply(
+        _ command: ServiceMessage, _ entry: inout Applied
+    ) throws(Refusal) -> ServiceReply {
+        if command.service == Chat.number { return try chat.apply(encoded: command, &entry) }
+        guard let index = index(of: command.service) else { throw .malformed }
+        defer { summarize(index) }
+        return try others[index].apply(encoded: command, &entry)
+    }
+
+    /// Changes one service other than chat, in place; nil if it is not in the table.
+    @discardableResult
+    public mutating func change<S: Service, Result>(
+        _: S.Type, _ body: (inout S) -> Result
+    ) -> Result? {
+        guard let index = index(of: S.number), summaries[index].type == S.self else { return nil }
+        func change<Stored: Service>(_ stored: inout Stored) -> Result {
+            withUnsafeMutablePointer(to: &stored) {
+                $0.withMemoryRebound(to: S.self, capacity: 1) { body(&$0.pointee) }
+            }
+        }
+        defer { summarize(index) }
+        return change(&others[index])
+    }
+
+    /// The client of this ticket does not wait any more.
+    mutating func cancel(
+        _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout Applied
+    ) {
+        guard let index = index(of: service) else { return }
+        metering(index, &entry, key: key) { $0.cancel(ticket, of: key, &$1) }
+    }
+
+    /// Ends what ends by itself up to the entry's time.
+    mutating func expire(_ entry: inout Applied) {
+        for index in others.indices { metering(index, &entry) { $0.expire(&$1) } }
+    }
+
+    mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied) {
+        meteringChat(&entry) { $0.end(session, why, &$1) }
+        for index in others.indices { metering(index, &entry) { $0.end(session, why, &$1) } }
+    }
+
+    /// Called at the end of every entry.
+    mutating func finish(_ entry: inout Applied) { meteringChat(&entry) { $0.finish(&$1) } }
+
+    /// Restores the next part of a service from a snapshot.
+    mutating func restore(
+        _ kind: UInt8, of service: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
+    ) throws(DecodeError) {
+        if service == Chat.number { return try chat.restore(kind, from: &reader, at: stamp) }
+        guard let index = index(of: service) else { throw .malformed }
+        try others[index].restore(kind, from: &reader, at: stamp)
+        summarize(index)
+    }
+
+    /// Changes a service, and notes the memory that it frees under the key, or under those that it names.
+    private mutating func metering(
+        _ index: Int, _ entry: inout Applied, key: String? = nil,
+        _ change: (inout any Service, inout Applied) -> Void
+    ) {
+        let (before, known) = (summaries[index], entry.changed.count)
+        change(&others[index], &entry)
+        summarize(index)
+        guard entry.isMetered else { return }
+        let keys = key.map { [TextKey($0)] } ?? entry.changed[known...].map(\.key)
+        entry.meter(summaries[index].byteCount - before.byteCount, of: before.number, keys: keys)
+    }
+
+    @inline(__always)
+    private mutating func meteringChat(
+        _ entry: inout Applied, _ change: (inout Chat, inout Applied) -> Void
+    ) {
+        guard entry.isMetered else { return change(&chat, &entry) }
+        let before = chat.byteCount
+        change(&chat, &entry)
+        entry.meter(chat.byteCount - before, of: Chat.number, keys: [])
+    }
+
+    /// Must follow every change of one of `others`.
+    private mutating func summarize(_ index: Int) {
+        let (bytes, expiry) = (others[index].byteCount, others[index].nextExpiry)
+        let known = summaries[index]
+        guard bytes != known.byteCount || expiry != known.nextExpiry else { return }
+        summaries[index].byteCount = bytes
+        summaries[index].nextExpiry = expiry
+        otherByteCount += bytes - known.byteCount
+        guard expiry != known.nextExpiry else { return }
+        nextExpiry = summaries.reduce(nil) { earliest($0, $1.nextExpiry) }
+    }
+}
+
+extension ServiceTable: Equatable {
+    public static func == (a: ServiceTable, b: ServiceTable) -> Bool {
+        a.all.elementsEqual(b.all) { isEqual($0, $1) }
+    }
+}
+
+extension ServiceTable {
+    /// What is left of a snapshot. For each service it has its number, its parts, and a 0.
+    struct Parts: SnapshotParts {
+        /// The last one is written next.
+        fileprivate var services: [(number: UInt8, parts: any SnapshotParts)]
+        fileprivate var isBegun = false
+
+        mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
+            guard let last = services.indices.last else { return false }
+            let number = services[last].number
+            if !isBegun { writer.item { $0.write(byte: number) } }
+            isBegun = services[last].parts.writeNext(to: &writer)
+            if !isBegun {
+                writer.item { $0.write(byte: 0) }
+                services.removeLast()
+            }
+            return true
+        }
+    }
+
+    /// The states of the services that this version of the cluster knows.
+    func makeParts(version: UInt32) -> Parts {
+        let known = all.filter { Swift.type(of: $0).since <= version }
+        return Parts(services: known.reversed().map { (Swift.type(of: $0).number, $0.makeParts()) })
+    }
+}
+
+/// How much there is of one service.
+public struct ServiceSize: Equatable, Sendable {
+    /// What people call the service.
+    public let name: String
+    /// How many rooms, locks or the like there are.
+    public let count: Int
+    /// An estimate of the memory in use.
+    public let bytes: Int
+}

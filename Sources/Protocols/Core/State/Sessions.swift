@@ -1,0 +1,309 @@
+/// One session: its owner, since when it is idle, and what became of its requests.
+public struct Session: Equatable, Sendable {
+    /// The node of whose start it is; nil for that of a client, which numbers its own requests.
+    public let node: NodeID?
+    /// When its last command was applied.
+    public internal(set) var lastActive: ClusterTime
+    /// Requests numbered below this are never executed again, and their outcomes are forgotten.
+    public internal(set) var acknowledgedBelow: UInt64 = 1
+    /// The outcomes of requests at or above `acknowledgedBelow`.
+    public internal(set) var outcomes = OutcomeWindow()
+}
+
+/// The last word on a node's starts; outlives its sessions, so that an old start stays refused.
+public struct NodeRecord: Equatable, Sendable {
+    /// The data directory.
+    public internal(set) var incarnation: Incarnation
+    /// The latest start that opened a session.
+    public internal(set) var boot: Boot
+    /// The session of that start, if it is open.
+    public internal(set) var session: SessionID?
+}
+
+/// What to do with a numbered request.
+public enum Admission: Equatable, Sendable {
+    /// It is new: execute it, then `record` the outcome.
+    case execute
+    /// It was executed before, with this outcome.
+    case duplicate(Outcome)
+    /// It is not executed, now or later.
+    case refused(Refusal)
+}
+
+/// Makes each numbered request happen at most once (Ongaro's thesis, section 6.3).
+///
+/// ## Overview
+/// A session keeps the outcomes of requests that its owner has not acknowledged. Requests may
+/// arrive in any order, for proposals are forwarded and retried. What is neither remembered nor
+/// at or above the watermark is refused: it may have been executed, so it never is again. A
+/// session that is unknown or over refuses everything for the same reason.
+///
+/// Time is the entry's stamp alone.
+public struct Sessions: Equatable, Sendable {
+    /// The open sessions by id.
+    public private(set) var table = OrderedMap<SessionID, Session>()
+    /// What is known of each node's starts.
+    public private(set) var nodes = SortedMap<NodeID, NodeRecord>()
+    /// Commands that wait.
+    package var tickets = Tickets()
+    /// An estimate of the memory that sessions and outcomes take.
+    private var ownBytes = 0
+
+    /// The clients' sessions by when they were used last; follows from `table`.
+    private var idleClients = TimerHeap<ClusterTime, SessionID>()
+
+    static let sessionBytes = 320
+    static let nodeBytes = 48
+
+    /// Makes an empty table.
+    public init() {}
+
+    // MARK: - Questions
+
+    /// An estimate of the memory in use.
+    public var byteCount: Int { ownBytes + tickets.byteCount }
+
+    /// What became of a request, as far as it is remembered.
+    package func outcome(of ticket: Ticket) -> Outcome? {
+        tickets.outcome(of: ticket)
+            ?? table.read(ticket.session) { $0.outcomes[ticket.sequence] } ?? nil
+    }
+
+    /// The number of open sessions of clients.
+    public var clientCount: Int { idleClients.count }
+
+    /// The open session of a node.
+    public func session(of node: NodeID) -> SessionID? { nodes[node]?.session }
+
+    /// The earliest cluster time at which a session's time is over.
+    public func nextExpiry(_ limits: StateLimits) -> ClusterTime? {
+        earliest(
+            idlestNode.map { $0.since + limits.nodeSessionLife },
+            idleClients.next.map { $0 + limits.clientSessionLife })
+    }
+
+    /// The node's session that was not used for longest. Nodes are few and use theirs with each command, so
+    /// looking at all costs less than keeping them in order.
+    private var idlestNode: (since: ClusterTime, id: SessionID)? {
+        var idlest: (since: ClusterTime, id: SessionID)?
+        for node in nodes.values {
+            guard let id = node.session, let since = table.read(id, { $0.lastActive }) else {
+                continue
+            }
+            if let idlest, idlest < (since, id) { continue }
+            idlest = (since, id)
+        }
+        return idlest
+    }
+
+    // MARK: - Requests
+
+    /// Decides whether a request is executed, renews its session and forgets what the owner
+    /// acknowledged.
+    ///
+    /// Number 0 is no request's; `isRepeatable` operations may use it and are not recorded.
+    mutating func admit(
+        _ header: RequestNumbering, isRepeatable: Bool, at stamp: ClusterTime
+    ) -> Admission {
+        var freed = 0
+        var isNode = false
+        let admission = table.update(header.session) { session -> Admission in
+            session.lastActive = stamp
+            isNode = session.node != nil
+            if header.acknowledgedBelow > session.acknowledgedBelow {
+                session.acknowledgedBelow = header.acknowledgedBelow
+                freed = session.outcomes.remove(below: header.acknowledgedBelow)
+            }
+            if header.sequence == 0 { return isRepeatable ? .execute : .refused(.malformed) }
+            if header.sequence < session.acknowledgedBelow {
+                return .refused(.alreadyAcknowledged)
+            }
+            guard let outcome = session.outcomes[header.sequence] else { return .execute }
+            return .duplicate(outcome)
+        }
+        guard let admission else { return .refused(.sessionExpired) }
+        ownBytes -= freed
+        if !isNode { idleClients.schedule(header.session, at: stamp) }
+        return admission
+    }
+
+    /// Remembers the outcome of an executed request.
+    ///
+    /// Over the limit the outcome of the lowest number goes and the watermark rises past it: the
+    /// session then refuses that number, and unknown lower ones, instead of executing them.
+    mutating func record(_ outcome: Outcome, of header: RequestNumbering, limit: Int) {
+        guard header.sequence > 0 else { return }
+        var change = 0
+        table.update(header.session) { session in
+            change += session.outcomes.insert(outcome, at: header.sequence)
+            while session.outcomes.count > max(1, limit), let lowest = session.outcomes.lowest {
+                session.acknowledgedBelow = lowest + 1
+                change -= session.outcomes.remove(below: lowest + 1)
+            }
+        }
+        ownBytes += change
+    }
+
+    /// A command that was not done yet is not done later either.
+    mutating func refuse(_ ticket: Ticket) {
+        var change = 0
+        table.update(ticket.session) { session in
+            guard ticket.sequence >= session.acknowledgedBelow,
+                session.outcomes[ticket.sequence] == nil
+            else { return }
+            change = session.outcomes.insert(
+                .refused(.alreadyAcknowledged), at: ticket.sequence)
+        }
+        ownBytes += change
+    }
+
+    /// A command that waited has its answer; false if no client waits for it.
+    mutating func settle(
+        _ ticket: Ticket, _ answer: [UInt8], at stamp: ClusterTime, version: UInt32
+    ) -> Bool {
+        guard tickets.settle(ticket, answer, at: stamp, version: version) else { return false }
+        var change = 0
+        table.update(ticket.session) { session in
+            change = session.outcomes.replace(at: ticket.sequence, by: .answered(answer))
+        }
+        ownBytes += change
+        return true
+    }
+
+    /// Ends the waiting commands of a session with this outcome, and returns them.
+    mutating func withdrawWaits(
+        of session: SessionID, as outcome: Outcome
+    ) -> [(Ticket, Tickets.Held)] {
+        let waiting = tickets.removeWaiting(of: session)
+        var change = 0
+        table.update(session) { session in
+            for (ticket, _) in waiting {
+                change += session.outcomes.replace(at: ticket.sequence, by: outcome)
+            }
+        }
+        ownBytes += change
+        return waiting
+    }
+
+    // MARK: - Opening and ending
+
+    /// What became of a node's wish for a session.
+    enum NodeOpening: Equatable {
+        /// It has this session; `superseded` is that of its earlier start, to be ended first.
+        case open(SessionID, superseded: SessionID?)
+        /// It gets none.
+        case refused(Refusal)
+    }
+
+    /// Opens a node's session under `id`, or finds the one that the same start has already.
+    mutating func openNode(
+        _ node: NodeID, incarnation: Incarnation, boot: Boot, members: [Member], id: SessionID,
+        at stamp: ClusterTime
+    ) -> NodeOpening {
+        if !members.isEmpty, !members.contains(Member(id: node, incarnation: incarnation)) {
+            return .refused(.foreignIncarnation)
+        }
+        var superseded: SessionID?
+        if let known = nodes[node] {
+            guard known.incarnation == incarnation || known.incarnation == Incarnation(0) else {
+                return .refused(.foreignIncarnation)
+            }
+            // A late copy of an old start's proposal must not end what a later start has.
+            guard boot >= known.boot else { return .refused(.sessionExpired) }
+            if boot == known.boot, let session = known.session {
+                touch(session, at: stamp)
+                return .open(session, superseded: nil)
+            }
+            superseded = known.session
+        } else {
+            ownBytes += Sessions.nodeBytes
+        }
+        if let superseded { end(superseded) }
+        nodes[node] = NodeRecord(incarnation: incarnation, boot: boot, session: id)
+        insert(Session(node: node, lastActive: stamp), as: id)
+        return .open(id, superseded: superseded)
+    }
+
+    /// Other directories come under the ids of these nodes.
+    package mutating func forgetDirectories() {
+        for node in nodes.map(\.key) {
+            nodes.update(node) {
+                $0.incarnation = Incarnation(0)
+                $0.boot = Boot(0)
+            }
+        }
+    }
+
+    /// Opens a client's session; returns those that were ended for it.
+    mutating func openClient(
+        id: SessionID, limit: Int, at stamp: ClusterTime
+    ) -> [SessionID] {
+        var ended: [SessionID] = []
+        while idleClients.count >= max(1, limit), let longest = idleClients.first {
+            end(longest.id)
+            ended.append(longest.id)
+        }
+        insert(Session(node: nil, lastActive: stamp), as: id)
+        return ended
+    }
+
+    /// Ends every session whose time is over at `stamp`; returns them, nodes first, those idle
+    /// longest first.
+    ///
+    /// A client that waits for a service is there, however long that takes; clusters before version 5
+    /// did not know that (`keepsWaiting`).
+    mutating func expire(
+        at stamp: ClusterTime, limits: StateLimits, keepsWaiting: Bool
+    ) -> [(id: SessionID, node: NodeID?)] {
+        var ended: [(id: SessionID, node: NodeID?)] = []
+        while let (since, id) = idlestNode, stamp - since >= limits.nodeSessionLife {
+            if let session = end(id) { ended.append((id, session.node)) }
+        }
+        while let (id, time) = idleClients.first, stamp - time >= limits.clientSessionLife {
+            if keepsWaiting, tickets.isWaiting(id) {
+                touch(id, at: stamp)
+            } else if let session = end(id) {
+                ended.append((id, session.node))
+            }
+        }
+        return ended
+    }
+
+    /// Adds an open session; for the snapshot's decoder, too.
+    mutating func insert(_ session: Session, as id: SessionID) {
+        if session.node == nil { idleClients.schedule(id, at: session.lastActive) }
+        ownBytes += Sessions.sessionBytes + session.outcomes.byteCount
+        table[id] = session
+    }
+
+    /// Adds what is known of a node's starts; for the snapshot's decoder.
+    mutating func insert(_ record: NodeRecord, for node: NodeID) {
+        nodes[node] = record
+        ownBytes += Sessions.nodeBytes
+    }
+
+    @discardableResult
+    private mutating func end(_ id: SessionID) -> Session? {
+        guard let session = table.removeValue(forKey: id) else { return nil }
+        ownBytes -= Sessions.sessionBytes + session.outcomes.byteCount
+        if let node = session.node {
+            nodes.update(node) { $0.session = nil }
+        } else {
+            idleClients.cancel(id)
+        }
+        return session
+    }
+
+    private mutating func touch(_ id: SessionID, at stamp: ClusterTime) {
+        let isNode = table.update(id) { session in
+            session.lastActive = stamp
+            return session.node != nil
+        }
+        if isNode == false { idleClients.schedule(id, at: stamp) }
+    }
+
+    /// True when both tables hold the same; what follows from them is not compared.
+    public static func == (a: Sessions, b: Sessions) -> Bool {
+        a.nodes == b.nodes && a.table == b.table && a.tickets == b.tickets
+    }
+}

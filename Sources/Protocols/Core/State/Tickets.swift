@@ -1,0 +1,142 @@
+/// Commands that wait for the answer of a service, and answers that came late and may not be heard yet.
+///
+/// They are apart from the other outcomes of a session, so that a client that waits for a minute does
+/// not keep the session from forgetting later outcomes.
+package struct Tickets: Equatable, Sendable {
+    struct Held: Equatable, Sendable {
+        let service: UInt8
+        let key: String
+        /// Nil while the command waits.
+        var answer: [UInt8]?
+
+        fileprivate var byteCount: Int { ticketBytes + key.utf8.count + (answer?.count ?? 0) }
+    }
+
+    private(set) var table = OrderedMap<Ticket, Held>()
+    /// An estimate of the memory in use.
+    private(set) var byteCount = 0
+    /// The part of it that commands with an answer take.
+    private var answeredBytes = 0
+    /// When answers are forgotten.
+    private var ends = TimerHeap<ClusterTime, Ticket>()
+
+    /// How long an answer is kept for a node that takes over a snapshot meanwhile; longer than the
+    /// session of a node that says nothing.
+    static let answerLife = Interval.seconds(20)
+    private static let longestAnswer = 16 << 10
+    private static let ticketBytes = 112
+    /// The most memory for answers, from cluster version 11 on. No caller is charged for them.
+    private static let answeredLimit = 1 << 20
+
+    /// How many commands wait.
+    package var waitingCount: Int { table.count - ends.count }
+
+    /// What became of a command that waits, or has waited until lately; nil for all others.
+    package func outcome(of ticket: Ticket) -> Outcome? {
+        guard let held = table[ticket] else { return nil }
+        return held.answer.map { .answered($0) } ?? .waiting
+    }
+
+    /// True if a command of this session waits.
+    func isWaiting(_ session: SessionID) -> Bool {
+        for (ticket, held) in table.elements(from: Ticket(session: session, sequence: 0)) {
+            guard ticket.session == session else { return false }
+            if held.answer == nil { return true }
+        }
+        return false
+    }
+
+    /// The command waits from now on.
+    mutating func wait(_ ticket: Ticket, for command: ServiceMessage) {
+        table[ticket] = Held(service: command.service, key: command.key)
+        byteCount += Tickets.ticketBytes + command.key.utf8.count
+    }
+
+    /// The command has its answer; false if no client waits for it.
+    mutating func settle(
+        _ ticket: Ticket, _ answer: [UInt8], at stamp: ClusterTime, version: UInt32
+    ) -> Bool {
+        guard let held = table[ticket], held.answer == nil else { return false }
+        // Large answers would take too much memory. In the rare case a client learns that nobody knows the outcome.
+        guard answer.count <= Tickets.longestAnswer,
+            answeredBytes < Tickets.answeredLimit || version < Command.callerSince
+        else {
+            remove(ticket)
+            return true
+        }
+        table.update(ticket) { $0.answer = answer }
+        byteCount += answer.count
+        answeredBytes += held.byteCount + answer.count
+        ends.schedule(ticket, at: stamp + Tickets.answerLife)
+        return true
+    }
+
+    @discardableResult
+    mutating func remove(_ ticket: Ticket) -> Held? {
+        guard let held = table.removeValue(forKey: ticket) else { return nil }
+        byteCount -= held.byteCount
+        if held.answer != nil { answeredBytes -= held.byteCount }
+        ends.cancel(ticket)
+        return held
+    }
+
+    /// Removes all of a session; returns those that wait.
+    mutating func removeAll(of session: SessionID) -> [(Ticket, Held)] {
+        let waiting = removeWaiting(of: session)
+        for (ticket, _) in held(by: session) { remove(ticket) }
+        return waiting
+    }
+
+    /// Removes and returns the commands of a session that wait.
+    mutating func removeWaiting(of session: SessionID) -> [(Ticket, Held)] {
+        let waiting = held(by: session).filter { $1.answer == nil }
+        for (ticket, _) in waiting { remove(ticket) }
+        return waiting
+    }
+
+    private func held(by session: SessionID) -> [(Ticket, Held)] {
+        var found: [(Ticket, Held)] = []
+        for (ticket, held) in table.elements(from: Ticket(session: session, sequence: 0)) {
+            guard ticket.session == session else { break }
+            found.append((ticket, held))
+        }
+        return found
+    }
+
+    /// Forgets up to two answers whose time is over. Called for each entry: if one brought more, the rest go with
+    /// later ones.
+    mutating func sweep(at stamp: ClusterTime) {
+        if let (ticket, _) = ends.popFirst(through: stamp) { remove(ticket) }
+        if let (ticket, _) = ends.popFirst(through: stamp) { remove(ticket) }
+    }
+
+    package static func == (a: Tickets, b: Tickets) -> Bool { a.table == b.table }
+
+    // MARK: Binary form
+
+    func encode(into writer: inout SnapshotWriter) {
+        writer.item { $0.write(count: table.count) }
+        for (ticket, held) in table {
+            writer.item { stream in
+                stream.write(fields: ticket, held.service, held.key, held.answer)
+                if held.answer != nil { stream.write(fields: ends.time(of: ticket) ?? .zero) }
+            }
+        }
+    }
+
+    init() {}
+
+    init(reading reader: inout SnapshotReader) throws(DecodeError) {
+        for _ in 0..<(try reader.count()) {
+            let ticket: Ticket = try reader.stream.read()
+            if let last = table.last, last.key >= ticket { throw .malformed }
+            let held = Held(
+                service: try reader.stream.read(), key: try reader.stream.read(),
+                answer: try reader.stream.read())
+            if held.answer != nil { ends.schedule(ticket, at: try reader.stream.read()) }
+            table[ticket] = held
+            byteCount += held.byteCount
+            if held.answer != nil { answeredBytes += held.byteCount }
+        }
+    }
+}

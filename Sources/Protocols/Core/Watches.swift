@@ -1,0 +1,122 @@
+/// Clients that wait until the answer to a question is another one than they know.
+///
+/// ```
+/// GET /lock/report               ──► held by ann, index 5512
+/// GET /lock/report?index=5512&wait=60   ... 20 s later ann gives it back ...  ──► free, index 77
+/// ```
+///
+/// A watch costs nothing until an entry is about its key, or its time is over. Then it is an ordinary
+/// question.
+package struct Watches: Equatable, Sendable {
+    package struct Watch: Equatable, Sendable {
+        let query: ServiceMessage
+        /// The fingerprint of the answer that the client has.
+        let known: UInt64
+        /// Whose token asked for it.
+        var caller: TextKey?
+
+        var key: ServiceKey { ServiceKey(query.service, TextKey(query.key)) }
+    }
+
+    private var table = OrderedMap<ConnectionID, Watch>()
+    private var places = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
+    private var ends = TimerHeap<Instant, ConnectionID>()
+    /// How many each caller has.
+    private(set) var loads = CallerLoads()
+
+    /// The longest that a client may wait.
+    package static let longestWait = Interval.seconds(3_600)
+
+    package var count: Int { table.count }
+    var deadline: Instant? { ends.next }
+    package var connections: [ConnectionID] { table.map(\.key) }
+
+    /// A client waits. It must not have a watch yet.
+    mutating func add(_ watch: Watch, for connection: ConnectionID, until end: Instant) {
+        precondition(!table.contains(connection), "a client waits for one change at a time")
+        table[connection] = watch
+        loads.change(watch.caller, waiting: 1)
+        places[Pair(watch.key, connection)] = Nothing()
+        ends.schedule(connection, at: end)
+    }
+
+    /// Ends the watch of a client, if it has one.
+    package mutating func remove(_ connection: ConnectionID) -> Watch? {
+        guard let watch = table.removeValue(forKey: connection) else { return nil }
+        places.removeValue(forKey: Pair(watch.key, connection))
+        ends.cancel(connection)
+        loads.change(watch.caller, waiting: -1)
+        return watch
+    }
+
+    /// The clients that wait for a change of this.
+    func watchers(of key: ServiceKey) -> [(connection: ConnectionID, watch: Watch)] {
+        guard !table.isEmpty else { return [] }
+        return places.partners(of: key, from: ConnectionID(slot: 0, generation: 0))
+            .compactMap { connection in table[connection].map { (connection, $0) } }
+    }
+
+    /// A client whose time is over.
+    package func overdue(_ now: Instant) -> ConnectionID? {
+        ends.first.flatMap { $0.time <= now ? $0.id : nil }
+    }
+
+    package static func == (a: Watches, b: Watches) -> Bool { a.table == b.table }
+}
+
+extension ReplicatedState {
+    /// The fingerprint of what a question is answered now, but that time alone changes nothing.
+    public func fingerprint(of query: ServiceMessage) -> UInt64 {
+        query.answered(services.answer(query, at: .zero) ?? []).fingerprint
+    }
+}
+
+extension ServiceMessage {
+    /// Stands for the content; fits a number in JSON.
+    public var fingerprint: UInt64 {
+        var digest = Digest()
+        digest.combine(body)
+        return digest.value >> 11
+    }
+}
+
+extension NodeCore {
+    /// Answers a question once the client does not know the answer any more, or after a while.
+    package mutating func watch(
+        _ query: ServiceMessage, known: UInt64, wait: Interval, for connection: ConnectionID
+    ) {
+        endWatch(of: connection)
+        guard wait > .zero, state.fingerprint(of: query) == known else {
+            return read(query, for: connection)
+        }
+        watches.add(
+            Watches.Watch(query: query, known: known, caller: caller), for: connection,
+            until: now + wait)
+    }
+
+    /// Answers the clients that watch these keys and whose answer is out of date.
+    package mutating func wakeWatchers(of changed: [ServiceKey]) {
+        guard watches.count > 0 else { return }
+        for key in changed {
+            // Most ask the same.
+            var last: (query: ServiceMessage, fingerprint: UInt64)?
+            for (connection, watch) in watches.watchers(of: key) {
+                let now =
+                    last?.query == watch.query
+                    ? last?.fingerprint : state.fingerprint(of: watch.query)
+                last = now.map { (watch.query, $0) }
+                if now != watch.known { endWatch(of: connection) }
+            }
+        }
+    }
+
+    /// What the client waits for becomes an ordinary question.
+    package mutating func endWatch(of connection: ConnectionID) {
+        guard let watch = watches.remove(connection) else { return }
+        guard !hasLostAccess(connection) else {
+            mark(.waitEndedWithToken)
+            return refuse(watch.query, .unauthenticated, to: connection)
+        }
+        read(watch.query, for: connection)
+    }
+}

@@ -1,0 +1,2 @@
+@_exported import ParleyNode
+@_exported import ParleyWeb

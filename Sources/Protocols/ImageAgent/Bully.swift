@@ -1,0 +1,144 @@
+/// Picks the coordinator of uploads: the node with the highest id among those that hear
+/// each other (Garcia-Molina, "Elections in a distributed computing system", 1982).
+///
+/// ```
+/// node 1                    node 2                    node 3 is dead
+///   │ hears nothing of 3 any more
+///   │ election ───────────►   │ election ──────────────►
+///   │ ◄────────────────── ok  │ no answer
+///   │ ◄───────── coordinator  │ coordinates
+/// ```
+///
+/// The result is only a proposal, since two nodes may pick themselves during a partition. The valid
+/// coordinator is the one that the log names, and only the side with a majority can write to the log.
+public struct Bully: Machine {
+    /// The input of the machine.
+    public enum Event: Equatable, Sendable {
+        /// The deadline has come.
+        case tick
+        /// Another member has sent a message.
+        case heard(NodeID, BullyMessage)
+    }
+
+    /// The output of the machine.
+    public enum Effect: Equatable, Sendable {
+        /// Send a message to another member.
+        case send(NodeID, BullyMessage)
+        /// This node now takes that member for the coordinator.
+        case picked(NodeID)
+    }
+
+    enum Role: UInt8 {
+        /// Follows a coordinator, or waits for one.
+        case follower
+        /// Has sent `election` to the members with higher ids, and waits for an `ok`.
+        case candidate
+        case coordinator
+    }
+
+    /// The interval between heartbeats of a coordinator.
+    private static let heartbeat = Interval.milliseconds(150)
+    /// How long a coordinator may be silent before a new election.
+    private static let patience = Interval.milliseconds(500)
+    /// How long a candidate waits for an `ok`.
+    private static let answerTime = Interval.milliseconds(200)
+
+    private let id: NodeID
+    /// All members, this one included.
+    let members: [NodeID]
+    private(set) var role = Role.follower
+    private var wakeAt = Instant.zero
+    /// The coordinator, as far as this member knows.
+    public private(set) var coordinator: NodeID?
+
+    /// Makes a member that begins with an election.
+    public init(id: NodeID, members: [NodeID]) {
+        self.id = id
+        self.members = members
+    }
+
+    private var others: [NodeID] { members.filter { $0 != id } }
+
+    /// When the next tick is due.
+    public var deadline: Instant? { wakeAt }
+
+    /// Takes one event.
+    public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
+        switch event {
+        case .tick: if wakeAt <= now { wake(now, &out) }
+        case .heard(let sender, let message): hear(message, from: sender, now, &out)
+        }
+    }
+
+    private mutating func wake(_ now: Instant, _ out: inout Outbox<Effect>) {
+        switch role {
+        case .follower: campaign(now, &out)
+        case .candidate: lead(now, &out)
+        case .coordinator:
+            for other in others { out.emit(.send(other, .heartbeat)) }
+            wakeAt = now + Self.heartbeat
+        }
+    }
+
+    private mutating func campaign(_ now: Instant, _ out: inout Outbox<Effect>) {
+        let higher = others.filter { $0 > id }
+        guard !higher.isEmpty else { return lead(now, &out) }
+        role = .candidate
+        coordinator = nil
+        wakeAt = now + Self.answerTime
+        for other in higher { out.emit(.send(other, .election)) }
+    }
+
+    private mutating func lead(_ now: Instant, _ out: inout Outbox<Effect>) {
+        role = .coordinator
+        wakeAt = now + Self.heartbeat
+        for other in others { out.emit(.send(other, .coordinator)) }
+        pick(id, &out)
+    }
+
+    private mutating func pick(_ member: NodeID, _ out: inout Outbox<Effect>) {
+        if coordinator != member { out.emit(.picked(member)) }
+        coordinator = member
+    }
+
+    private mutating func hear(
+        _ message: BullyMessage, from sender: NodeID, _ now: Instant, _ out: inout Outbox<Effect>
+    ) {
+        switch message {
+        case .election:
+            guard sender < id else { return }
+            out.emit(.send(sender, .ok))
+            if role == .coordinator {
+                out.emit(.send(sender, .coordinator))
+            } else if role == .follower, coordinator == nil {
+                // A member that follows a coordinator notices by itself when that one is silent.
+                campaign(now, &out)
+            }
+        case .ok:
+            // A member with a higher id is alive, and will become the coordinator.
+            guard role == .candidate, sender > id else { return }
+            role = .follower
+            wakeAt = now + Self.patience
+        case .coordinator, .heartbeat:
+            guard sender > id else {
+                // The sender took over while this member was away, or cannot hear the
+                // coordinator that this one follows.
+                if role == .follower, coordinator == nil { campaign(now, &out) }
+                if role == .coordinator { out.emit(.send(sender, .coordinator)) }
+                return
+            }
+            // Of two coordinators, follow the one with the higher id.
+            if role == .follower, let coordinator, coordinator > sender { return }
+            role = .follower
+            wakeAt = now + Self.patience
+            pick(sender, &out)
+        }
+    }
+
+    /// Feeds the whole state.
+    public func digest(into digest: inout Digest) {
+        digest.combine(UInt64(role.rawValue))
+        digest.combine(UInt64(coordinator?.rawValue ?? 0))
+        digest.combine(UInt64(bitPattern: wakeAt.nanoseconds))
+    }
+}

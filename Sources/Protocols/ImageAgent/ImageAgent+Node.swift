@@ -1,0 +1,96 @@
+// What the node asks and tells the agent of images, besides what the other files handle.
+extension ImageAgent: ServiceAgent {
+    @inline(__always)
+    public func deadline(_ node: NodeCore) -> Instant? { isActive(node) ? bully.deadline : nil }
+
+    // MARK: Requests
+
+    /// Pieces come when the node asks for them.
+    public mutating func acceptsBeyondLimits(
+        _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
+        _ node: inout NodeCore
+    ) -> Bool {
+        guard case .images(let request) = request, request.isAwaited else { return false }
+        onRequest(request, from: connection, &node)
+        return true
+    }
+
+    public func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
+        guard case .images = request else { return nil }
+        return RequestFacts(since: Images.since)
+    }
+
+    public func refusal(
+        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        _ node: inout NodeCore
+    ) -> RequestError? {
+        var length: UInt64?
+        for message in facts.messages {
+            guard let new = message.command(to: Images.self)?.newImage else { continue }
+            length = (length ?? 0) + new.length
+            // The image would have no owner, so that the caller could not send its bytes.
+            if node.state.spokenVersion < Command.callerSince,
+                node.requiredOwner(of: message.key, for: connection) != nil
+            {
+                return .unavailable
+            }
+        }
+        let quota = node.configuration.limits.imageQuota
+        guard let length, quota > 0 else { return nil }
+        let owner = node.configuration.access == .closed ? node.caller?.text : nil
+        return node.state.images.hasRoom(for: length, of: owner, within: quota) ? nil : .stateFull
+    }
+
+    public mutating func onRequest(
+        _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore
+    ) {
+        if case .images(let request) = request { onRequest(request, from: connection, &node) }
+    }
+
+    // MARK: What happens
+
+    public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
+        onEnd(of: number, outcome, &node)
+    }
+
+    public mutating func onGivenUp(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore)
+    {
+        onEnd(of: number, nil, &node)
+    }
+
+    public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
+        switch event {
+        case .peer(let peer, .images(let message)): hear(message, from: peer, &node)
+        case .imageFile(let number, let result): onFile(number, result, &node)
+        default: break
+        }
+    }
+
+    public mutating func changed(_ keys: [ServiceKey], _ node: inout NodeCore) {
+        for key in keys where key.service == Images.number { changed(key.key, &node) }
+    }
+
+    /// The files are compared with the new state.
+    public mutating func afterJump(_ node: inout NodeCore) { hasListed = false }
+
+    // MARK: Inspection
+
+    public func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+        [("uploads", uploads.count), ("copies", copies.count)]
+    }
+
+    public func vainWork(_ node: NodeCore) -> StaticString? {
+        let isIdle = uploads.contains { connection, upload in
+            !node.clients.isOpen(connection) && upload.turn != nil && upload.pieces.isEmpty
+        }
+        return isIdle ? "an upload" : nil
+    }
+
+    public func digest(into digest: inout Digest) {
+        bully.digest(into: &digest)
+        digest.combine(uploads.count)
+        digest.combine(copies.count)
+        digest.combine(files.count)
+        digest.combine(wishes.count)
+    }
+}

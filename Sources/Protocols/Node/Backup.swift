@@ -1,0 +1,246 @@
+/// A state that was once true: a snapshot, and what was committed after it.
+///
+/// As a file it consists of sections, and a program that copies one adds the images that the state names:
+///
+/// ```
+/// section = kind 1, checksum 4, length 8, body       numbers are little-endian
+/// 1 point and chunks of the snapshot    2 entries    3 an image: id, name, length; its bytes follow
+/// 4 the end: without it, the file is not whole
+/// ```
+public struct Backup: Equatable, Sendable {
+    private var point = SnapshotPoint.zero
+    private var chunks: [[UInt8]] = []
+    private var entries: [Entry] = []
+
+    /// What a section is about.
+    public enum Kind: UInt8, Sendable {
+        /// A part of the snapshot.
+        case chunk = 1
+        /// Entries after it.
+        case entries = 2
+        /// An image; its bytes follow the section.
+        case image = 3
+        /// There is no more.
+        case end = 4
+    }
+
+    /// The head of a section.
+    public struct Head: Equatable, Sendable {
+        /// What it is about.
+        public let kind: Kind
+        /// How many bytes the body has.
+        public let length: Int
+        let checksum: UInt32
+
+        /// The bytes of a head.
+        public static let length = 13
+
+        /// Reads a head; nil if it is none.
+        public init?(_ bytes: [UInt8]) {
+            var reader = ByteReader(bytes)
+            guard bytes.count == Head.length, let kind = (try? reader.byte()).flatMap(Kind.init),
+                let checksum = try? reader.fixed32(), let length = try? reader.fixed64(),
+                length <= 1 << 30
+            else { return nil }
+            self.kind = kind
+            self.checksum = checksum
+            self.length = Int(length)
+        }
+    }
+
+    /// Makes a backup of nothing.
+    public init() {}
+
+    /// Takes what the node has applied.
+    init(_ raft: Raft, through applied: LogIndex) {
+        point = raft.snapshot?.point ?? .zero
+        chunks = raft.snapshot?.chunks ?? []
+        entries = raft.log.slice(
+            from: max(point.index.next, raft.log.firstIndex), maximumBytes: .max)
+        let extra = raft.log.lastIndex - max(applied, point.index)
+        entries.removeLast(min(entries.count, max(0, extra)))
+    }
+
+    // MARK: Writing
+
+    /// A section with this body.
+    public static func section(_ kind: Kind, _ body: [UInt8]) -> [UInt8] {
+        var writer = ByteWriter(capacity: body.count + Head.length)
+        writer.write(byte: kind.rawValue)
+        writer.write(fixed32: CRC32C.extend(0, body, in: body.indices))
+        writer.write(fixed64: UInt64(body.count))
+        return writer.bytes + body
+    }
+
+    /// The sections, made one after the other.
+    public struct Sections: Sequence, IteratorProtocol, Equatable, Sendable {
+        private let backup: Backup
+        private var chunk = 0
+        private var entry = 0
+
+        fileprivate init(_ backup: Backup) { self.backup = backup }
+
+        /// The next section without images and end.
+        public mutating func next() -> [UInt8]? {
+            if chunk < backup.chunks.count {
+                var writer = ByteWriter(capacity: 16)
+                writer.write(fixed64: backup.point.index.rawValue)
+                writer.write(fixed64: backup.point.term.rawValue)
+                chunk += 1
+                return Backup.section(.chunk, writer.bytes + backup.chunks[chunk - 1])
+            }
+            guard entry < backup.entries.count else { return nil }
+            var writer = ByteWriter(capacity: Backup.sectionBytes)
+            while entry < backup.entries.count, writer.bytes.count < Backup.sectionBytes {
+                writer.write(backed: backup.entries[entry])
+                entry += 1
+            }
+            return Backup.section(.entries, writer.bytes)
+        }
+    }
+
+    private static let sectionBytes = 256 << 10
+
+    /// The sections without images and end.
+    public var sections: Sections { Sections(self) }
+
+    /// The bytes of them all together.
+    public var length: Int {
+        var length = chunks.reduce(0) { $0 + $1.count + 16 + Head.length }
+        var filled = 0
+        for entry in entries {
+            if filled == 0 { length += Head.length }
+            filled += ByteWriter.backedLength(entry)
+            length += ByteWriter.backedLength(entry)
+            if filled >= Backup.sectionBytes { filled = 0 }
+        }
+        return length
+    }
+
+    // MARK: Reading
+
+    /// Adds the next section.
+    public mutating func add(_ head: Head, _ body: [UInt8]) throws(DecodeError) {
+        guard CRC32C.extend(0, body, in: body.indices) == head.checksum else { throw .malformed }
+        var reader = ByteReader(body)
+        switch head.kind {
+        case .chunk:
+            point = SnapshotPoint(
+                index: LogIndex(try reader.fixed64()), term: Term(try reader.fixed64()))
+            chunks.append(Array(body.dropFirst(16)))
+        case .entries: while !reader.isAtEnd { entries.append(try reader.backedEntry()) }
+        case .image, .end: break
+        }
+    }
+
+    /// Adds all sections of an answer to `GET /backup`.
+    public mutating func add(sections bytes: [UInt8]) throws(DecodeError) {
+        var place = 0
+        while place < bytes.count {
+            let start = place + Head.length
+            guard let head = Head(Array(bytes[place...].prefix(Head.length))),
+                bytes.count - start >= head.length
+            else { throw .malformed }
+            place = start + head.length
+            try add(head, Array(bytes[start..<place]))
+        }
+    }
+
+    /// Takes what a data directory holds, also what may never have been committed.
+    public init(_ durable: DurableState) {
+        point = durable.snapshot?.point ?? .zero
+        chunks = durable.snapshot?.chunks ?? []
+        entries = durable.entries
+    }
+
+    /// The state after the last entry.
+    public func state() throws(DecodeError) -> ReplicatedState {
+        let snapshot = chunks.isEmpty ? nil : Snapshot(point: point, chunks: chunks)
+        let durable = DurableState(snapshot: snapshot, entries: entries)
+        guard let held = try? FirstVersion.open(durable) else { throw .malformed }
+        var state = ReplicatedState()
+        if let snapshot = held.snapshot {
+            state = try ReplicatedState(snapshotChunks: snapshot.chunks)
+        }
+        guard state.applied == point else { throw .malformed }
+        var effects: [StateEffect] = []
+        for entry in entries {
+            guard entry.index == state.applied.index.next else { throw .malformed }
+            state.apply(entry, into: &effects)
+            effects.removeAll(keepingCapacity: true)
+        }
+        guard !state.founders.isEmpty else { throw .malformed }
+        if state.clusterVersion == FirstVersion.number { FirstVersion.end(&state) }
+        return state
+    }
+}
+
+extension Node {
+    /// What this node has applied.
+    public var backup: Backup { Backup(raft, through: state.applied.index) }
+}
+
+extension ReplicatedState {
+    /// The same state as the beginning of a new cluster of these members, in which all numbers are above
+    /// those that the old one gave after it. Only images with files are kept. `round` tells
+    /// several clusters apart that begin in the same state.
+    public func refounded(
+        by members: [NodeID], images: Set<String>, round: UInt64 = 1
+    ) -> ReplicatedState {
+        var state = self
+        state.epoch += round
+        // No older program has a part in the new cluster.
+        state.clusterVersion = state.newestVersion
+        state.founders = members.sorted().map {
+            Member(id: $0, incarnation: newDirectory(of: $0, round: round))
+        }
+        state.members = state.founders
+        state.learners = []
+        state.sessions.forgetDirectories()
+        state.services.change(Members.self) { $0 = Members() }
+        state.services.change(Images.self) { $0.keep(images, at: members) }
+        state.services.chat.raiseNumbers(by: round << 40)
+        return state
+    }
+
+    /// The directory that a node begins with in this state: each member knows those of the others. Programs of
+    /// different versions make different states, so that their directories refuse each other.
+    public func newDirectory(of id: NodeID, round: UInt64 = 1) -> Incarnation {
+        var digest = Digest(rollingDigest)
+        digest.combine(epoch + round)
+        digest.combine(UInt64(newestVersion))
+        digest.combine(UInt64(id.rawValue))
+        return Incarnation(digest.value | 1)
+    }
+
+    /// The ids and names of all whole images.
+    public var wholeImages: [(id: String, name: String, length: UInt64)] {
+        images.table.values.filter { $0.value.isWhole }
+            .map { ($0.key.text, $0.value.name, $0.value.length) }
+    }
+}
+
+extension ByteWriter {
+    fileprivate static func backedLength(_ entry: Entry) -> Int { entry.payload.count + 29 }
+
+    fileprivate mutating func write(backed entry: Entry) {
+        write(fixed64: entry.index.rawValue)
+        write(fixed64: entry.term.rawValue)
+        write(fixed64: UInt64(bitPattern: entry.stamp.nanoseconds))
+        write(byte: entry.kind.rawValue)
+        write(fixed32: UInt32(entry.payload.count))
+        bytes += entry.payload
+    }
+}
+
+extension ByteReader {
+    fileprivate mutating func backedEntry() throws(DecodeError) -> Entry {
+        let index = LogIndex(try fixed64())
+        let term = Term(try fixed64())
+        let stamp = ClusterTime(nanoseconds: Int64(bitPattern: try fixed64()))
+        guard let kind = EntryKind(rawValue: try byte()) else { throw .malformed }
+        return Entry(
+            index: index, term: term, stamp: stamp, kind: kind,
+            payload: try take(Int(try fixed32())))
+    }
+}

@@ -1,0 +1,35 @@
+/// Refuses changes of the members that would stop the cluster. The leader carries out all others; see
+/// `NodeCore+Members`.
+public struct MemberAgent: Equatable, Sendable {}
+
+extension MemberAgent: ServiceAgent {
+    public init(_ configuration: NodeConfiguration, _ now: Instant) {}
+
+    public func refusal(
+        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        _ node: inout NodeCore
+    ) -> RequestError? {
+        // A lazy sequence would keep a copy of the whole node.
+        for message in facts.messages {
+            if let error = refusal(of: message, node) { return error }
+        }
+        return nil
+    }
+
+    /// The members that remain must be able to decide.
+    private func refusal(of message: ServiceMessage, _ node: NodeCore) -> RequestError? {
+        let leaver: NodeID?
+        switch message.command(to: Members.self) {
+        case .remove?: leaver = NodeID(name: message.key)
+        case .add(let replaced)?: leaver = replaced
+        // Nodes say that of themselves.
+        case .announce?: return .invalidRequest
+        case .lead?, nil: leaver = nil
+        }
+        guard let leaver else { return nil }
+        guard node.members.contains(leaver) else {
+            return node.state.lastDirectory(of: leaver) == nil ? .invalidRequest : nil
+        }
+        return node.canDecide(without: leaver) ? nil : .majorityAtRisk
+    }
+}

@@ -1,0 +1,31 @@
+/// How callers share the replicated state and the node's tables of requests.
+extension Node {
+    /// How full the shared resources of this node are. It may take time in proportion to the callers and keys.
+    public var pools: [PoolUsage] {
+        [
+            PoolUsage(
+                "state", used: core.state.byteCount, limit: core.configuration.limits.stateBytes,
+                caller: core.ledger.largestHolder),
+            core.state.idempotencyKeyUsage(hasOwners: core.configuration.access != .open),
+            PoolUsage(
+                "waiting_requests", used: core.waitCount, limit: Waiting.limit,
+                caller: core.callerWithMostWaits),
+        ]
+    }
+}
+
+extension Node {
+    /// How full the pools of services are: `image_quota` in bytes, and `rooms`.
+    public var servicePools: [PoolUsage] {
+        let limits = core.configuration.limits
+        let (images, rooms) = (core.state.images, core.state.rooms)
+        return [
+            PoolUsage(
+                "image_quota", used: Int(clamping: images.totalLength),
+                limit: Int(clamping: limits.imageQuota), caller: images.lengthByOwner.largest),
+            PoolUsage(
+                "rooms", used: rooms.table.count, limit: limits.roomLimit,
+                caller: rooms.countByOwner.largest),
+        ]
+    }
+}

@@ -1,0 +1,98 @@
+extension Node {
+    mutating func onTick() {
+        core.upkeep.continued(core.now)
+        core.answeredBytes = 0
+        core.drive(.tick)
+        core.watchDisk()
+        core.goOnWithSnapshot()
+        guard core.halted == nil else { return }
+        noticeJump()
+        expireRequests()
+        while let client = core.watches.overdue(core.now) { core.endWatch(of: client) }
+        endAccess()
+        agents.goOn(&core)
+        goOnDraining()
+        core.expireState()
+        guard core.upkeep.isDue(core.now) else { return }
+        core.callers.tidy(core.now)
+        releaseWaiters()
+        core.keepSession()
+        core.announceMembers()
+        agents.tidy(&core)
+        core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
+        core.detectFailures()
+        if core.raft.role == .leader { core.keepCluster() }
+    }
+
+    /// Without a leader no lock and no message comes to this node. When the cluster has given up the places
+    /// of the clients that wait here, they are sent to other nodes.
+    private mutating func releaseWaiters() {
+        if notReady?.lasts == true { releaseClients() }
+        guard core.raft.leader == nil else { return core.upkeep.ledAt = core.now }
+        guard core.now - core.upkeep.ledAt >= core.configuration.state.nodeSessionLife else {
+            return
+        }
+        // Clients that come now may wait as long again.
+        core.upkeep.ledAt = core.now
+        for client in core.requests.waiting.connections + core.watches.connections {
+            drop(client, .serviceRestart)
+        }
+    }
+
+    /// Gives up the requests that have waited too long, saying what is known of them.
+    private mutating func expireRequests() {
+        while let number = core.requests.overdueCommand(core.now) {
+            core.mark(.requestTimedOut)
+            guard let pending = core.requests.commands[number] else { continue }
+            // A command that takes something back is tried until that is done.
+            let isCancel = if case .cancel = pending.operation { true } else { false }
+            if isCancel || agents.goesOn(number, pending.mayHaveHappened, &core) {
+                core.requests.setUnlimited(number)
+                continue
+            }
+            giveUpAndTakeBack(number)
+        }
+        while let first = core.requests.reads.first, first.value.deadline <= core.now {
+            core.mark(.requestTimedOut)
+            giveUpRead(first.key)
+        }
+        while let ticket = core.requests.waiting.overdue(core.now) {
+            core.mark(.requestTimedOut)
+            if let pending = core.requests.waiting[ticket] { core.fail(pending, .outcomeUnknown) }
+            core.stopWaiting(ticket)
+        }
+    }
+
+    /// Gives a command up. If it is done all the same, what it gets is given back.
+    mutating func giveUpAndTakeBack(_ number: UInt64) {
+        guard let pending = core.requests.commands[number] else { return }
+        giveUp(number)
+        if pending.mayHaveHappened, let session = core.session {
+            core.takeBack(Ticket(session: session, sequence: number), pending)
+        }
+    }
+
+    /// No leader has confirmed a read in time.
+    mutating func giveUpRead(_ number: UInt64) {
+        guard let read = core.requests.removeRead(number) else { return }
+        if let late = read.late {
+            core.fail(late.command, .outcomeUnknown)
+            core.giveBack(late)
+        } else if let client = read.client, let query = read.query {
+            if core.clients.isOpen(client) { core.refuse(query, .unavailable, to: client) }
+        } else if let client = read.client, let request = read.request.first {
+            if core.clients.isOpen(client) {
+                core.emit(.reply(client, request.failure(.unavailable)))
+            }
+        } else {
+            agents.cannotRead(number, &core)
+        }
+    }
+
+    /// Gives a command up, and tells its client what is known of it.
+    mutating func giveUp(_ number: UInt64) {
+        guard let pending = core.requests.removeCommand(number) else { return }
+        core.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
+        agents.onGivenUp(number, mayHaveHappened: pending.mayHaveHappened, &core)
+    }
+}

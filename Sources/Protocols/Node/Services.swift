@@ -1,0 +1,58 @@
+/// The services of every node.
+public enum Services {
+    /// Their state before the first command. Chat comes first; add a new service at the end.
+    public static let empty = ServiceTable([
+        Registers.self, Locks.self, Queues.self, Cache.self, IdempotencyKeys.self, Images.self,
+        Members.self, Revocations.self,
+    ])
+
+    /// What the node has to know of a command or a query.
+    public static func traits(of request: ServiceMessage) -> CommandTraits {
+        empty.traits(of: request)
+    }
+
+    /// The first cluster version whose nodes all know the service of this number.
+    public static func since(_ service: UInt8) -> UInt32 { empty.since(service) }
+
+    /// What tokens call the service of this number. Only a token for everything covers an unknown one.
+    public static func scope(of service: UInt8) -> String {
+        empty.type(of: service)?.scope ?? Need.everything
+    }
+}
+
+/// The agents of every node, in the order in which they are called.
+typealias Agents = AgentPair<ChatAgent, AgentPair<ImageAgent, MemberAgent>>
+
+extension ServiceMessage: CustomStringConvertible {
+    /// The message as people read it.
+    public var description: String {
+        Services.empty.type(of: service)?.describe(self)
+            ?? "service \(service), \(key): \(body.count) bytes"
+    }
+}
+
+extension ReplicatedState {
+    /// Makes the state before the first entry.
+    public init(
+        limits: StateLimits = StateLimits(), checkpointEntries: UInt64 = 1_024,
+        newestVersion: UInt32 = NodeConfiguration.newestVersion
+    ) {
+        self.init(
+            services: Services.empty, limits: limits, checkpointEntries: checkpointEntries,
+            newestVersion: newestVersion)
+    }
+
+    /// Restores the state of a snapshot; throws on anything that `snapshotChunks` does not write.
+    public init(
+        snapshotChunks chunks: [[UInt8]], limits: StateLimits = StateLimits(),
+        checkpointEntries: UInt64 = 1_024,
+        newestVersion: UInt32 = NodeConfiguration.newestVersion
+    ) throws(DecodeError) {
+        var decoder = try StateDecoder(
+            chunks,
+            into: ReplicatedState(
+                limits: limits, checkpointEntries: checkpointEntries, newestVersion: newestVersion))
+        _ = try decoder.decode(for: .max)
+        self = decoder.state
+    }
+}

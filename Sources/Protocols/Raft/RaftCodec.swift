@@ -1,0 +1,197 @@
+/// The byte that names the kind of a message between nodes. The first and the last three are not Raft's.
+package enum PeerMessageKind: UInt8 {
+    case hello = 0
+    case preVoteRequest, preVoteResponse, voteRequest, voteResponse
+    case append, appendMatched, appendRejected
+    case heartbeat, heartbeatResponse
+    case snapshotChunk, snapshotWants, snapshotInstalled
+    case timeoutNow, forward, readRequest, readResponse, readRefused
+    case leaseRequest, leaseResponse
+    case images
+    case takeName, removed
+}
+
+extension RaftMessage: Writable {
+    public func write(to writer: inout ByteWriter) {
+        func put<A: Writable, B: Writable, C: Writable>(
+            _ kind: PeerMessageKind, _ a: A = Nothing(), _ b: B = Nothing(), _ c: C = Nothing()
+        ) {
+            writer.write(byte: kind.rawValue)
+            writer.write(UInt64(group.rawValue))
+            writer.write(term.rawValue)
+            writer.write(fields: a, b, c)
+        }
+        switch body {
+        case .preVoteRequest(let request): put(.preVoteRequest, request)
+        case .preVoteResponse(let granted): put(.preVoteResponse, granted)
+        case .voteRequest(let request): put(.voteRequest, request)
+        case .voteResponse(let granted): put(.voteResponse, granted)
+        case .append(let request): put(.append, request)
+        case .appendResponse(.matched(let index)): put(.appendMatched, index)
+        case .appendResponse(.rejected(let previous, let hint)):
+            put(.appendRejected, previous, hint)
+        case .heartbeat(let commit, let round): put(.heartbeat, commit, round)
+        case .heartbeatResponse(let round): put(.heartbeatResponse, round)
+        case .snapshotChunk(let chunk): put(.snapshotChunk, chunk)
+        case .snapshotResponse(.wants(let number, let index)):
+            put(.snapshotWants, UInt64(number), index)
+        case .snapshotResponse(.installed(let index)): put(.snapshotInstalled, index)
+        case .timeoutNow: put(.timeoutNow)
+        case .forward(let kind, let payload): put(.forward, kind, payload)
+        case .readRequest(let read, nil): put(.readRequest, read)
+        case .readRequest(let read, let asked?): put(.leaseRequest, read, asked)
+        case .readResponse(let read, nil, _): put(.readRefused, read)
+        case .readResponse(let read, let index?, nil): put(.readResponse, read, index)
+        case .readResponse(let read, let index?, let until?):
+            put(.leaseResponse, read, index, until)
+        }
+    }
+
+    /// Reads what follows the kind.
+    package init(_ kind: PeerMessageKind, from reader: inout ByteReader) throws(DecodeError) {
+        let group = try GroupID(from: &reader)
+        let term: Term = try reader.read()
+        let body = try Self.body(of: kind, from: &reader)
+        if case .append(let request) = body, let last = request.entries.last {
+            guard last.term <= term else { throw .malformed }
+        }
+        if case .snapshotChunk(let chunk) = body, chunk.point.term > term {
+            throw .malformed
+        }
+        self.init(group: group, term: term, body: body)
+    }
+
+    private static func body(
+        of kind: PeerMessageKind, from reader: inout ByteReader
+    ) throws(DecodeError) -> RaftMessage.Body {
+        switch kind {
+        case .hello, .images, .takeName, .removed: throw .malformed
+        case .preVoteRequest: return .preVoteRequest(try reader.read())
+        case .preVoteResponse: return .preVoteResponse(granted: try reader.flag())
+        case .voteRequest: return .voteRequest(try reader.read())
+        case .voteResponse: return .voteResponse(granted: try reader.flag())
+        case .append: return .append(try reader.read())
+        case .appendMatched: return .appendResponse(.matched(try reader.read()))
+        case .appendRejected:
+            return .appendResponse(
+                .rejected(previous: try reader.read(), hint: try reader.read()))
+        case .heartbeat:
+            return .heartbeat(commit: try reader.read(), round: try reader.read())
+        case .heartbeatResponse: return .heartbeatResponse(round: try reader.number())
+        case .snapshotChunk: return .snapshotChunk(try reader.read())
+        case .snapshotWants:
+            let number = try reader.count(limit: SnapshotChunk.maximumCount)
+            return .snapshotResponse(.wants(number: number, of: try reader.read()))
+        case .snapshotInstalled: return .snapshotResponse(.installed(try reader.read()))
+        case .timeoutNow: return .timeoutNow
+        case .forward: return .forward(kind: try reader.read(), payload: try reader.read())
+        case .readRequest: return .readRequest(try reader.read())
+        case .readResponse:
+            return .readResponse(try reader.read(), index: try LogIndex(from: &reader))
+        case .leaseRequest:
+            return .readRequest(try reader.read(), asked: try Instant(from: &reader))
+        case .leaseResponse:
+            return .readResponse(
+                try reader.read(), index: try LogIndex(from: &reader),
+                until: try Instant(from: &reader))
+        case .readRefused: return .readResponse(try reader.read(), index: nil)
+        }
+    }
+}
+
+extension EntryKind: WireCase {}
+
+extension SnapshotPoint: Wire {
+    /// Writes index and term.
+    public func write(to writer: inout ByteWriter) {
+        writer.write(index.rawValue)
+        writer.write(term.rawValue)
+    }
+
+    /// Reads index and term.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(index: try reader.read(), term: try reader.read())
+    }
+}
+
+extension VoteRequest: Wire {
+    /// Writes the last entry and one byte of flags.
+    public func write(to writer: inout ByteWriter) {
+        last.write(to: &writer)
+        writer.write(byte: (transfer ? 1 : 0) | (isInRepair ? 2 : 0))
+    }
+
+    /// Reads a request.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        let last: SnapshotPoint = try reader.read()
+        let flags = try reader.byte()
+        guard flags < 4 else { throw .malformed }
+        self.init(last: last, transfer: flags & 1 != 0, isInRepair: flags & 2 != 0)
+    }
+}
+
+extension ReadID: Wire {
+    /// Writes boot and number.
+    public func write(to writer: inout ByteWriter) { writer.write(fields: boot, sequence) }
+
+    /// Reads boot and number.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(boot: try reader.read(), sequence: try reader.read())
+    }
+}
+
+extension AppendRequest: Wire {
+    /// Writes all but the indexes of the entries.
+    public func write(to writer: inout ByteWriter) {
+        writer.bytes.reserveCapacity(writer.bytes.count + entries.reduce(32) { $0 + $1.size })
+        previous.write(to: &writer)
+        writer.write(commit.rawValue)
+        writer.write(count: entries.count)
+        for entry in entries {
+            writer.write(entry.term.rawValue)
+            writer.write(signed: entry.stamp.nanoseconds)
+            writer.write(byte: entry.kind.rawValue)
+            writer.write(entry.payload)
+        }
+    }
+
+    /// Reads entries whose terms do not fall.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        let previous: SnapshotPoint = try reader.read()
+        let commit: LogIndex = try reader.read()
+        // An entry takes four bytes at the least, so the count is bounded before room is made.
+        let count = try reader.count(limit: reader.remaining / 4)
+        var entries: [Entry] = []
+        entries.reserveCapacity(count)
+        var last = previous
+        for _ in 0..<count {
+            let term: Term = try reader.read()
+            guard term >= last.term else { throw .malformed }
+            last = SnapshotPoint(index: last.index.next, term: term)
+            entries.append(
+                Entry(
+                    index: last.index, term: term, stamp: try reader.read(),
+                    kind: try reader.read(), payload: try reader.byteString()))
+        }
+        self.init(previous: previous, commit: commit, entries: entries)
+    }
+}
+
+extension SnapshotChunk: Wire {
+    /// The most parts a snapshot may have. A large value is a part of its own, so that many are small.
+    package static let maximumCount = 1 << 24
+
+    /// Writes all fields.
+    public func write(to writer: inout ByteWriter) {
+        writer.write(fields: point, UInt64(number), UInt64(count), bytes)
+    }
+
+    /// Reads a part of a snapshot that is not too large.
+    public init(from reader: inout ByteReader) throws(DecodeError) {
+        self.init(
+            point: try reader.read(), number: try reader.count(limit: SnapshotChunk.maximumCount),
+            count: try reader.count(limit: SnapshotChunk.maximumCount),
+            bytes: try reader.byteString(limit: Snapshot.maximumChunk))
+        guard number < count else { throw .malformed }
+    }
+}

@@ -1,0 +1,87 @@
+/// A service as the node calls it: with commands, queries and answers as bytes.
+///
+/// Every `Service` gets these methods by default. They are requirements, so that each is compiled for
+/// its service, and a call through `any Service` costs one indirect jump.
+public protocol ServiceBytes: Equatable, Sendable {
+    /// Decodes and applies a command.
+    mutating func apply(
+        encoded command: ServiceMessage, _ entry: inout Applied
+    ) throws(Refusal) -> ServiceReply
+    /// True if a command of a batch will be done; see `Service.isSure`.
+    func isSure(encoded command: ServiceMessage, isFirst: Bool) -> Bool
+    /// Nil if the query cannot be decoded.
+    func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]?
+    /// What the node has to know of a command or a query.
+    static func traits(ofEncoded request: ServiceMessage) -> CommandTraits
+}
+
+/// What a service replies to a command, in binary form.
+public enum ServiceReply: Equatable, Sendable {
+    /// The answer; `isDone` is false if it says that nothing was done.
+    case done([UInt8], isDone: Bool = true)
+    /// The answer comes later.
+    case waiting
+}
+
+extension Service {
+    public mutating func apply(
+        encoded command: ServiceMessage, _ entry: inout Applied
+    ) throws(Refusal) -> ServiceReply {
+        guard let decoded = command.command(to: Self.self) else { throw .malformed }
+        let before = entry.isMetered ? byteCount : 0
+        let reply = try apply(decoded, to: command.key, &entry)
+        if entry.isMetered {
+            entry.meter(
+                byteCount - before, of: Self.number, keys: [TextKey(command.key)],
+                isTransient: !Self.traits(of: decoded).adds)
+        }
+        switch reply {
+        case .done(let answer): return .done(answer.encoded(), isDone: Self.isDone(answer))
+        case .waiting: return .waiting
+        }
+    }
+
+    public func isSure(encoded command: ServiceMessage, isFirst: Bool) -> Bool {
+        guard let decoded = command.command(to: Self.self) else { return false }
+        return Self.isSound(decoded, for: command.key)
+            && isSure(decoded, of: command.key, isFirst: isFirst)
+    }
+
+    public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
+        guard let decoded = try? Query(decoding: query.body) else { return nil }
+        return answer(decoded, of: query.key, at: time).encoded()
+    }
+
+    /// A query may be about all of a service; a command is about one key.
+    public static func traits(ofEncoded request: ServiceMessage) -> CommandTraits {
+        let hasKey = TextRules.isLabel(request.key)
+        if request.isQuery {
+            let query = try? Query(decoding: request.body)
+            var traits = CommandTraits(
+                isSound: query != nil && (hasKey || request.key.isEmpty), adds: false)
+            traits.isList = query.map(isList) ?? true
+            return traits
+        }
+        guard let command = request.command(to: Self.self) else {
+            return CommandTraits(isSound: false)
+        }
+        var traits = traits(of: command)
+        // What was stored under an invalid name can still be read and removed. Waiting stores the name, too.
+        let storesKey = traits.adds || traits.patience > .zero
+        traits.isSound =
+            hasKey && !(storesKey && TextRules.hasASCIIControl(request.key))
+            && isSound(command, for: request.key) && isAdmissible(command, for: request.key)
+        return traits
+    }
+
+    /// A message to or from this service, for logs and traces.
+    public static func describe(_ message: ServiceMessage) -> String {
+        func shown<Value: Wire>(_: Value.Type) -> String {
+            (try? Value(decoding: message.body)).map { "\($0)" } ?? "unreadable"
+        }
+        let body =
+            message.isAnswer
+            ? shown(Answer.self) : message.isQuery ? shown(Query.self) : shown(Command.self)
+        return "\(name) \(message.key): \(body)"
+    }
+}

@@ -1,0 +1,41 @@
+/// What applying an entry lets the node know, in order.
+public enum StateEffect: Equatable, Sendable {
+    /// A request is decided. A duplicate brings the outcome of its first execution.
+    case outcome(session: SessionID, sequence: UInt64, Outcome)
+    /// A node's session is open (sequence-less, for the node has none before).
+    case nodeSessionOpened(node: NodeID, boot: Boot, SessionID)
+    /// A node's session ended, by a later boot or by expiry; its memberships ended with it.
+    case nodeSessionEnded(node: NodeID, SessionID)
+    /// Something happened in a service that its agent must know.
+    case service(AnyServiceEvent)
+}
+
+extension StateEffect: Writable {
+    /// Writes the kind, then the fields.
+    public func write(to writer: inout ByteWriter) {
+        switch self {
+        case .outcome(let session, let sequence, let outcome):
+            writer.write(kind: 1, session, sequence, outcome)
+        case .nodeSessionOpened(let node, let boot, let session):
+            writer.write(kind: 2, node, boot, session)
+        case .nodeSessionEnded(let node, let session): writer.write(kind: 3, node, session)
+        case .service(let event): writer.write(kind: 4, event)
+        }
+    }
+}
+
+/// An event of any service, such as a new message in a room. Its bytes go into the rolling digest.
+public struct AnyServiceEvent: Writable {
+    public let base: any Writable
+
+    public init(_ base: some Writable) { self.base = base }
+
+    public func write(to writer: inout ByteWriter) { base.write(to: &writer) }
+
+    public static func == (a: AnyServiceEvent, b: AnyServiceEvent) -> Bool {
+        isEqual(a.base, b.base)
+    }
+}
+
+/// True if both have the same type and are equal.
+public func isEqual<Value: Equatable>(_ a: Value, _ b: Any) -> Bool { a == b as? Value }

@@ -1,0 +1,201 @@
+/// The request methods that the parser knows; any other is answered with 501 (RFC 9110, 9.1).
+public enum HTTPMethod: String, Equatable, Sendable, CaseIterable {
+    /// Read.
+    case get = "GET"
+    /// Read without the body.
+    case head = "HEAD"
+    /// Process.
+    case post = "POST"
+    /// Replace.
+    case put = "PUT"
+    /// Remove.
+    case delete = "DELETE"
+    /// Ask what is possible.
+    case options = "OPTIONS"
+    /// Change in part.
+    case patch = "PATCH"
+
+    /// The name on the wire, which is case-sensitive.
+    public var name: String { rawValue }
+
+    init?(_ bytes: ArraySlice<UInt8>) {
+        guard bytes.count <= 7 else { return nil }
+        self.init(rawValue: String(decoding: bytes, as: UTF8.self))
+    }
+}
+
+/// The protocol version that a request is handled as; 1.2 and later minors count as 1.1.
+public enum HTTPVersion: UInt8, Equatable, Sendable {
+    /// HTTP/1.0: no chunks, closes unless asked not to.
+    case http10
+    /// HTTP/1.1.
+    case http11
+}
+
+/// One complete HTTP request, its body decoded.
+public struct HTTPRequest: Equatable, Sendable {
+    /// What is to be done.
+    public var method: HTTPMethod
+    /// The version it is handled as.
+    public var version: HTTPVersion
+    /// Path and query as sent, still percent-encoded; starts with `/`, or is `*` for OPTIONS.
+    public var target: String
+    /// The host that was asked for; an absolute target's wins over the field (RFC 9112, 3.2.2).
+    public var host: String
+    /// The header fields; those of the trailer are dropped.
+    public var fields: HTTPFields
+    /// The decoded body; empty when there is none.
+    public var body: [UInt8]
+
+    /// Makes a request.
+    public init(
+        method: HTTPMethod, version: HTTPVersion = .http11, target: String, host: String = "",
+        fields: HTTPFields = HTTPFields(), body: [UInt8] = []
+    ) {
+        self.method = method
+        self.version = version
+        self.target = target
+        self.host = host
+        self.fields = fields
+        self.body = body
+    }
+
+    /// True when the connection may serve another request after this one (RFC 9112, 9.3).
+    public var keepsAlive: Bool {
+        let options = fields.tokens(of: "connection")
+        switch version {
+        case .http11: return !options.contains("close")
+        case .http10: return options.contains("keep-alive") && !options.contains("close")
+        }
+    }
+
+    /// True if a page of another site made a browser send this. Browsers send forms and plain text
+    /// to any host without asking it first (CORS), also to hosts that the site itself cannot reach.
+    public var isFromForeignPage: Bool {
+        if let site = fields["sec-fetch-site"] { return site == "cross-site" }
+        guard let origin = fields["origin"] else { return false }
+        func name(_ host: Substring) -> String {
+            host.prefix { $0 != ":" || host.hasPrefix("[") }.lowercased()
+        }
+        return name(origin.split(separator: "/").last ?? "") != name(host[...])
+    }
+
+    /// True for a GET from a browser. Without TLS, browsers do not say which page caused
+    /// it. PowerShell also calls itself `Mozilla/`, but sends no `Accept-Language`.
+    public var isBrowsersGet: Bool {
+        method == .get && fields["accept-language"] != nil
+            && fields["user-agent"]?.hasPrefix("Mozilla/") == true
+    }
+
+    /// True if this may come from a page whose site has pointed its own name at the node
+    /// (DNS rebinding), so that the browser takes it for a page of the node.
+    ///
+    /// Every browser sends `Accept-Language`, which a page can change but not remove. With
+    /// TLS it also sends `Sec-Fetch-Mode`, and the node has no certificate for a foreign
+    /// name. An address, or a name without a dot, cannot belong to such a site.
+    public var mayBeRebound: Bool {
+        guard fields["sec-fetch-mode"] == nil, !host.hasPrefix("["),
+            (fields["accept-language"] ?? fields["origin"]) != nil
+        else { return false }
+        let labels = host.prefix { $0 != ":" }.split(separator: ".")
+        return labels.count > 1 && labels.last?.allSatisfy(\.isNumber) == false
+    }
+
+    /// True if the query has the parameter `access_token` (RFC 6750, 2.3).
+    package var hasTokenInQuery: Bool {
+        let query = target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()
+        return query.split(separator: UInt8(ascii: "&")).contains {
+            $0.starts(with: "access_token=".utf8)
+        }
+    }
+
+    /// True when the client asks to go on with this protocol (RFC 9110, 7.8); never in 1.0.
+    public func asksUpgrade(to name: String) -> Bool {
+        version == .http11 && fields.contains(token: name, in: "upgrade")
+            && fields.contains(token: "upgrade", in: "connection")
+    }
+}
+
+/// One `name=value` of a query.
+public struct HTTPParameter: Equatable, Sendable {
+    /// The decoded name.
+    public var name: String
+    /// The decoded value; empty when there is no `=`.
+    public var value: String
+}
+
+/// A request target taken apart and percent-decoded (RFC 3986, 3.3 and 3.4).
+///
+/// The path is split before it is decoded, so `%2F` stays inside its segment. Decoded
+/// control characters are accepted here: the caller must check names by its own rules.
+public struct HTTPTarget: Equatable, Sendable {
+    /// The path's segments; `/` has none and `/a/` ends in an empty one.
+    public var segments: [String]
+    /// The query's parameters in order; `+` stands for a space.
+    public var query: [HTTPParameter]
+
+    /// Takes a target apart; a broken escape or one that is not UTF-8 is a `badTarget`.
+    public init(_ target: String) throws(HTTP1Error) {
+        var target = target
+        segments = []
+        query = []
+        guard target.withUTF8({ read($0) }) else { throw .badTarget }
+    }
+
+    private typealias Bytes = Slice<UnsafeBufferPointer<UInt8>>
+
+    private mutating func read(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
+        let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
+        var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
+        if start < mark { segments.reserveCapacity(3) } else { start = mark + 1 }
+        while start <= mark {
+            let end = bytes[start..<mark].firstIndex(of: UInt8(ascii: "/")) ?? mark
+            guard let name = Self.decoded(bytes[start..<end], plusIsSpace: false) else {
+                return false
+            }
+            segments.append(name)
+            start = end + 1
+        }
+        while start < bytes.count {
+            let end = bytes[start...].firstIndex(of: UInt8(ascii: "&")) ?? bytes.count
+            let equals = bytes[start..<end].firstIndex(of: UInt8(ascii: "=")) ?? end
+            guard let name = Self.decoded(bytes[start..<equals], plusIsSpace: true),
+                let value = Self.decoded(bytes[min(equals + 1, end)..<end], plusIsSpace: true)
+            else { return false }
+            if start < end { query.append(HTTPParameter(name: name, value: value)) }
+            start = end + 1
+        }
+        return true
+    }
+
+    /// The first value of a query parameter; `nil` when it is absent.
+    public subscript(parameter: String) -> String? {
+        for candidate in query where candidate.name == parameter { return candidate.value }
+        return nil
+    }
+
+    /// Undoes percent-encoding; nil if an escape is broken or the result is not UTF-8.
+    private static func decoded(_ bytes: Bytes, plusIsSpace: Bool) -> String? {
+        guard bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
+            // Always valid UTF-8: a string that was cut at ASCII characters.
+            return String(decoding: UnsafeBufferPointer(rebasing: bytes), as: UTF8.self)
+        }
+        var plain: [UInt8] = []
+        plain.reserveCapacity(bytes.count)
+        var index = bytes.startIndex
+        while index < bytes.endIndex {
+            let byte = bytes[index]
+            if byte == UInt8(ascii: "%") {
+                guard index + 2 < bytes.endIndex, let high = bytes[index + 1].hexadecimalValue,
+                    let low = bytes[index + 2].hexadecimalValue
+                else { return nil }
+                plain.append(high << 4 | low)
+                index += 3
+            } else {
+                plain.append(plusIsSpace && byte == UInt8(ascii: "+") ? 0x20 : byte)
+                index += 1
+            }
+        }
+        return String(validating: plain, as: UTF8.self)
+    }
+}

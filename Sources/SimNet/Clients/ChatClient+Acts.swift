@@ -1,0 +1,243 @@
+// What a chat client does.
+extension ChatClient {
+    // MARK: Requests without an id
+
+    /// When the next request without an id may be due; nil if there is none.
+    var nextControlTime: Instant? {
+        guard control == nil else { return nil }
+        var earliest: Instant?
+        for room in rooms where !room.isJoined && !isProbed(room) {
+            guard let joinAt = room.joinAt else { continue }
+            earliest = min(earliest ?? .distantFuture, max(joinAt, controlRetryAt))
+        }
+        switch goal {
+        case .list, .discover, .leave: earliest = min(earliest ?? .distantFuture, controlRetryAt)
+        case .none, .settle, .hear, .create, .hearOwn, .done: break
+        }
+        if roomToLeave != nil { earliest = min(earliest ?? .distantFuture, controlRetryAt) }
+        return earliest
+    }
+
+    /// The next request without an id. The client first finds or creates its rooms, then joins
+    /// them, and then pursues its goals.
+    func nextControl() -> Control? {
+        guard control == nil, now >= controlRetryAt else { return nil }
+        for (position, room) in rooms.enumerated() where !room.isJoined && !isProbed(room) {
+            guard let joinAt = room.joinAt, now >= joinAt else { continue }
+            guard let id = room.id else {
+                return room.mustExist || room.isSought ? .discover : .create(room: position)
+            }
+            return .join(id, since: room.lastSeen)
+        }
+        if let room = roomToLeave { return .leave(room) }
+        switch goal {
+        case .list: return .list
+        case .discover: return .discover
+        case .leave: return rooms.last?.id.map { .leave($0) }
+        case .none, .settle, .hear, .create, .hearOwn, .done: return nil
+        }
+    }
+
+    /// A message that must be refused is under way, because the client is no member. It must not
+    /// join before the answer.
+    private func isProbed(_ room: Room) -> Bool {
+        sends.contains { $0.room == room.id && $0.expectation == .refused }
+    }
+
+    /// A third of the clients ask for only a few messages when they first join.
+    var firstHistory: UInt64? { id.rawValue % 3 == 2 ? 5 : nil }
+
+    /// Half of the clients read the list in pages, or look a room up by name.
+    private mutating func listRequest() -> ChatRequest {
+        guard id.rawValue % 2 == 1 else { return .listRooms }
+        if roomCursor == nil, !rooms.isEmpty, prng.chance(1, in: 3) {
+            let name = rooms[prng.int(in: 0..<rooms.count)].name
+            return .findRooms(RoomQuery(isGlobal: false, name: name))
+        }
+        return .findRooms(RoomQuery(isGlobal: false, after: roomCursor, limit: 1 + prng.below(2)))
+    }
+
+    mutating func ask(_ next: Control) {
+        let request: ChatRequest =
+            switch next {
+            case .list: listRequest()
+            case .discover: .discoverRooms
+            case .create(let room):
+                .createRoom(name: rooms[room].name, creator: user, description: "")
+            case .join(let room, let since):
+                .joinRoom(
+                    room: room, user: user, since: since, limit: since == nil ? firstHistory : nil)
+            case .leave(let room): .leaveRoom(room: room, user: user)
+            case .delete(let room): .deleteRoom(room: room, user: user)
+            }
+        control = next
+        controlOverdueAt = now + settings.timeout
+        out.emit(.request(.chat(request)))
+    }
+
+    // MARK: Acts
+
+    /// Does one random thing.
+    mutating func act() {
+        var ticket = prng.below(1_000)
+        func draws(_ chance: UInt64) -> Bool {
+            if ticket < chance {
+                ticket = .max
+                return true
+            }
+            if ticket != .max { ticket -= chance }
+            return false
+        }
+        let joined = rooms.indices.filter { rooms[$0].isJoined }
+        let isFree = control == nil && now >= controlRetryAt
+        if draws(settings.hop) { return hangUp() }
+        if draws(settings.rude) { return sendInvalid(joined) }
+        if draws(settings.list) {
+            if isFree { ask(prng.chance(1, in: 2) ? .list : .discover) }
+            return
+        }
+        if draws(settings.delete) {
+            if isFree, let own = rooms.first(where: \.isOwn)?.id { ask(.delete(own)) }
+            return
+        }
+        guard !joined.isEmpty else { return }
+        let room = joined[prng.int(in: 0..<joined.count)]
+        guard let id = rooms[room].id else { return }
+        if draws(settings.pause) {
+            pausedUntil = now + prng.interval(from: .milliseconds(50), to: settings.pauseTime)
+            out.emit(.pauseReading(true))
+        } else if draws(settings.leave) {
+            if isFree { ask(.leave(id)) }
+        } else if draws(settings.joinAgain) {
+            let since = prng.chance(1, in: 2) ? rooms[room].lastSeen : nil
+            if isFree { ask(.join(id, since: since)) }
+        } else if draws(settings.again) {
+            guard !recent.isEmpty else { return }
+            let position = prng.int(in: 0..<recent.count)
+            var send = recent.remove(at: position)
+            send.sendAt = now
+            sends.append(send)
+        } else if draws(settings.burst) {
+            for _ in 0..<prng.int(in: 2..<settings.burstSize + 1) { say(in: room) }
+        } else if sends.count < ChatClient.sendLimit {
+            say(in: room)
+        }
+    }
+
+    /// The most messages without an answer, so that a waiting client does not send more and more.
+    static let sendLimit = 32
+
+    /// Makes a random message and queues it.
+    mutating func say(in room: Int) {
+        let isLong = prng.chance(settings.long, in: 1_000)
+        let count = prng.int(in: 0..<(isLong ? 4_900 : 40))
+        say(String(bytesOf: "x", count: count), in: room)
+    }
+
+    /// Makes a message with this text and queues it.
+    mutating func say(_ text: String, in room: Int) {
+        guard let target = rooms[room].id else { return }
+        let name = newName()
+        out.emit(.record(.submitted(room: target, clientMessageID: name)))
+        sends.append(
+            Send(
+                room: target, name: name, content: name + " " + text, sendAt: now))
+    }
+
+    private mutating func newName() -> String {
+        nextMessage += 1
+        return "\(ownPrefix)-\(nextMessage)"
+    }
+
+    private var ownPrefix: String { settings.tag ?? "c\(id.rawValue)" }
+
+    /// The id that a node gets for the message with this name.
+    func idToSend(of name: String) -> String {
+        settings.sharesMessageIDs ? String(name.utf8.drop { $0 != UInt8(ascii: "-") })! : name
+    }
+
+    /// The name of the message that a node knows by this id.
+    func name(ofSent id: String) -> String { settings.sharesMessageIDs ? ownPrefix + id : id }
+
+    /// Sends something that must be refused. It is not recorded as submitted, so the checkers
+    /// notice if it is accepted.
+    private mutating func sendInvalid(_ joined: [Int]) {
+        let name = newName()
+        let strangers = rooms.indices.filter { position in
+            guard !rooms[position].isJoined, !rooms[position].mayBeJoined,
+                let id = rooms[position].id
+            else { return false }
+            if case .join(id, _) = control { return false }
+            return true
+        }
+        var send = Send(
+            room: UniqueID(drawing: &prng), name: name, content: name, expectation: .refused,
+            sendAt: now)
+        if let room = joined.first, let target = rooms[room].id, prng.chance(1, in: 3) {
+            send.room = target
+            send.expectation = .invalid
+            send.content = prng.chance(1, in: 2) ? "" : String(bytesOf: "y", count: 5_001)
+        } else if let room = strangers.first, let target = rooms[room].id, prng.chance(2, in: 3) {
+            send.room = target
+        }
+        sends.append(send)
+    }
+
+    // MARK: Goals
+
+    /// Continues with the next goal when the present one is reached.
+    mutating func pursueGoal() {
+        switch goal {
+        case .settle:
+            guard sends.isEmpty, control == nil, rooms.allSatisfy(\.isJoined) else { return }
+            for room in rooms.indices { finalWord(in: room) }
+            goal = .hear
+        case .hear:
+            if rooms.allSatisfy(isHeard) { goal = .list }
+        case .create:
+            // The client's own last room is created and joined like any other.
+            guard let own = rooms.last, own.isJoined, control == nil else { return }
+            finalWord(in: rooms.count - 1)
+            goal = .hearOwn
+        case .hearOwn:
+            guard isHeard(in: rooms[rooms.count - 1]) else { return }
+            goal = .leave
+            rooms[rooms.count - 1].joinAt = nil
+        case .leave:
+            if control == nil, !rooms[rooms.count - 1].isJoined { goal = .done }
+        case .none, .list, .discover, .done: break
+        }
+    }
+
+    /// A list or discovery was answered: continues with the next goal.
+    mutating func reachedList(_ what: Control) {
+        if goal == .list, what == .list {
+            goal = .discover
+        } else if goal == .discover, what == .discover {
+            goal = .create
+            rooms.append(Room(name: "last words of \(user)"))
+        }
+    }
+
+    private func isHeard(in room: Room) -> Bool {
+        guard let sequence = room.lastWord?.sequence, let seen = room.lastSeen else { return false }
+        return room.isJoined && seen >= sequence
+    }
+
+    private mutating func finalWord(in room: Int) {
+        guard let target = rooms[room].id else { return }
+        let name = newName()
+        rooms[room].lastWord = LastWord(name: name)
+        out.emit(.record(.submitted(room: target, clientMessageID: name)))
+        sends.append(
+            Send(room: target, name: name, content: name + " goodbye", sendAt: now))
+    }
+}
+
+extension String {
+    /// One ASCII character `count` times, made at once and not character by character.
+    fileprivate init(bytesOf character: Unicode.Scalar, count: Int) {
+        self.init(
+            decoding: repeatElement(UInt8(ascii: character), count: count), as: UTF8.self)
+    }
+}

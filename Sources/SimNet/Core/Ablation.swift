@@ -1,0 +1,52 @@
+/// Kinds of faults and checkers that a run leaves out, to measure what they contribute.
+///
+/// Everything else stays as the seed draws it, because each kind of fault has its own random stream.
+public struct Ablation: Equatable, Sendable {
+    /// The faults that are switched off, in order.
+    public private(set) var faults: [Fault] = []
+    /// The checkers whose violations are ignored, sorted by name.
+    public private(set) var checkers: [String] = []
+    private var faultBits: UInt64 = 0
+
+    /// Leaves nothing out.
+    public init() {}
+
+    /// Leaves out one kind of fault; it must not follow from others.
+    public mutating func leaveOut(_ fault: Fault) {
+        precondition(!fault.isConsequence, "\(fault) follows from other faults")
+        guard !lacks(fault) else { return }
+        faultBits |= 1 << UInt64(fault.rawValue)
+        faults.append(fault)
+        faults.sort { $0.rawValue < $1.rawValue }
+    }
+
+    /// Ignores the violations of a checker.
+    package mutating func mute(_ checker: String) {
+        if !checkers.contains(checker) { checkers = (checkers + [checker]).sorted() }
+    }
+
+    /// True when this kind of fault is left out.
+    @inline(__always)
+    public func lacks(_ fault: Fault) -> Bool { faultBits >> UInt64(fault.rawValue) & 1 == 1 }
+}
+
+extension Fault {
+    /// True for an event that only follows from other faults, such as the restart after a crash. It
+    /// cannot be left out alone.
+    public var isConsequence: Bool { self == .restart || self == .recoveryRefused }
+
+    /// Faults that can stand in for each other, so that leaving out only one of them shows little.
+    public static let groups: [(name: String, faults: [Fault])] = [
+        (
+            "messages",
+            [.messageLost, .messageDuplicated, .messageReordered, .messageLate, .messageEchoed]
+        ),
+        ("cuts", [.partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset]),
+        ("clients", [.clientReset, .clientUnreachable, .slowReader, .clientGarbage, .lateBatch]),
+        ("restarts", [.crash, .crashMidStep, .crashOfAll, .drain, .syncFailed, .diskFull]),
+        ("slowness", [.pause, .slowNode, .diskSlow, .diskStall]),
+        ("unsynced", [.writeLost, .writeTorn, .writeReordered, .directoryLost]),
+        ("damage", [.writeMisdirected, .bitRot, .tailRot, .wiped, .setBack]),
+        ("clocks", [.clockDrift, .wallJump]),
+    ]
+}

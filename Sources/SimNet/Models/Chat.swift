@@ -1,0 +1,298 @@
+/// All clients see the messages of a room in one order without gaps or duplicates, and an
+/// acknowledged message stays for ever (wire-chat.md; total order broadcast after Hadzilacos &
+/// Toueg 1994).
+///
+/// The content of each message begins with the id that its client gave it, up to the first space.
+/// So any client that receives a message twice shows the duplicate.
+package struct ChatChecker: Checker {
+    package static let name = "chat"
+    /// How many receipts and acknowledgements were compared with an earlier one.
+    package private(set) var exercised = 0
+
+    private struct Room: Sendable {
+        let id: UniqueID
+        /// The message that a client received first under each number; number 1 is at index 0.
+        var messages: [ChatMessage?] = []
+        /// The number of each message by its client's id, from receipts or answers.
+        var sequences: [String: UInt64] = [:]
+        var acknowledged: [Acknowledged] = []
+        /// Positions in `acknowledged` by sequence number.
+        var acknowledgedAt: [UInt64: Int] = [:]
+        var submissions: UInt64 = 0
+        /// A client asked for the room's deletion.
+        var mayBeGone = false
+    }
+
+    private struct Acknowledged: Sendable {
+        var sequence: UInt64
+        var id: UniqueID
+        var clientMessageID: String
+    }
+
+    /// A client's place in a room: what it must receive next.
+    private struct Place: Sendable {
+        var room: Int
+        var next: UInt64
+    }
+
+    /// How many messages of a room a node remembers by their clients' ids, and for how long.
+    package var limits = StateLimits()
+    private var rooms: [Room] = []
+    private var numbers: [UniqueID: Int] = [:]
+    private var submitted: [String: (room: UniqueID, at: Instant)] = [:]
+    private var now = Instant.zero
+    private var places: [[Place]] = []
+
+    package init() {}
+
+    /// Compares what a client saw with what the other clients saw.
+    package mutating func observed(
+        _ client: ClientID, _ observation: Observation, at now: Instant
+    ) throws(Violation) {
+        self.now = now
+        switch observation {
+        case .submitted(let room, let name):
+            guard submitted.updateValue((room, now), forKey: name) == nil else { return }
+            rooms[number(of: room)].submissions += 1
+        case .refused(let room, let name):
+            exercised += 1
+            let sequence = rooms[number(of: room)].sequences[name]
+            try Self.require(
+                sequence == nil,
+                "client \(client.rawValue) was told that \(name) was not sent, and it is number "
+                    + "\(sequence ?? 0) of room \(room)")
+        case .acknowledged(let room, let name, let id, let sequence):
+            try acknowledged(
+                number(of: room),
+                Acknowledged(sequence: sequence, id: id, clientMessageID: name), client)
+        case .joined(let room, let historyFrom, let complete, let since):
+            try joined(client, number(of: room), historyFrom, complete, since)
+        case .received(let room, let message):
+            try received(client, number(of: room), message)
+        case .detached:
+            if client.rawValue < places.count { places[client.rawValue].removeAll() }
+        case .invoked, .returned, .abandoned:
+            break
+        }
+    }
+
+    /// A client asked for a room's deletion: from now on it may be missing.
+    package mutating func mayEnd(_ room: UniqueID) { rooms[number(of: room)].mayBeGone = true }
+
+    /// Compares the history of a node with what clients saw. Messages that its limits removed may be missing.
+    package mutating func compare(
+        of node: NodeID, with history: (UniqueID) -> KeptHistory?
+    ) throws(Violation) {
+        for room in rooms where !room.acknowledged.isEmpty || !room.messages.isEmpty {
+            guard let kept = history(room.id) else {
+                if room.mayBeGone { continue }
+                throw Violation(Self.name, "\(node) has lost room \(room.id)")
+            }
+            for known in room.acknowledged {
+                exercised += 1
+                if known.sequence < kept.first { continue }
+                try Self.require(
+                    kept.message(known.sequence)?.id == known.id,
+                    "\(node) has lost message \(known.clientMessageID) of room \(room.id), "
+                        + "acknowledged with number \(known.sequence); its history is from "
+                        + "\(kept.first) on, \(kept.messages.count) messages")
+            }
+            for case let known? in room.messages where known.sequence >= kept.first {
+                try Self.require(
+                    kept.message(known.sequence) == known,
+                    "\(node) keeps no or another message than clients received as number "
+                        + "\(known.sequence) of room \(room.id)")
+            }
+        }
+    }
+
+    // MARK: Observations
+
+    private mutating func acknowledged(
+        _ room: Int, _ answer: Acknowledged, _ client: ClientID
+    ) throws(Violation) {
+        let name = answer.clientMessageID
+        try Self.require(
+            submitted[name]?.room == rooms[room].id,
+            "client \(client.rawValue) was told that \(name) is in room \(rooms[room].id), to "
+                + "which it could not be sent")
+        try assign(answer.sequence, to: name, in: room)
+        if let position = rooms[room].acknowledgedAt[answer.sequence] {
+            exercised += 1
+            let known = rooms[room].acknowledged[position]
+            try Self.require(
+                known.id == answer.id && known.clientMessageID == name,
+                "number \(answer.sequence) of room \(rooms[room].id) was acknowledged as "
+                    + "\(known.clientMessageID) \(known.id) and as \(name) \(answer.id)")
+            return
+        }
+        rooms[room].acknowledgedAt[answer.sequence] = rooms[room].acknowledged.count
+        rooms[room].acknowledged.append(answer)
+        if let message = seen(answer.sequence, in: room) { try compare(message, answer, in: room) }
+    }
+
+    private mutating func joined(
+        _ client: ClientID, _ room: Int, _ historyFrom: UInt64, _ complete: Bool, _ since: UInt64?
+    ) throws(Violation) {
+        while places.count <= client.rawValue { places.append([]) }
+        if let since {
+            exercised += 1
+            try Self.require(
+                complete ? historyFrom == since + 1 : historyFrom > since + 1,
+                "client \(client.rawValue) asked room \(rooms[room].id) for what came after "
+                    + "\(since) and was promised \(complete ? "all" : "not all") of it from "
+                    + "\(historyFrom) on")
+        }
+        try Self.require(historyFrom > 0, "room \(rooms[room].id) has a message number 0")
+        let place = Place(room: room, next: historyFrom)
+        if let position = places[client.rawValue].firstIndex(where: { $0.room == room }) {
+            places[client.rawValue][position] = place
+        } else {
+            places[client.rawValue].append(place)
+        }
+    }
+
+    private mutating func received(
+        _ client: ClientID, _ room: Int, _ message: ChatMessage
+    ) throws(Violation) {
+        let id = client.rawValue
+        guard id < places.count,
+            let position = places[id].firstIndex(where: { $0.room == room })
+        else {
+            throw Violation(
+                Self.name,
+                "client \(id) received number \(message.sequence) of room \(rooms[room].id), which "
+                    + "it has not joined")
+        }
+        let expected = places[id][position].next
+        try Self.require(
+            message.sequence == expected,
+            "client \(id) received number \(message.sequence) of room \(rooms[room].id) and "
+                + "not \(expected): a "
+                + (message.sequence > expected ? "gap" : "duplicate or a step back"))
+        places[id][position].next = expected + 1
+        if let known = seen(message.sequence, in: room) {
+            exercised += 1
+            try Self.require(
+                known == message,
+                "number \(message.sequence) of room \(rooms[room].id) is \(message.id) to "
+                    + "client \(id) and was \(known.id), or other words, to another")
+            return
+        }
+        try keep(message, in: room)
+    }
+
+    /// Takes a message that no client has received before.
+    private mutating func keep(_ message: ChatMessage, in room: Int) throws(Violation) {
+        let name = ChatChecker.clientMessageID(in: message.content)
+        try Self.require(
+            submitted[name]?.room == rooms[room].id,
+            "number \(message.sequence) of room \(rooms[room].id) is \(name), which nobody "
+                + "could send there")
+        try Self.require(
+            message.sequence <= rooms[room].submissions || forgetsIDs,
+            "room \(rooms[room].id) has a message number \(message.sequence) after "
+                + "\(rooms[room].submissions) submissions")
+        try assign(message.sequence, to: name, in: room)
+        while UInt64(rooms[room].messages.count) < message.sequence {
+            rooms[room].messages.append(nil)
+        }
+        rooms[room].messages[Int(message.sequence) - 1] = message
+        if let position = rooms[room].acknowledgedAt[message.sequence] {
+            try compare(message, rooms[room].acknowledged[position], in: room)
+        }
+    }
+
+    // MARK: Comparisons
+
+    /// One message has one number.
+    private mutating func assign(
+        _ sequence: UInt64, to name: String, in room: Int
+    ) throws(Violation) {
+        guard let known = rooms[room].sequences[name] else {
+            rooms[room].sequences[name] = sequence
+            return
+        }
+        exercised += 1
+        try Self.require(
+            known == sequence || isForgotten(name, known, sequence),
+            "\(name) has the numbers \(known) and \(sequence) in room \(rooms[room].id)")
+    }
+
+    private var forgetsIDs: Bool {
+        let usual = StateLimits()
+        return limits.messageKeyCount < usual.messageKeyCount
+            || limits.messageKeyLife < usual.messageKeyLife
+            || now >= .zero + limits.messageKeyLife
+    }
+
+    /// True if a node may take a repeated message for a new one, because it has forgotten the id:
+    /// too many messages came since, or too much time has passed.
+    private func isForgotten(_ name: String, _ first: UInt64, _ second: UInt64) -> Bool {
+        guard let at = submitted[name]?.at else { return false }
+        let between = max(first, second) - min(first, second)
+        return between > UInt64(limits.messageKeyCount)
+            // A leader's clock may be fast.
+            || now - at >= limits.messageKeyLife - limits.messageKeyLife / 16
+    }
+
+    private mutating func compare(
+        _ message: ChatMessage, _ answer: Acknowledged, in room: Int
+    ) throws(Violation) {
+        exercised += 1
+        try Self.require(
+            message.id == answer.id
+                && ChatChecker.clientMessageID(in: message.content) == answer.clientMessageID,
+            "number \(answer.sequence) of room \(rooms[room].id) was acknowledged as "
+                + "\(answer.clientMessageID) and is \(message.content.prefix(24))")
+    }
+
+    private func seen(_ sequence: UInt64, in room: Int) -> ChatMessage? {
+        guard sequence > 0, sequence <= UInt64(rooms[room].messages.count) else { return nil }
+        return rooms[room].messages[Int(sequence) - 1]
+    }
+
+    private mutating func number(of room: UniqueID) -> Int {
+        if let known = numbers[room] { return known }
+        numbers[room] = rooms.count
+        rooms.append(Room(id: room))
+        return rooms.count - 1
+    }
+
+    /// The client's id of a message: its content up to the first space.
+    static func clientMessageID(in content: String) -> String {
+        let text = content.utf8
+        let end = text.firstIndex(of: UInt8(ascii: " ")) ?? text.endIndex
+        return String(content[..<end])
+    }
+}
+
+/// The part of a room's history that the limits have left.
+package struct KeptHistory: Sendable {
+    /// The first number kept; one past the last message's when none is.
+    package var first: UInt64
+    /// The messages, numbered from `first` on.
+    package var messages: [ChatMessage]
+
+    package init(first: UInt64, messages: [ChatMessage]) {
+        self.first = first
+        self.messages = messages
+    }
+
+    /// The message of this number, if it is there and numbered so.
+    func message(_ sequence: UInt64) -> ChatMessage? {
+        guard sequence >= first, sequence - first < UInt64(messages.count) else { return nil }
+        let message = messages[Int(sequence - first)]
+        return message.sequence == sequence ? message : nil
+    }
+}
+
+extension ReplicatedState {
+    /// What is kept of a room's history; `nil` when there is no such room.
+    package func history(of room: UniqueID) -> KeptHistory? {
+        guard let history = rooms.table[room]?.history else { return nil }
+        return KeptHistory(
+            first: history.firstSequence,
+            messages: history.messages(from: history.firstSequence, limit: history.count))
+    }
+}

@@ -1,0 +1,85 @@
+/// A read returns a state with everything that was committed when the read began. ReadIndex
+/// promises that for any key (section 6.4 of Ongaro's thesis).
+///
+/// A majority confirms the leader after the read began, so the leader has all entries that any node
+/// knew as committed. If a connection has several open reads, the answer is compared with the
+/// oldest one, because the checker does not know which one it answers.
+package struct FreshReads: Checker {
+    package static let name = "fresh-reads"
+    /// How many answers were compared with what was committed before.
+    package private(set) var exercised = 0
+
+    private struct Asked: Sendable {
+        var connection: ConnectionID
+        /// The last index that any node knew as committed.
+        var committed: LogIndex
+    }
+
+    /// The open reads of each node, in order.
+    private var asked = PerNode<[Asked]>([])
+
+    package init() {}
+
+    /// A node is about to handle an event.
+    package mutating func told(_ id: NodeID, _ event: NodeEvent, committed: LogIndex) {
+        switch event {
+        case .request(let connection, let request) where request.isRead:
+            asked.update(id) { $0.append(Asked(connection: connection, committed: committed)) }
+        case .disconnected(let connection):
+            asked.update(id) { $0.removeAll { $0.connection == connection } }
+        case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
+            .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found, .access:
+            break
+        }
+    }
+
+    /// A node answers a client from a state up to this index.
+    package mutating func answers(
+        _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, from applied: LogIndex
+    ) throws(Violation) {
+        let isValue: Bool
+        switch message {
+        case .answered(let answer) where answer.isQuery: isValue = true
+        // The answer itself says that it may be old.
+        case .chat(.globalRoomsList(_, let reach)) where reach.isOld: isValue = false
+        case _ where message.isRoomList: isValue = true
+        case .failed: isValue = false
+        default: return
+        }
+        let waiting = asked[id]
+        guard let oldest = waiting.first(where: { $0.connection == connection }),
+            let newest = waiting.lastIndex(where: { $0.connection == connection })
+        else { return }
+        asked.update(id) { _ = $0.remove(at: newest) }
+        guard isValue else { return }
+        exercised += 1
+        try Self.require(
+            applied >= oldest.committed,
+            "\(id) answers a read from its state at \(applied.rawValue), and "
+                + "\(oldest.committed.rawValue) was committed when it was asked")
+    }
+
+    /// A node crashed and lost its open reads.
+    package mutating func crashed(_ id: NodeID) { asked[id] = [] }
+}
+
+extension ServerMessage {
+    /// True for a list of rooms, which a node may send to several clients at once.
+    package var isRoomList: Bool {
+        switch self {
+        case .chat(.roomsList), .chat(.roomsPage), .chat(.globalRoomsList): true
+        default: false
+        }
+    }
+}
+
+extension ClientRequest {
+    /// True for requests that read the state and do not change it.
+    fileprivate var isRead: Bool {
+        switch self {
+        case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .watch: true
+        case .service(let message, _): message.isQuery
+        default: false
+        }
+    }
+}

@@ -1,0 +1,107 @@
+/// Every queue, buffer and log keeps its limit, and histories keep at least what is promised.
+///
+/// Checks a node only every `every` steps, because limits are exceeded slowly.
+package struct Memory: Checker {
+    package static let name = "memory"
+    /// How many bounds were compared.
+    package private(set) var exercised = 0
+
+    /// How many steps of all nodes there are between two checks.
+    static let every = 64
+    /// How many bytes a log may exceed its limits by: entries that arrive while a slow disk writes
+    /// a snapshot, and the entry that passes a limit.
+    static let logSlack = 512 << 10
+
+    /// How many requests a node may have of its own besides those of its clients: renewals of
+    /// sessions, members whose connection is gone, and reports about images.
+    static let ownRequests = 64
+
+    private var steps = 0
+
+    package init() {}
+
+    /// True if a node must be checked in this step.
+    package mutating func isDue() -> Bool {
+        steps += 1
+        return steps % Memory.every == 0
+    }
+
+    /// Compares one value with its bound.
+    mutating func compare(
+        _ id: NodeID, _ what: StaticString, _ value: Int, limit: Int
+    ) throws(Violation) {
+        exercised += 1
+        try Self.require(
+            value <= limit, "\(id) has \(what) of \(value), over the bound of \(limit)")
+    }
+
+    package mutating func look(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let raft = node.pointee.configuration.raft
+        let limits = node.pointee.configuration.limits
+        // A log may have twice the size that triggers a snapshot, because one may still be being
+        // written. That size grows with the last snapshot.
+        let trigger = max(limits.snapshotLogBytes, node.pointee.raft.snapshot?.size ?? 0)
+        try compare(
+            id, "a log", node.pointee.raft.log.byteCount,
+            limit: 4 * trigger + 2 * Raft.trailingForTransfers * raft.trailingBytes
+                + raft.uncommittedBytes
+                + Memory.logSlack)
+        // A new leader also counts the older entries of its log until it has committed one of its own.
+        if node.pointee.raft.log.term(at: node.pointee.raft.commitIndex)
+            == node.pointee.raft.term
+        {
+            try compare(
+                id, "uncommitted bytes", node.pointee.raft.uncommittedBytes,
+                limit: raft.uncommittedBytes + Memory.entryBytes)
+        }
+        // Other clusters may have as many open calls as clients have requests.
+        let askers = node.pointee.configuration.federation.peers.isEmpty ? 1 : 2
+        try compare(
+            id, "pending requests", node.look { $0.pendingCount },
+            limit: askers * limits.pendingRequests + Memory.ownRequests)
+        try compare(
+            id, "pending bytes", node.look { $0.pendingBytes },
+            limit: limits.pendingBytes + Memory.entryBytes)
+        // Requests that were under way when the limit was reached may have to wait, too.
+        try compare(
+            id, "bytes that wait", node.look { $0.waitingBytes },
+            limit: 2 * limits.pendingBytes + Memory.entryBytes)
+        try lookAtState(id, node)
+    }
+
+    private mutating func lookAtState(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let limits = node.pointee.configuration.state
+        let sessions = node.pointee.state.sessions
+        try compare(id, "client sessions", sessions.clientCount, limit: limits.clientSessions)
+        for (_, session) in sessions.table {
+            try compare(
+                id, "kept outcomes", session.outcomes.count, limit: limits.outcomesPerSession)
+        }
+        // A history may exceed its limits by one block, and a block by one message.
+        let blockCount = limits.historyBlockBytes / Memory.leastMessageBytes + 1
+        for (_, room) in node.pointee.state.rooms.table {
+            try compare(
+                id, "messages", room.history.count, limit: limits.historyCount + blockCount)
+            try compare(
+                id, "a history", room.history.byteCount,
+                limit: limits.historyBytes + 2 * limits.historyBlockBytes + Memory.entryBytes)
+            // A history must not be shorter than promised either. If the limits changed, the old
+            // ones are unknown here.
+            guard room.host == nil, room.history.firstSequence > 1,
+                limits.historyAge == .zero, node.pointee.configuration.limits.history == nil
+            else { continue }
+            try Self.require(
+                room.history.count >= limits.historyCount
+                    || room.history.byteCount >= limits.historyBytes,
+                "\(id) keeps \(room.history.count) messages, and \(limits.historyCount) are "
+                    + "promised")
+        }
+    }
+
+    /// The largest entry that a client can cause: 5,000 characters of up to four bytes, and the
+    /// rest of the command.
+    private static let entryBytes = 64 << 10
+
+    /// The smallest size of a message in a history: its id, its time and two lengths.
+    private static let leastMessageBytes = 26
+}

@@ -1,0 +1,152 @@
+/// Only members of a room receive its messages, and an idle member is removed once and not too early.
+///
+/// Compares what a node tells each client: that it joined or left, and that a message was accepted.
+/// Between such an answer and the removal, at least the timeout must pass, minus the drift of the
+/// node's clock.
+package struct Presence: Checker {
+    package static let name = "presence"
+    /// How many deliveries and removals were compared with earlier answers to the client.
+    package private(set) var exercised = 0
+
+    private struct Client: Sendable {
+        var rooms: [UniqueID] = []
+        var answeredAt = Instant.zero
+    }
+
+    /// The clients of each node. Only looked up, because the order of a Dictionary differs between processes.
+    private var clients = PerNode<[ConnectionID: Client]>([:])
+    /// The most by which a clock runs fast, in parts per million.
+    private let drift: Int64
+
+    /// Makes a checker for clocks that run fast by at most `drift` parts per million.
+    package init(drift: Int64) { self.drift = drift }
+
+    /// A node is about to handle an event.
+    package mutating func told(_ id: NodeID, _ event: NodeEvent) {
+        guard case .disconnected(let connection) = event else { return }
+        clients.update(id) { $0[connection] = nil }
+    }
+
+    /// A node has handled an event. It removes members that are idle for `timeout`.
+    package mutating func stepped(
+        _ id: NodeID, _ effects: [NodeEffect], timeout: Interval, at now: Instant
+    ) throws(Violation) {
+        for position in effects.indices {
+            switch effects[position] {
+            case .reply(let connection, let message):
+                try answered(id, connection, message, timeout, now)
+            case .deliver(let receivers, .chat(.newMessage(let room, _))):
+                for receiver in receivers { try hears(id, receiver, room) }
+            case .close(let connection, _): clients.update(id) { $0[connection] = nil }
+            case .deliver, .send, .persist, .saveSnapshot, .compactLog, .note, .halt, .call,
+                .abandonCall, .imageFile:
+                break
+            }
+        }
+    }
+
+    /// The run is over: each room has exactly the clients that joined it.
+    ///
+    /// A node outside of `nodes` was cut off for good. Until its session expires, clients that have
+    /// left it may still be listed.
+    package mutating func finished(
+        _ joined: [(room: UniqueID, user: TextKey)], _ nodes: [Node]
+    ) throws(Violation) {
+        var seats = joined.sorted { ($0.room, $0.user) < ($1.room, $1.user) }
+        // Two clients may be the same user.
+        for place in seats.indices.dropFirst().reversed() where seats[place] == seats[place - 1] {
+            seats.remove(at: place)
+        }
+        let others = nodes.first.map { Self.seatsElsewhere($0, nodes) } ?? []
+        var first = 0
+        while first < seats.count {
+            let room = seats[first].room
+            let next = seats[first...].firstIndex { $0.room != room } ?? seats.count
+            let expected = seats[first..<next].map(\.user)
+            let waiting = others.filter { $0.room == room }.map { TextKey($0.user) }
+            for node in nodes {
+                exercised += 1
+                let members = node.state.room(room)?.members.map(\.key) ?? []
+                // Where idle members are removed, a client may not know of its removal yet.
+                let timeout = node.configuration.limits.inactivityTimeout
+                let isLate = timeout > .zero && timeout < .seconds(60)
+                try Self.require(
+                    members.allSatisfy { expected.contains($0) || waiting.contains($0) }
+                        && (isLate || expected.allSatisfy(members.contains)),
+                    "\(node.configuration.id) has \(members.map(\.text)) in room \(room), "
+                        + "where \(expected.map(\.text)) are")
+            }
+            first = next
+        }
+    }
+
+    /// The memberships of clients at nodes that are cut off for good. They last until the sessions
+    /// of these nodes expire.
+    private static func seatsElsewhere(_ node: Node, _ core: [Node]) -> [Membership] {
+        let away = node.state.sessions.nodes.map(\.key).filter { member in
+            !core.contains { $0.configuration.id == member }
+        }
+        return away.compactMap { node.state.nodeSession(of: $0) }
+            .flatMap { node.state.rooms.memberships(of: $0) }
+    }
+
+    /// A node crashed and lost its clients.
+    package mutating func crashed(_ id: NodeID) { clients[id] = [:] }
+
+    private mutating func answered(
+        _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, _ timeout: Interval,
+        _ now: Instant
+    ) throws(Violation) {
+        switch message {
+        case .chat(.joined(let reply)):
+            let room = reply.room.id
+            update(id, connection, now) { if !$0.rooms.contains(room) { $0.rooms.append(room) } }
+        case .chat(.left(let room, _)):
+            update(id, connection, now) { $0.rooms.removeAll { $0 == room } }
+        case .chat(.messageSent): update(id, connection, now) { _ in }
+        case .chat(.newMessage(let room, _)): try hears(id, connection, room)
+        case .chat(.memberLeft(let room, _, _, .inactive, _)):
+            try removed(id, connection, room, timeout, now)
+        default: break
+        }
+    }
+
+    private mutating func update(
+        _ id: NodeID, _ connection: ConnectionID, _ now: Instant, _ change: (inout Client) -> Void
+    ) {
+        clients.update(id) {
+            change(&$0[connection, default: Client()])
+            $0[connection]?.answeredAt = now
+        }
+    }
+
+    private mutating func hears(
+        _ id: NodeID, _ connection: ConnectionID, _ room: UniqueID
+    ) throws(Violation) {
+        exercised += 1
+        try Self.require(
+            clients[id][connection]?.rooms.contains(room) == true,
+            "\(id) gives connection \(connection.slot).\(connection.generation) a message of "
+                + "room \(room), which it has not joined or was removed from")
+    }
+
+    private mutating func removed(
+        _ id: NodeID, _ connection: ConnectionID, _ room: UniqueID, _ timeout: Interval,
+        _ now: Instant
+    ) throws(Violation) {
+        exercised += 1
+        let name = "connection \(connection.slot).\(connection.generation)"
+        guard let client = clients[id][connection], client.rooms.contains(room) else {
+            throw Violation(
+                Self.name, "\(id) removes \(name) from room \(room), where it is no member")
+        }
+        let idle = now - client.answeredAt
+        // A fast clock reaches the timeout early. The microsecond allows for rounding.
+        let least = timeout - timeout / 1_000_000 * (drift + 1) - .microseconds(1)
+        try Self.require(
+            timeout > .zero && idle >= least,
+            "\(id) removes \(name) from room \(room) after \(idle.milliseconds) ms, and members "
+                + "may be idle for \(timeout.milliseconds) ms")
+        clients.update(id) { $0[connection]?.rooms.removeAll { $0 == room } }
+    }
+}

@@ -1,0 +1,40 @@
+/// A state that is restored from a snapshot equals the saved one.
+///
+/// Other checkers compare the snapshots of replicas. They cannot see what a snapshot lacks, nor
+/// what is computed when it is read, such as deadlines, counts and indexes. So sometimes a node's
+/// state is saved and restored, and all fields of both are compared.
+package struct Restored: Checker {
+    package static let name = "restored"
+    /// How many states were saved, restored and compared.
+    package private(set) var exercised = 0
+
+    /// The next state is checked after this entry. The steps grow, because a state changes less and
+    /// less with its age.
+    private var next: UInt64 = 60
+
+    package init() {}
+
+    /// True if a state must be checked that has applied this entry.
+    @inline(__always)
+    package func isDue(_ applied: LogIndex) -> Bool { applied.rawValue >= next }
+
+    package mutating func look(_ id: NodeID, _ state: ReplicatedState) throws(Violation) {
+        next = state.applied.index.rawValue * 4
+        exercised += 1
+        let restored: ReplicatedState
+        do throws(DecodeError) {
+            restored = try ReplicatedState(
+                snapshotChunks: state.snapshotChunks(), limits: state.limits,
+                checkpointEntries: state.checkpointEntries, newestVersion: state.newestVersion)
+        } catch {
+            throw Violation(
+                Self.name, "\(id) cannot read its own snapshot of \(state.applied.index): \(error)")
+        }
+        if let difference = Likeness.difference(state, restored) {
+            throw Violation(
+                Self.name,
+                "the state of \(id) after \(state.applied.index.rawValue) entries comes back from a "
+                    + "snapshot with another state\(difference)")
+        }
+    }
+}

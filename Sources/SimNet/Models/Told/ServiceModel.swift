@@ -1,0 +1,347 @@
+/// Identifies a command: the session of the client or node, and the command's number in it.
+struct Asker: Hashable, Sendable {
+    let session: SessionID
+    let sequence: UInt64
+}
+
+/// What the models of the services must know of an entry, and the late answers that it causes.
+struct ModelEntry: Sendable {
+    var index = LogIndex.zero
+    var stamp = ClusterTime.zero
+    /// The present cluster version.
+    var version = NodeConfiguration.oldestVersion
+    /// Answers to commands that have waited.
+    var settled: [(asker: Asker, answer: [UInt8])] = []
+
+    /// A number higher than those of all earlier entries. A new cluster begins at 1.
+    var fence: UInt64 { index.rawValue }
+    func number(after last: UInt64) -> UInt64 { last + 1 }
+
+    mutating func settle<S: Service>(_ asker: Asker?, _: S.Type, _ answer: S.Answer) {
+        guard let asker else { return }
+        settled.append((asker, answer.encoded()))
+    }
+}
+
+/// The expected outcome of a command.
+enum Meant<Answer: Sendable>: Sendable {
+    case done(Answer)
+    /// The answer says that nothing was done.
+    case refused(Answer)
+    /// The answer follows later.
+    case waiting
+    /// The client would wait for itself. The answer names one circle of owners, and there may be
+    /// several; this says which owners each owner would wait for.
+    case deadlock([String: Set<String>])
+}
+
+/// What the log means for locks, queues, the cache, registers and batches: the models of all
+/// services, and the expected answer to each command.
+struct ServiceModel: Sendable {
+    private(set) var locks = LockModel()
+    private(set) var queues = QueueModel()
+    private(set) var cache = SortedMap<TextKey, CachedValue>()
+    private(set) var registers = SortedMap<TextKey, RegisterValue>()
+    /// The answers to batches with a name.
+    private var named = SortedMap<TextKey, NamedBatch>()
+    /// The answers since the last comparison.
+    var answers: [(asker: Asker, command: ServiceMessage, meant: Meant<[UInt8]>)] = []
+    /// The waiting commands, by service and key.
+    private(set) var waiting: [(asker: Asker, command: ServiceMessage)] = []
+    /// The entry that is being applied.
+    private var entry = ModelEntry()
+    /// The last entry that changed each key, by service and key.
+    private var changes: [String: LogIndex] = [:]
+
+    private struct NamedBatch: Sendable {
+        let commands: [ServiceMessage]
+        let answer: BatchAnswer
+        let end: ClusterTime
+    }
+
+    /// True for services in this model.
+    static func knows(_ service: UInt8) -> Bool {
+        [0, Registers.number, Locks.number, Queues.number, Cache.number].contains(service)
+    }
+
+    // MARK: Entries
+
+    /// Begins an entry.
+    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
+        entry = ModelEntry(index: index, stamp: stamp, version: version)
+    }
+
+    /// Ends an entry: commands that have waited may have answers now.
+    mutating func finish() {
+        for (asker, answer) in entry.settled {
+            guard let place = waiting.firstIndex(where: { $0.asker == asker }) else { continue }
+            let command = waiting.remove(at: place).command
+            note(command.service, command.key)
+            answers.append((asker, command, .done(answer)))
+        }
+    }
+
+    /// Executes a new command.
+    mutating func apply(_ command: ServiceMessage, by asker: Asker) {
+        guard Self.knows(command.service) else { return }
+        let batch = command.batch
+        let meant = batch.map { apply($0, asker) } ?? one(command, asker)
+        answers.append((asker, command, meant))
+        if case .waiting = meant { waiting.append((asker, command)) }
+        for command in batch?.commands ?? [command] { note(command.service, command.key) }
+    }
+
+    private mutating func note(_ service: UInt8, _ key: String) {
+        changes["\(service) \(key)"] = entry.index
+        changes["\(service)"] = entry.index
+    }
+
+    private mutating func one(_ command: ServiceMessage, _ asker: Asker) -> Meant<[UInt8]> {
+        if let change = command.command(to: Locks.self) {
+            return locks.apply(change, to: command.key, by: asker, &entry).encoded
+        }
+        if let change = command.command(to: Queues.self) {
+            return queues.apply(change, to: command.key, by: asker, &entry).encoded
+        }
+        if let change = command.command(to: Cache.self) {
+            return apply(change, to: TextKey(command.key)).encoded
+        }
+        if let change = command.command(to: Registers.self) {
+            return apply(change, to: TextKey(command.key)).encoded
+        }
+        return .waiting
+    }
+
+    /// Each write gives a value a version that is higher than all earlier ones in the whole cache.
+    private mutating func apply(
+        _ command: CacheCommand, to key: TextKey
+    ) -> Meant<CacheAnswer> {
+        let present = cache[key]?.version ?? 0
+        switch command {
+        case .put(let value, let expected, let life):
+            guard expected ?? present == present else {
+                return .refused(.changed(version: present))
+            }
+            cache[key] = CachedValue(
+                value, version: entry.fence, end: life.map { entry.stamp + $0 })
+            return .done(.written(version: entry.fence))
+        case .remove(let expected):
+            guard expected ?? present == present else {
+                return .refused(.changed(version: present))
+            }
+            guard present > 0 else { return .refused(.absent) }
+            cache[key] = nil
+            return .done(.removed(version: entry.fence))
+        }
+    }
+
+    /// A register's version counts its writes.
+    private mutating func apply(
+        _ command: RegisterOperation, to key: TextKey
+    ) -> Meant<RegisterAnswer> {
+        let present = registers[key] ?? RegisterValue()
+        let next = entry.number(after: present.version)
+        switch command {
+        case .set(let value): registers[key] = RegisterValue(value: value, version: next)
+        case .compareAndSet(let expected, let value):
+            guard expected == present.version else { return .refused(.mismatch(present)) }
+            registers[key] = RegisterValue(value: value, version: next)
+        }
+        return .done(.written(version: next))
+    }
+
+    /// Executes all commands or none. A batch with a name is done once, and its name is remembered
+    /// for ten minutes, or until a later request in its slot is done.
+    private mutating func apply(_ batch: Batch, _ asker: Asker) -> Meant<[UInt8]> {
+        if let name = batch.key, let known = named[TextKey(name)] {
+            let answer = known.commands == batch.commands ? known.answer : .keyReused
+            return .done(answer.encoded())
+        }
+        let slot = entry.version >= 11 ? batch.key.flatMap(Self.slot) : nil
+        let earlier = named.keys.filter { slot != nil && Self.slot($0.text)?.name == slot?.name }
+        if let slot, earlier.contains(where: { Self.slot($0.text)?.sequence ?? 0 > slot.sequence })
+        {
+            return .done(BatchAnswer.keyReused.encoded())
+        }
+        let before = self
+        var answers: [ServiceMessage] = []
+        for (place, command) in batch.commands.enumerated() {
+            let answer: [UInt8]
+            switch one(command, asker) {
+            case .done(let done):
+                answers.append(command.answer(done))
+                continue
+            case .refused(let refusal): answer = refusal
+            case .waiting, .deadlock:
+                preconditionFailure("a node takes no batch of which a part waits")
+            }
+            self = before
+            return .done(BatchAnswer.stopped(at: place, command.answer(answer)).encoded())
+        }
+        let answer = BatchAnswer.done(answers)
+        if let name = batch.key {
+            for key in earlier { named[key] = nil }
+            named[TextKey(name)] = NamedBatch(
+                commands: batch.commands, answer: answer, end: entry.stamp + .seconds(600))
+        }
+        return .done(answer.encoded())
+    }
+
+    /// The slot of a key, and the number of the request in it; nil for a plain key.
+    private static func slot(_ key: String) -> (name: Substring, sequence: Int)? {
+        let parts = key.split(separator: "/")
+        guard parts.count >= 3, parts[parts.count - 3].hasSuffix("parley-slot"),
+            let last = parts.last, let sequence = Int(last)
+        else { return nil }
+        return (key.dropLast(last.count), sequence)
+    }
+
+    // MARK: Ends
+
+    /// True while a command of the session waits for its service.
+    func isWaiting(_ session: SessionID) -> Bool {
+        waiting.contains { $0.asker.session == session }
+    }
+
+    /// No client waits for the answer any more, so whatever the command got is taken back.
+    mutating func cancel(_ asker: Asker, of service: UInt8, _ key: String) {
+        waiting.removeAll { $0.asker == asker }
+        if service == Locks.number { locks.cancel(asker, of: key, &entry) }
+        if service == Queues.number { queues.cancel(asker, of: key, &entry) }
+        note(service, key)
+    }
+
+    /// Ends a session: its commands do not wait any more. Locks and messages that it has stay until
+    /// their leases end.
+    mutating func end(_ session: SessionID) {
+        let gone = waiting.filter { $0.asker.session == session }
+            .sorted { $0.asker.sequence < $1.asker.sequence }
+        waiting.removeAll { $0.asker.session == session }
+        for (asker, command) in gone {
+            cancel(asker, of: command.service, command.key)
+        }
+    }
+
+    /// When the next lease, wait, value or name ends.
+    var nextEnd: ClusterTime? {
+        let values = cache.compactMap { $0.value.end }.min()
+        let ends = [locks.nextEnd, queues.nextEnd, values, named.map(\.value.end).min()]
+        return ends.compactMap { $0 }.min()
+    }
+
+    /// Ends everything whose time is over.
+    mutating func expire() {
+        guard let next = nextEnd, next <= entry.stamp else { return }
+        expired = entry.index
+        locks.expire(&entry)
+        queues.expire(&entry)
+        for key in cache.keys where cache[key]?.end.map({ $0 <= entry.stamp }) ?? false {
+            cache[key] = nil
+        }
+        for key in named.keys where named[key].map({ $0.end <= entry.stamp }) ?? false {
+            named[key] = nil
+        }
+    }
+
+    /// The last entry at which something ended.
+    private var expired = LogIndex.zero
+
+    // MARK: Questions
+
+    /// The last entry that changed the answer to this query.
+    func lastChange(of question: ServiceMessage) -> LogIndex {
+        let isList = question.isAboutAll
+        let name = isList ? "\(question.service)" : "\(question.service) \(question.key)"
+        return max(expired, changes[name] ?? .zero)
+    }
+
+    /// The cluster time at which a query was answered, if the answer shows it. It was sent after `stamp`.
+    func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
+        if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
+        switch answer.answer(of: Locks.self) {
+        case .state(let view)?:
+            return locks.time(of: [NamedLock(name: answer.key, view: view)], since: stamp)
+        case .list(let list, _)?: return locks.time(of: list, since: stamp)
+        default: break
+        }
+        switch answer.answer(of: Queues.self) {
+        case .state(let view)?: return queues.time(of: answer.key, view)
+        case .list(let list, _)?:
+            return list.lazy.compactMap { queues.time(of: $0.name, $0.view) }.first
+        default: return nil
+        }
+    }
+
+    /// The locks and messages that clients have got and not used since, with the command that got each.
+    var gifts: [(asker: Asker, what: String)] {
+        var gifts: [(asker: Asker, what: String)] = []
+        for (name, lock) in locks.locks {
+            for holder in lock.holders {
+                if let asker = holder.asker { gifts.append((asker, "lock \(name.text)")) }
+            }
+        }
+        for (name, queue) in queues.queues {
+            for message in queue.messages {
+                guard case .taken(_, let asker?) = message.place else { continue }
+                gifts.append((asker, "message \(message.number) of \(name.text)"))
+            }
+        }
+        return gifts
+    }
+
+    /// The present answer to a query; nil for other services.
+    func answer(to question: ServiceMessage, at now: ClusterTime) -> ServiceMessage? {
+        switch question.service {
+        case Locks.number:
+            guard let query = try? LockQuery(decoding: question.body) else { return nil }
+            return question.answer(locks.answer(query, of: question.key, at: now).encoded())
+        case Queues.number:
+            guard let query = try? QueueQuery(decoding: question.body) else { return nil }
+            return question.answer(queues.answer(query, of: question.key, at: now).encoded())
+        case Cache.number where question.isAboutAll:
+            // No run has more keys than fit one answer.
+            let keys = cache.filter { $0.key >= TextKey(question.key) }
+                .map { CachedKey($0.key.text, $0.value) }
+            return question.answer(CacheAnswer.list(keys, next: nil, at: now).encoded())
+        case Cache.number:
+            guard case .value? = try? CacheQuery(decoding: question.body) else { return nil }
+            let value = cache[TextKey(question.key)].map { CacheAnswer.value($0) }
+            return question.answer((value ?? .absent).encoded())
+        case Registers.number:
+            let value = registers[TextKey(question.key)] ?? RegisterValue()
+            return question.answer(RegisterAnswer.value(value).encoded())
+        default: return nil
+        }
+    }
+}
+
+extension Meant where Answer: Wire {
+    fileprivate var encoded: Meant<[UInt8]> {
+        switch self {
+        case .done(let answer): .done(answer.encoded())
+        case .refused(let answer): .refused(answer.encoded())
+        case .waiting: .waiting
+        case .deadlock(let ways): .deadlock(ways)
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// The answer with these bytes to this request.
+    func answer(_ body: [UInt8]) -> ServiceMessage {
+        var answer = self
+        answer.isAnswer = true
+        answer.body = body
+        return answer
+    }
+
+    /// True for a query that concerns all keys.
+    var isAboutAll: Bool {
+        switch service {
+        case Locks.number: (try? LockQuery(decoding: body)) == .list
+        case Queues.number: (try? QueueQuery(decoding: body)) == .list
+        case Cache.number: (try? CacheQuery(decoding: body)) == .list
+        default: false
+        }
+    }
+}

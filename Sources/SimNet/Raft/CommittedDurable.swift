@@ -1,0 +1,211 @@
+/// Before an entry is committed, it is durable on a majority, and it survives every crash (Raft
+/// section 5.4.2). A node acknowledges only what is on its disk.
+///
+/// A node *claims* its log up to an index when it acknowledges it to the leader, or when it leads
+/// and counts itself. What it claimed must be there after a restart. The claim shrinks when the
+/// node begins to overwrite a part of its log, which must not contain committed entries.
+///
+/// The claim of a node in repair stands, although entries may be missing: the node votes for no
+/// candidate that lacks them. It is checked when the node says that its log is complete again.
+package struct CommittedDurable: Checker {
+    package static let name = "committed-durable"
+    /// How many commits and restarts were compared with claims.
+    package private(set) var exercised = 0
+
+    /// What a node has written or is writing, and how far it claims its log.
+    private struct Record: Sendable {
+        var incarnation: Incarnation?
+        var claim = LogIndex.zero
+        var base = LogIndex.zero
+        /// The terms of the entries after `base`.
+        var terms: [Term] = []
+        /// The node is in repair, and owes entries that it claimed.
+        var hasGrantableWaiter = false
+
+        func term(at index: LogIndex) -> Term? {
+            guard index > base, index - base <= terms.count else { return nil }
+            return terms[index - base - 1]
+        }
+
+        /// Takes entries that a node in repair receives.
+        mutating func gain(_ entries: [Entry]) {
+            for entry in entries where entry.index > base {
+                let place = entry.index - base - 1
+                if place < terms.count {
+                    // This replaces the claimed entry, and is not durable yet.
+                    if terms[place] != entry.term { claim = min(claim, entry.index.previous) }
+                    terms[place] = entry.term
+                } else {
+                    if place > terms.count {
+                        base = entry.index.previous
+                        terms.removeAll()
+                    }
+                    terms.append(entry.term)
+                }
+            }
+        }
+
+        /// True if the node claims the same entry that is committed at this index.
+        func claims(_ index: LogIndex, _ committed: borrowing CommittedLog) -> Bool {
+            guard index <= claim, let item = committed[index] else { return false }
+            return index <= base || term(at: index) == item.term
+        }
+    }
+
+    private var records = PerNode(Record())
+
+    package init() {}
+
+    // MARK: Steps
+
+    /// A node begins to write.
+    package mutating func writes(
+        _ id: NodeID, _ write: LogWrite, _ committed: borrowing CommittedLog
+    ) throws(Violation) {
+        if records[id].hasGrantableWaiter {
+            records.update(id) { $0.gain(write.entries) }
+            return
+        }
+        if let start = write.startAfter {
+            try drops(id, after: start.index, committed) { _ in nil }
+            records.update(id) {
+                $0.claim = min($0.claim, start.index)
+                $0.base = start.index
+                $0.terms.removeAll()
+            }
+        }
+        guard let head = write.entries.first else { return }
+        if head.index <= records[id].claim {
+            try drops(id, after: head.index.previous, committed) { index in
+                let offset = index - head.index
+                return offset < write.entries.count ? write.entries[offset].term : nil
+            }
+        }
+        records.update(id) {
+            $0.claim = min($0.claim, head.index.previous)
+            let kept = head.index.previous - $0.base
+            if kept < 0 || kept > $0.terms.count {
+                $0.base = head.index.previous
+                $0.terms.removeAll()
+            } else {
+                $0.terms.removeLast($0.terms.count - kept)
+            }
+            for entry in write.entries { $0.terms.append(entry.term) }
+        }
+    }
+
+    /// A node sends a message, which may claim a part of its log.
+    package mutating func sends(_ id: NodeID, _ message: RaftMessage, _ now: Glance) {
+        let index: LogIndex
+        switch message.body {
+        case .appendResponse(.matched(let matched)): index = matched
+        case .snapshotResponse(.installed(let installed)): index = installed
+        case .appendResponse(.rejected), .snapshotResponse(.wants), .voteRequest, .voteResponse,
+            .preVoteRequest, .preVoteResponse, .append, .heartbeat, .heartbeatResponse,
+            .snapshotChunk, .timeoutNow, .forward, .readRequest, .readResponse:
+            return
+        }
+        // A late message of an earlier term may concern entries that are overwritten by now.
+        let claim = message.term < now.term ? min(index, now.durable) : index
+        records.update(id) { $0.claim = max($0.claim, claim) }
+    }
+
+    /// Checks a node before its newly committed entries go into the common log.
+    package mutating func changed(
+        _ id: NodeID, to now: Glance, _ committed: borrowing CommittedLog
+    ) throws(Violation) {
+        try Self.require(
+            now.durable <= now.last.index,
+            "\(id) takes \(now.durable.rawValue) for durable, past its log's end "
+                + "\(now.last.index.rawValue)")
+        if now.role == .leader {
+            let claim = min(now.durable, now.last.index)
+            records.update(id) { $0.claim = max($0.claim, claim) }
+        }
+        if now.last.index < records[id].claim, !records[id].hasGrantableWaiter {
+            try drops(id, after: now.last.index, committed) { _ in nil }
+        }
+    }
+
+    /// An index is committed for the first time. Entry 1 is excepted, because each member writes it itself.
+    package mutating func commits(
+        _ id: NodeID, upTo index: LogIndex, by voters: [NodeID], _ committed: borrowing CommittedLog
+    ) throws(Violation) {
+        guard index > LogIndex(1) else { return }
+        exercised += 1
+        var holders = 0
+        for voter in voters where records[voter].claims(index, committed) { holders += 1 }
+        try Self.require(
+            holders * 2 > voters.count,
+            "\(id) committed \(index.rawValue), which \(holders) of \(voters.count) members hold")
+    }
+
+    /// The node claims what is durable, as if it had acknowledged it.
+    package mutating func adopt(_ id: NodeID, _ now: Glance) {
+        records[id].incarnation = now.incarnation
+        records[id].claim = now.durable
+        records[id].base = now.durable
+    }
+
+    /// The disk went back to an older copy: the node claims nothing until it acknowledges something again.
+    package mutating func setBack(_ id: NodeID) { records.update(id) { $0.claim = .zero } }
+
+    // MARK: Restarts
+
+    /// A node restarted, or says that its log is complete again. A new incarnation is a new
+    /// directory, which claims nothing.
+    public mutating func restarted(
+        _ id: NodeID, _ now: Glance, _ node: some Replica, _ committed: borrowing CommittedLog
+    ) throws(Violation) {
+        if let known = records[id].incarnation, known != now.incarnation {
+            records[id] = Record()
+        }
+        if now.isInRepair {
+            records.update(id) { $0.hasGrantableWaiter = true }
+            return
+        }
+        var terms: [Term] = []
+        var index = now.start.index.next
+        while index <= now.last.index, let term = node.term(at: index) {
+            terms.append(term)
+            index = index.next
+        }
+        let record = records[id]
+        if record.claim > .zero {
+            exercised += 1
+            let found = Record(base: now.start.index, terms: terms)
+            try drops(id, after: now.start.index, committed) { found.term(at: $0) }
+            // Two exceptions: a leader's snapshot may have replaced uncommitted entries, and a node
+            // in repair only gets committed entries back.
+            try Self.require(
+                now.last.index >= record.claim || now.last.index == now.start.index
+                    || record.hasGrantableWaiter,
+                "\(id) claimed its log up to \(record.claim.rawValue) and came back with "
+                    + "\(now.last.index.rawValue)")
+        }
+        records[id] = Record(
+            incarnation: now.incarnation, claim: min(record.claim, now.last.index),
+            base: now.start.index, terms: terms)
+    }
+
+    /// Throws if the node claims a committed entry after `index` and now has another one or none there.
+    private func drops(
+        _ id: NodeID, after index: LogIndex, _ committed: borrowing CommittedLog,
+        now: (LogIndex) -> Term?
+    ) throws(Violation) {
+        let record = records[id]
+        var place = min(record.claim, committed.last)
+        while place > index {
+            defer { place = place.previous }
+            guard record.claims(place, committed), let item = committed[place] else { continue }
+            let own = now(place)
+            guard own != item.term else { continue }
+            throw Violation(
+                Self.name,
+                "\(id) claimed its log up to \(record.claim.rawValue) and has "
+                    + (own.map { "an entry of term \($0.rawValue)" } ?? "nothing")
+                    + " in the place of the committed entry \(place.rawValue) of term "
+                    + "\(item.term.rawValue)")
+        }
+    }
+}

@@ -1,0 +1,64 @@
+/// A leader never changes or removes entries of its log (Raft section 5.3).
+///
+/// The commit index that it sends to a follower in heartbeats never goes back either, unless the
+/// follower has said that it lacks an entry.
+package struct LeaderAppendOnly: Checker {
+    package static let name = "leader-append-only"
+    /// How often a leader was compared with its previous step.
+    package private(set) var exercised = 0
+
+    /// What a leader told a follower last.
+    private struct Told: Sendable {
+        var boot = Boot(0)
+        var term = Term.zero
+        var commit = LogIndex.zero
+    }
+
+    private var told = PerNode(PerNode(Told()))
+
+    package init() {}
+
+    /// A node sends a message. The commit index in a heartbeat is limited by how far the follower's
+    /// log matches.
+    package mutating func sends(
+        _ id: NodeID, to receiver: NodeID, _ message: RaftMessage, _ now: Glance
+    ) throws(Violation) {
+        guard case .heartbeat(let commit, _) = message.body else { return }
+        var before = Told()
+        told.update(id) { followers in
+            followers.update(receiver) {
+                before = $0
+                $0 = Told(boot: now.boot, term: message.term, commit: commit)
+            }
+        }
+        guard before.boot == now.boot, before.term == message.term else { return }
+        exercised += 1
+        try Self.require(
+            commit >= before.commit,
+            "\(id) leads term \(message.term.rawValue), told \(receiver) that it has "
+                + "\(before.commit.rawValue) committed, and then \(commit.rawValue)")
+    }
+
+    /// A follower lacks an entry, so the leader may send it a lower commit index.
+    package mutating func rejected(_ id: NodeID, by follower: NodeID) {
+        told.update(id) { $0[follower].commit = .zero }
+    }
+
+    public mutating func changed(
+        _ id: NodeID, from before: Glance, to now: Glance, _ node: some Replica
+    ) throws(Violation) {
+        guard before.role == .leader, now.role == .leader, before.term == now.term else { return }
+        exercised += 1
+        try Self.require(
+            now.last.index >= before.last.index,
+            "\(id) leads term \(now.term.rawValue) and cut its log from "
+                + "\(before.last.index.rawValue) to \(now.last.index.rawValue)")
+        guard before.last.index >= now.start.index,
+            node.term(at: before.last.index) != before.last.term
+        else { return }
+        throw Violation(
+            Self.name,
+            "\(id) leads term \(now.term.rawValue) and replaced its entry "
+                + "\(before.last.index.rawValue) of term \(before.last.term.rawValue)")
+    }
+}

@@ -1,0 +1,31 @@
+/// The kinds of messages that a rule can name.
+public enum MessageKind: String, CaseIterable, Sendable {
+    /// All messages of consensus.
+    case any
+    /// Entries. An append without entries is a `probe`.
+    case append
+    case probe, matched, rejected, heartbeat, heartbeatResponse, preVoteRequest, preVoteResponse
+    case voteRequest, voteResponse, snapshotChunk, snapshotResponse, timeoutNow, forward
+    case readRequest, readResponse
+
+    /// The kind of a message.
+    package static func kind(of message: RaftMessage) -> MessageKind {
+        switch message.body {
+        case .append(let request): request.entries.isEmpty ? .probe : .append
+        case .appendResponse(.matched): .matched
+        case .appendResponse(.rejected): .rejected
+        case .heartbeat: .heartbeat
+        case .heartbeatResponse: .heartbeatResponse
+        case .preVoteRequest: .preVoteRequest
+        case .preVoteResponse: .preVoteResponse
+        case .voteRequest: .voteRequest
+        case .voteResponse: .voteResponse
+        case .snapshotChunk: .snapshotChunk
+        case .snapshotResponse: .snapshotResponse
+        case .timeoutNow: .timeoutNow
+        case .forward: .forward
+        case .readRequest: .readRequest
+        case .readResponse: .readResponse
+        }
+    }
+}

@@ -1,0 +1,102 @@
+/// What the checkers read of a node. It is a protocol, so that tests can show them a replica in any
+/// state, also in a wrong one.
+public protocol Replica {
+    /// The values that may change with each step.
+    var glance: Glance { get }
+    /// The voters, as this node knows them.
+    var voters: [NodeID] { get }
+    /// The term at an index of its log, if it holds the entry or starts right after it.
+    func term(at index: LogIndex) -> Term?
+    /// The entry at an index of its log, if held.
+    func entry(at index: LogIndex) -> Entry?
+}
+
+/// The numbers of a replica that the checkers of consensus compare. The defaults are those of a new member.
+public struct Glance: Equatable, Sendable {
+    /// The incarnation of its data directory.
+    package var incarnation = Incarnation(0)
+    /// How often it was started with this directory.
+    package var boot = Boot(1)
+    /// The latest term it has seen.
+    package var term = Term.zero
+    /// The candidate that it voted for in that term.
+    package var vote: NodeID?
+    /// Its role in that term.
+    package var role = Role.follower
+    /// The last index that it knows as committed.
+    package var commit = LogIndex.zero
+    /// The last index that it has applied.
+    package var applied = LogIndex.zero
+    /// The last index that is durable on its own disk, as it says itself.
+    package var durable = LogIndex.zero
+    /// The entry before the first one that it holds.
+    package var start = SnapshotPoint.zero
+    /// The last entry that it holds.
+    package var last = SnapshotPoint.zero
+    /// Its log may lack entries that it acknowledged, and it knows that.
+    package var isInRepair = false
+
+    package init(
+        incarnation: Incarnation = Incarnation(0), boot: Boot = Boot(1), term: Term = Term.zero,
+        vote: NodeID? = nil, role: Role = Role.follower, commit: LogIndex = LogIndex.zero,
+        applied: LogIndex = LogIndex.zero, durable: LogIndex = LogIndex.zero,
+        start: SnapshotPoint = SnapshotPoint.zero, last: SnapshotPoint = SnapshotPoint.zero,
+        isInRepair: Bool = false
+    ) {
+        self.incarnation = incarnation
+        self.boot = boot
+        self.term = term
+        self.vote = vote
+        self.role = role
+        self.commit = commit
+        self.applied = applied
+        self.durable = durable
+        self.start = start
+        self.last = last
+        self.isInRepair = isInRepair
+    }
+}
+
+/// One value for each data directory, in an array: first the original directories of all nodes,
+/// then their second ones.
+public struct PerNode<Value: Sendable>: Sendable {
+    private var values: [Value] = []
+    private let initial: Value
+
+    private static func position(of id: NodeID) -> Int {
+        precondition(id.number < 16, "the world numbers its nodes from 1 to 15: \(id)")
+        return Int(id.rawValue >> 16) * 16 + Int(id.number)
+    }
+
+    public init(_ initial: Value) { self.initial = initial }
+
+    public subscript(id: NodeID) -> Value {
+        get {
+            let position = Self.position(of: id)
+            return position < values.count ? values[position] : initial
+        }
+        set {
+            let position = Self.position(of: id)
+            while values.count <= position { values.append(initial) }
+            values[position] = newValue
+        }
+    }
+
+    /// Changes one value in place.
+    public mutating func update(_ id: NodeID, _ change: (inout Value) -> Void) {
+        let position = Self.position(of: id)
+        if position >= values.count { self[id] = initial }
+        change(&values[position])
+    }
+}
+
+extension Entry {
+    /// A fingerprint of everything but the index.
+    var contentDigest: UInt64 {
+        var digest = Digest(term.rawValue)
+        digest.combine(UInt64(bitPattern: stamp.nanoseconds))
+        digest.combine(UInt64(kind.rawValue))
+        digest.combine(payload)
+        return digest.value
+    }
+}

@@ -1,0 +1,161 @@
+/// While a client holds an exclusive lock, no other client holds it, and each later grant has a higher fence.
+///
+/// A client surely holds a lock from the answer until the earliest possible end of the lease. The
+/// lease began after the request, and cluster time runs at most slightly faster than virtual time.
+/// No answer may promise a longer lease than the log has.
+struct Exclusion: QuestionChecker {
+    static let name = "exclusion"
+    /// How many grants were compared with others.
+    private(set) var exercised = 0
+
+    struct Question: Sendable {
+        var at: Instant
+        /// The commands to locks. A batch may have several.
+        var parts: [Part] = []
+    }
+
+    struct Part: Sendable {
+        var name: String
+        /// The highest fence that any client had received when the request began.
+        var fence: UInt64
+        /// It releases the lock of any holder without a name.
+        var freesAnybody = false
+    }
+
+    private struct Hold: Sendable {
+        var client: ClientID
+        var grant: LockGrant
+        var until: Instant
+    }
+
+    var questions: [Asked: Question] = [:]
+    private var holds: [String: [Hold]] = [:]
+    private var fences: [String: UInt64] = [:]
+    /// How many renewals of a lease have no answer yet, by fence. One that its client gave up may
+    /// be done at any time.
+    private var renewals: [UInt64: Int] = [:]
+    /// How many requests to release the lock of a holder without a name have no answer yet, and
+    /// when the last one was answered. One that its client gave up may be done at any time.
+    private var freeing: [String: Int] = [:]
+    private var freed: [String: Instant] = [:]
+    /// The latest cluster time that any node has reached.
+    private var reached = ClusterTime.zero
+    /// How far the cluster time of two nodes may differ while neither has requests.
+    private static let slack = Interval.milliseconds(500)
+
+    mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        reached = max(reached, node.pointee.state.stamp)
+    }
+
+    mutating func answers(
+        _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
+    ) throws(Violation) {
+        guard case .granted(let grant)? = answer.answer(of: Locks.self),
+            let locks = node.pointee.state.services.state(of: Locks.self),
+            case .state(let lock) = locks.answer(.state, of: answer.key, at: reached),
+            let left = lock.holders.first(where: { $0.fence == grant.fence })?.lease
+        else { return }
+        exercised += 1
+        try Self.require(
+            grant.lease <= left + Self.slack,
+            "\(id) says that \(answer.key) is taken with fence \(grant.fence) for "
+                + "\(grant.lease.milliseconds) ms, and by the log it is for \(left.milliseconds)")
+    }
+
+    mutating func asks(_ request: ServiceMessage, at now: Instant) -> Question? {
+        var question = Question(at: now)
+        for part in request.parts(for: Locks.self) {
+            guard let command = part.command(to: Locks.self) else { continue }
+            question.parts.append(asks(command, of: part.key, at: now))
+        }
+        return question.parts.isEmpty ? nil : question
+    }
+
+    private mutating func asks(
+        _ command: LockCommand, of name: String, at now: Instant
+    ) -> Part {
+        switch command {
+        // From now on, the lock may be free.
+        case .release(let fence):
+            holds[name]?.removeAll { $0.grant.fence == fence || fence == nil }
+            if fence == nil { freeing[name, default: 0] += 1 }
+        // The new lease may end before the present one, even if the client receives no answer.
+        case .renew(let fence, let lease):
+            renewals[fence, default: 0] += 1
+            limit(name, fence) { min($0, Self.end(of: lease, from: now)) }
+        case .acquire: break
+        }
+        return Part(
+            name: name, fence: fences[name] ?? 0, freesAnybody: command == .release(fence: nil))
+    }
+
+    mutating func hears(
+        _ answer: ServiceMessage?, to question: Question, _ client: ClientID, at now: Instant
+    ) throws(Violation) {
+        let answers = answer?.parts(for: Locks.self) ?? []
+        for (place, part) in question.parts.enumerated() {
+            if part.freesAnybody {
+                freeing[part.name, default: 0] -= 1
+                freed[part.name] = now
+            }
+            // If a batch was stopped, nothing of it was done.
+            guard answers.count == question.parts.count else { continue }
+            switch answers[place].answer(of: Locks.self) {
+            case .granted(let grant)?: try granted(grant, to: client, part, question.at, now)
+            case .renewed(let grant)?:
+                let others = (renewals[grant.fence] ?? 1) - 1
+                renewals[grant.fence] = others
+                limit(part.name, grant.fence) {
+                    let end = Self.end(of: grant.lease, from: question.at)
+                    return others > 0 ? min($0, end) : end
+                }
+            default: break
+            }
+        }
+    }
+
+    private mutating func granted(
+        _ grant: LockGrant, to client: ClientID, _ part: Part, _ asked: Instant, _ now: Instant
+    ) throws(Violation) {
+        exercised += 1
+        try Self.require(
+            grant.fence > part.fence,
+            "client \(client.rawValue) holds \(part.name) with fence \(grant.fence), and "
+                + "\(part.fence) was given before it asked")
+        let name = part.name
+        let hold = Hold(
+            client: client, grant: grant, until: Self.end(of: grant.lease, from: asked))
+        holds[name, default: []].removeAll { $0.until <= now }
+        // Another client may have released the lock while the answer was under way.
+        let wasFreed = freed[name].map { $0 >= asked } ?? false
+        let isFree = grant.owner.isEmpty && (freeing[name, default: 0] > 0 || wasFreed)
+        if hold.until > now, !isFree {
+            for other in holds[name] ?? [] where !(other.grant.isShared && grant.isShared) {
+                throw Violation(
+                    Self.name,
+                    "client \(client.rawValue) holds \(name) with fence \(grant.fence), and client "
+                        + "\(other.client.rawValue) with fence \(other.grant.fence)")
+            }
+            holds[name, default: []].append(hold)
+        }
+        fences[name] = max(fences[name] ?? 0, grant.fence)
+    }
+
+    /// Changes the time until which a client surely holds the lock with this fence.
+    private mutating func limit(_ name: String, _ fence: UInt64, _ end: (Instant) -> Instant) {
+        guard var holds = holds[name] else { return }
+        for place in holds.indices where holds[place].grant.fence == fence {
+            holds[place].until = end(holds[place].until)
+        }
+        self.holds[name] = holds
+    }
+}
+
+extension ServiceMessage {
+    /// The message itself, or the parts of its batch that concern the service.
+    fileprivate func parts(for service: (some Service).Type) -> [ServiceMessage] {
+        var parts = batch?.commands ?? [self]
+        if case .done(let answers)? = batchAnswer { parts = answers }
+        return parts.filter { $0.service == service.number }
+    }
+}

@@ -1,0 +1,94 @@
+/// Takes a few locks, sometimes two at once, and does not always release them.
+package struct LockUse: ServiceUse {
+    private struct Held: Equatable, Sendable {
+        let name: String
+        let fence: UInt64
+    }
+
+    private let names: [String]
+    private let owner: String
+    private let habits: ServiceHabits
+    private var held: [Held] = []
+    /// A lock that it has released.
+    private var former: Held?
+    /// It has got a lock since the faults stopped.
+    private var hasGot = false
+
+    package init(_ habits: ServiceHabits, _ id: ClientID) {
+        names = habits.keys
+        owner = "c\(id.rawValue)"
+        self.habits = habits
+    }
+
+    /// Forgotten locks expire, waiting clients get them, and they can be released.
+    package var isSatisfied: Bool { hasGot && held.isEmpty }
+
+    package mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage
+    {
+        let name = names[prng.int(in: 0..<names.count)]
+        if isLast {
+            if let first = held.first { return .lock(first.name, .release(fence: first.fence)) }
+            let wish = LockWish(
+                owner: "", isShared: false, lease: .seconds(5), wait: .seconds(20))
+            return .lock(name, .acquire(wish))
+        }
+        if let one = held.first {
+            switch prng.int(in: 0..<10) {
+            case 0..<5: return .lock(one.name, .release(fence: one.fence))
+            case 5, 6: return .lock(one.name, .renew(fence: one.fence, lease: lease(&prng)))
+            case 7: held.removeFirst()
+            default: break
+            }
+        }
+        switch prng.int(in: 0..<40) {
+        case 0, 1: return .locks(.state, name)
+        case 2: return .locks(.list, prng.chance(1, in: 2) ? "" : name)
+        case 3: return .lock(name, .release(fence: nil))
+        case 4:
+            guard let former else { break }
+            return .lock(
+                former.name,
+                prng.chance(1, in: 2)
+                    ? .release(fence: former.fence)
+                    : .renew(fence: former.fence, lease: lease(&prng)))
+        default: break
+        }
+        return .lock(name, .acquire(wish(&prng)))
+    }
+
+    private func wish(_ prng: inout Prng) -> LockWish {
+        let names = ["", "", "somebody", owner, owner, owner, owner, owner, owner, owner]
+        return LockWish(
+            owner: names[prng.int(in: 0..<names.count)], isShared: prng.chance(1, in: 3),
+            lease: lease(&prng),
+            wait: prng.chance(1, in: 3) ? .zero : habits.time(100..<4_000, &prng))
+    }
+
+    private func lease(_ prng: inout Prng) -> Interval { habits.time(500..<5_000, &prng) }
+
+    package mutating func take(
+        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    ) -> Bool {
+        let answer = answer.answer(of: Locks.self)
+        switch (request.command(to: Locks.self), answer) {
+        case (nil, .state?), (nil, .list?), (.acquire?, .held?), (.acquire?, .deadlock?),
+            // The answer arrived after the lease had expired.
+            (.acquire?, .stale?),
+            (.renew?, .renewed?):
+            return true
+        case (.acquire?, .granted(let grant)?):
+            held.append(Held(name: request.key, fence: grant.fence))
+            if isLast { hasGot = true }
+            return true
+        case (.release(nil)?, .released?), (.release(nil)?, .free?), (.release(nil)?, .stale?):
+            return true
+        case (.renew(let fence, _)?, .free?), (.renew(let fence, _)?, .stale?),
+            (.release(let fence?)?, .released?), (.release(let fence?)?, .free?),
+            (.release(let fence?)?, .stale?):
+            former = held.first { $0.fence == fence } ?? former
+            held.removeAll { $0.fence == fence }
+            return true
+        default: return false
+        }
+    }
+}

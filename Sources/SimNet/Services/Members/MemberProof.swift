@@ -1,0 +1,101 @@
+/// An operator that replaces members with emptied disks, and sometimes removes a healthy one or
+/// transfers the leadership.
+struct MemberUse: ServiceUse {
+    private var rows: [MemberRow] = []
+    private(set) var isSatisfied = false
+
+    init(_ habits: ServiceHabits, _ id: ClientID) {}
+
+    mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
+        let present = rows.filter { $0.wish != .leaves }
+        // The newest directory of a node replaces its oldest one that is still a member.
+        let newcomer = present.first { row in
+            row.wish == .none && row.id.formerDirectory != nil
+                && !present.contains { $0.id.number == row.id.number && $0.id > row.id }
+        }
+        if let newcomer, !isLast {
+            let old = present.first {
+                $0.id.number == newcomer.id.number && $0.id < newcomer.id
+            }
+            return .member(newcomer.id, .add(replacing: old?.id))
+        }
+        guard !isLast, !present.isEmpty else { return Self.list }
+        let row = present[prng.int(in: 0..<present.count)]
+        switch prng.int(in: 0..<40) {
+        case 0..<4: return .member(row.id, .lead)
+        case 4 where present.count > 2: return .member(row.id, .remove)
+        default: return Self.list
+        }
+    }
+
+    private static let list = ServiceMessage(Members.self, "node1", query: Nothing())
+
+    mutating func take(
+        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    ) -> Bool {
+        switch answer.answer(of: Members.self) {
+        case .rows(let rows)? where request.isQuery:
+            self.rows = rows
+            isSatisfied = isLast
+        case .accepted?, .unknown?: if request.isQuery { return false }
+        case .rows?, .refused?, nil: return false
+        }
+        return true
+    }
+}
+
+/// A member that has left never returns under the same id, each id belongs to one directory, and
+/// all nodes use the agreed members for their majorities.
+package struct Standings: QuestionChecker {
+    package static let name = "members"
+    /// How many rows and lists of members were compared.
+    package private(set) var exercised = 0
+    /// The latest row of each id that a client received.
+    private var known: [NodeID: MemberRow] = [:]
+    /// The rows that were known when a request began.
+    package var questions: [Asked: [NodeID: MemberRow]] = [:]
+    /// The members after the newest entry that any node has applied, and all former members.
+    private var members: [NodeID] = []
+    private var since = LogIndex.zero
+    private var gone: Set<NodeID> = []
+
+    /// A node that has applied its whole log must use the members of its state for its majorities.
+    package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let members = node.pointee.state.members.map(\.id)
+        let applied = node.pointee.state.applied.index
+        if applied > since, !members.isEmpty {
+            gone.formUnion(self.members.filter { !members.contains($0) })
+            (self.members, since) = (members, applied)
+            try Self.require(
+                gone.isDisjoint(with: members), "\(members) are members, and \(gone) have left")
+        }
+        guard !members.isEmpty,
+            node.pointee.raft.log.last.index == node.pointee.state.applied.index
+        else { return }
+        exercised += 1
+        let voters = node.pointee.raft.quorum.voters
+        try Self.require(
+            voters == members.sorted(), "\(id) counts with \(voters), and \(members) are members")
+        let (others, learners) = (node.pointee.raft.others, node.pointee.state.learners.map(\.id))
+        try Self.require(
+            others == (members + learners).filter { $0 != id }.sorted(),
+            "\(id) has the log for \(others), and \(members) are members, \(learners) learn")
+    }
+
+    package func asks(_ request: ServiceMessage, at now: Instant) -> [NodeID: MemberRow]? {
+        request.service == Members.number ? known : nil
+    }
+
+    package mutating func hears(
+        _ answer: ServiceMessage?, to before: [NodeID: MemberRow], _ client: ClientID,
+        at now: Instant
+    ) throws(Violation) {
+        guard case .rows(let rows)? = answer?.answer(of: Members.self) else { return }
+        for row in rows {
+            exercised += 1
+            known[row.id] = row
+            guard let old = before[row.id] else { continue }
+            try Self.require(old.incarnation == row.incarnation, "\(row) was \(old) before")
+        }
+    }
+}

@@ -1,0 +1,90 @@
+/// The answers to scripted clients, in the order of their requests.
+public struct Answers: Equatable, Sendable {
+    /// What a scenario can expect answers to.
+    public enum Question: String, CaseIterable, Sendable {
+        /// The values of a key that a client read.
+        case reads
+        /// The outcomes of a client's writes to a key.
+        case writes
+        /// The outcomes of a client's messages in a room.
+        case says
+        /// The messages of a room that a client received.
+        case hears
+    }
+
+    private struct Answer: Equatable, Sendable {
+        var client: Int
+        var question: Question
+        var about: String
+        /// Distinguishes it from other answers of the client until `word` is known.
+        var name: String
+        var word: String
+    }
+
+    /// A read of a key without a value.
+    static let nothing = "nothing"
+    /// Written, or acknowledged.
+    static let done = "done"
+    /// Surely not done.
+    static let failed = "failed"
+    /// There was no answer. It may have been done, or may still be done.
+    static let unknown = "unknown"
+    /// Words with a meaning in expectations, which a client must not write as a value.
+    package static let words = [nothing, done, failed, unknown]
+
+    private var answers: [Answer] = []
+
+    package init() {}
+
+    /// The answers to a client about a key or a room.
+    package func words(of client: Int, _ question: Question, _ about: String) -> [String] {
+        answers.filter { $0.client == client && $0.question == question && $0.about == about }
+            .map(\.word)
+    }
+
+    /// Takes what a client saw; returns a line for the story, or nil if it is not worth one.
+    package mutating func take(_ what: Observation, of client: Int, room: String?) -> String? {
+        switch what {
+        case .invoked(let operation, let request):
+            answers.append(
+                Answer(
+                    client: client, question: request.isQuery ? .reads : .writes,
+                    about: request.key, name: "\(operation)", word: Answers.unknown))
+            return nil
+        case .returned(let operation, let answer):
+            let word = answer.map { RegisterUse.word(for: $0) }
+            return finish(client, "\(operation)", word ?? Answers.failed)
+        case .abandoned(let operation): return finish(client, "\(operation)", Answers.unknown)
+        case .submitted(_, let name):
+            answers.append(
+                Answer(
+                    client: client, question: .says, about: room ?? "?", name: name,
+                    word: Answers.unknown))
+            return nil
+        case .refused: return nil
+        case .acknowledged(_, let name, _, let sequence):
+            return finish(client, name, Answers.done).map { "\($0), number \(sequence)" }
+        case .joined(_, let first, _, let since):
+            return "client\(client) joins \(room ?? "?")"
+                + (since.map { " after number \($0)" } ?? " from number \(first) on")
+        case .received(_, let message):
+            let text = message.content.split(separator: " ").dropFirst().joined(separator: " ")
+            answers.append(
+                Answer(
+                    client: client, question: .hears, about: room ?? "?", name: "", word: text))
+            return "client\(client) hears \(room ?? "?"): \(text), number \(message.sequence)"
+        case .detached: return "client\(client) loses its connection"
+        }
+    }
+
+    private mutating func finish(_ client: Int, _ name: String, _ word: String) -> String? {
+        let position = answers.lastIndex {
+            $0.client == client && $0.name == name && $0.question != .hears
+        }
+        guard let position else { return nil }
+        answers[position].word = word
+        let answer = answers[position]
+        let what = answer.question == .says ? " \(name)" : ""
+        return "client\(client) \(answer.question) \(answer.about)\(what): \(word)"
+    }
+}

@@ -1,0 +1,63 @@
+/// The requests of clients to one register and their answers, in order of time.
+struct RegisterHistory: Sendable {
+    /// One operation.
+    struct Operation: Sendable {
+        /// The client, and its number for the operation.
+        var client: ClientID
+        var number: Int
+        /// Nil for a read.
+        var write: RegisterOperation?
+        /// The answer; nil if there is none yet or never will be.
+        var result: RegisterAnswer?
+        /// The operation surely did not happen.
+        var hasFailed = false
+    }
+
+    /// The beginning or end of an operation. Its position in the array is its time.
+    struct Event: Sendable {
+        var operation: Int
+        var isReturn: Bool
+    }
+
+    let key: String
+    var operations: [Operation] = []
+    var events: [Event] = []
+
+    init(key: String) { self.key = key }
+
+    mutating func invoke(_ client: ClientID, _ number: Int, _ write: RegisterOperation?) -> Int {
+        operations.append(Operation(client: client, number: number, write: write))
+        events.append(Event(operation: operations.count - 1, isReturn: false))
+        return operations.count - 1
+    }
+
+    mutating func complete(_ operation: Int, _ result: RegisterAnswer?) {
+        operations[operation].result = result
+        operations[operation].hasFailed = result == nil
+        events.append(Event(operation: operation, isReturn: true))
+    }
+}
+
+extension RegisterHistory.Operation: CustomStringConvertible {
+    /// The operation for reports.
+    var description: String {
+        let asked: String
+        switch write {
+        case nil: asked = "get"
+        case .set(let value): asked = "set \(text(value))"
+        case .compareAndSet(let expected, let value):
+            asked = "set \(text(value)) if at version \(expected)"
+        }
+        let told: String
+        switch result {
+        case nil: told = hasFailed ? "not done" : "unknown"
+        case .value(let content), .mismatch(let content):
+            told = "\(text(content.value)) at version \(content.version)"
+        case .written(let version): told = "written as version \(version)"
+        }
+        return "client \(client.rawValue), operation \(number): \(asked) -> \(told)"
+    }
+}
+
+/// A register's value for reports.
+func text(_ value: [UInt8]) -> String { "\"\(String(decoding: value, as: UTF8.self))\"" }

@@ -1,0 +1,96 @@
+/// Reads, sets and compares-and-sets a few registers.
+struct RegisterUse: ServiceUse {
+    /// The next operation to try after the faults have stopped.
+    private enum Goal: Equatable, Sendable {
+        case set, compareAndSet, read, done
+    }
+
+    private let keys: [String]
+    /// The beginning of its values.
+    private let tag: String
+    /// The versions last seen, by position in `keys`.
+    private var versions: [UInt64]
+    private var goal = Goal.set
+
+    init(_ habits: ServiceHabits, _ id: ClientID) {
+        keys = habits.keys
+        tag = habits.tag ?? "c\(id.rawValue)"
+        versions = Array(repeating: 0, count: habits.keys.count)
+    }
+
+    var isSatisfied: Bool { goal == .done }
+
+    mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
+        let place = prng.int(in: 0..<keys.count)
+        let value = Array("\(tag).\(operation)".utf8)
+        var write: RegisterOperation?
+        if isLast {
+            switch goal {
+            case .set: write = .set(value: value)
+            case .compareAndSet:
+                write = .compareAndSet(expectedVersion: versions[place], value: value)
+            case .read, .done: break
+            }
+        } else {
+            let choice = prng.int(in: 0..<10)
+            if choice < 3 {
+                write = .set(value: value)
+            } else if choice < 6 {
+                write = .compareAndSet(expectedVersion: guess(place, &prng), value: value)
+            }
+        }
+        return request(keys[place], write)
+    }
+
+    /// The last known version, or sometimes a wrong one.
+    private func guess(_ place: Int, _ prng: inout Prng) -> UInt64 {
+        prng.chance(1, in: 8) ? versions[place] + prng.below(3) : versions[place]
+    }
+
+    /// The name of an answer in the expectations of scenarios.
+    static func word(for answer: ServiceMessage) -> String {
+        switch answer.answer(of: Registers.self) {
+        case .value(let content)?:
+            content.version == 0
+                ? Answers.nothing : String(decoding: content.value, as: UTF8.self)
+        case .written?: Answers.done
+        case .mismatch?, nil: Answers.failed
+        }
+    }
+
+    func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? {
+        switch order {
+        case .go, .join, .say, .leave: nil
+        case .write(let key, let value):
+            request(key, .set(value: Array((value ?? "\(tag).\(operation)").utf8)))
+        case .read(let key): request(key, nil)
+        }
+    }
+
+    private func request(_ key: String, _ write: RegisterOperation?) -> ServiceMessage {
+        guard let write else { return ServiceMessage(Registers.self, key, query: Nothing()) }
+        return ServiceMessage(Registers.self, key, command: write)
+    }
+
+    mutating func take(
+        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    ) -> Bool {
+        let write = request.command(to: Registers.self)
+        let version: UInt64
+        switch (answer.answer(of: Registers.self), write) {
+        case (.value(let content)?, nil), (.mismatch(let content)?, .compareAndSet?):
+            version = content.version
+        case (.written(let written)?, .some): version = written
+        case (.value?, _), (.mismatch?, _), (.written?, _), (nil, _): return false
+        }
+        if let place = keys.firstIndex(of: request.key) { versions[place] = version }
+        guard isLast else { return true }
+        switch (goal, write) {
+        case (.set, .set): goal = .compareAndSet
+        case (.compareAndSet, .compareAndSet): goal = .read
+        case (.read, nil): goal = .done
+        case (.set, _), (.compareAndSet, _), (.read, _), (.done, _): break
+        }
+        return true
+    }
+}

@@ -1,0 +1,2 @@
+@_exported import SimExplore
+@_exported import SimWorld

@@ -1,0 +1,105 @@
+// A world that continues from live nodes.
+extension World {
+    /// Makes a world that continues from recorded nodes, all at one moment. From there on, the
+    /// network, disks and clients are simulated, with the faults that the seed draws.
+    ///
+    /// This is a possible future of the live cluster: at that moment, all connections break,
+    /// messages under way are lost, and other clients come. The nodes must be all members of one
+    /// cluster, numbered from 1. Their moments must agree: no node may have received a message that
+    /// another has not sent yet. Throws if the nodes contradict each other.
+    public static func continuing(
+        _ flights: [FlightNode], seed: UInt64, mix: Mix, duration: Interval,
+        codecs: ByteCodecs? = nil
+    ) throws(Violation) -> World {
+        let live = flights.compactMap { $0.replay.node }
+        precondition(!live.isEmpty && live.count == flights.count, "a recording makes a node")
+        var options = Options.draw(mix: mix, seed: seed, duration: duration)
+        options.nodes = live.count
+        options.raft = live[0].configuration.raft
+        options.state = live[0].configuration.state
+        options.limits = live[0].configuration.limits
+        options.crampedBytes = 0
+        options.crampedRooms = 0
+        options.crampedMembers = 0
+        options.upgrades = false
+        options.segmentBytes = LogWriter.usualSegmentLimit
+        // The new clients do not know the older messages, so they use other rooms.
+        options.load.rooms = "future"
+        var world = World(seed: seed, options: options, codecs: codecs)
+        world.schedule = Schedule()
+        world.names.clients = 0
+        world.strangers = flights.map(\.newestGeneration).max() ?? 0
+        for host in flights.indices { world.adopt(flights[host], live[host], host) }
+        try world.checkers.adopt(
+            flights.indices.map {
+                (world.hosts[$0].id, world.nodes[$0], flights[$0].log.hardState)
+            },
+            clusterTime: flights.map(\.latestClusterTime).max() ?? .zero)
+        world.resume()
+        return world
+    }
+
+    private mutating func adopt(_ flight: FlightNode, _ node: Node, _ host: Int) {
+        let configuration = node.configuration
+        precondition(configuration.id == hosts[host].id, "the members are numbered from 1")
+        let wall = flight.wall.map {
+            $0.time.milliseconds * 1_000_000 + (flight.now - $0.at).nanoseconds
+        }
+        hosts[host].clock = HostClock(
+            drift: hosts[host].clock.drift, offset: flight.now.nanoseconds,
+            wallOffset: wall ?? hosts[host].clock.wallOffset)
+        hosts[host].incarnation = configuration.incarnation
+        hosts[host].boot = configuration.boot
+        hosts[host].version = configuration.versions.upperBound
+        hosts[host].status = .up
+        hosts[host].life = 1
+        hosts[host].lastNow = flight.now
+        let directory = flight.directory(segmentBytes: options.segmentBytes)
+        hosts[host].disk = directory.disk
+        hosts[host].storage.writer = directory.writer
+        nodes[host] = node
+        for (write, token) in flight.writes { persist(write, token, host) }
+        for (snapshot, token) in flight.snapshots { save(snapshot, token, host) }
+        // All connections break. Replies of the nodes to that are lost.
+        for connection in flight.connections { tellQuietly(host, .disconnected(connection)) }
+        for peer in flight.peers { tellQuietly(host, .peerDown(peer)) }
+        // Simulated clients of services cannot judge data that real clients have stored, so they stay away.
+        guard node.state.services.otherByteCount > 0 else { return }
+        for client in clients.indices {
+            if case .service = clients[client] { clientLinks[client].isMuted = true }
+        }
+    }
+
+    private mutating func tellQuietly(_ host: Int, _ event: NodeEvent) {
+        var out = Outbox<NodeEffect>()
+        nodes[host].step(event, at: hosts[host].lastNow, into: &out)
+        for effect in out.effects {
+            switch effect {
+            case .persist(let write, let token): persist(write, token, host)
+            case .saveSnapshot(let snapshot, let token): save(snapshot, token, host)
+            case .send, .compactLog, .reply, .deliver, .close, .note, .halt, .call,
+                .abandonCall, .imageFile:
+                break
+            }
+        }
+    }
+
+    private mutating func resume() {
+        for host in hosts.indices {
+            hosts[host].deadline = nodes[host].deadline
+            push(.wallSecond, host: host, epoch: hosts[host].life)
+            armTick(host)
+            for peer in hosts.indices where peer > host {
+                scheduleTry(
+                    host, peer, after: draw(link: host, peer, .zero, .milliseconds(50)))
+            }
+        }
+        for client in clients.indices {
+            clientLinks[client].epoch = strangers
+            clientLinks[client].wakeFor = .distantFuture
+            armClient(client, clients[client].deadline)
+        }
+        armStrike()
+        push(.liveness, after: max(options.duration - options.settling, .zero))
+    }
+}

@@ -1,0 +1,167 @@
+/// Makes a run as small as possible while it still has its property: the same checker fires, the
+/// run is stuck, the program crashes, or the scenario's other expectations come true.
+///
+/// ## Overview
+/// The shrinker removes strikes by delta debugging (Zeller, Hildebrandt, "Simplifying and isolating
+/// failure-inducing input", 2002). Then it resets options to calm, removes nodes and clients, and
+/// cuts operations and time. One pass may make room for another, so they repeat until none finds
+/// anything.
+///
+/// Each candidate runs with a few seeds, because every removal shifts the timing a little, and a
+/// bug that needs a certain moment could be missed with one seed. If the result is still long and
+/// runs are left, the shrinker repeats its passes with more seeds.
+///
+/// ## Function
+/// The shrinker chooses the candidates and decides which one to keep. A closure runs them, one
+/// after the other or several at once, in this process or in others. Equal scenarios, limits and
+/// trials give equal results, whatever the number of processes.
+public struct Shrinker {
+    /// The progress so far.
+    public struct Progress: Equatable, Sendable {
+        /// The present pass.
+        public var pass: String
+        /// Runs made so far.
+        public var runs: Int
+        /// The strikes of the smallest scenario so far.
+        public var strikes: Int
+        /// The lines of the smallest scenario so far, without comments.
+        public var lines: Int
+    }
+
+    /// Runs the candidates in order. Returns their trials up to the first wanted one, or all of
+    /// them if there is none.
+    public typealias Tries = (_ candidates: [Scenario], _ isWanted: (Trial) -> Bool) -> [Trial]
+
+    /// The smallest scenario so far that has the property.
+    public internal(set) var best: Scenario
+    /// The property to keep: a checker's name, `liveness`, `trap`, or the expectations.
+    public let property: String
+    /// Runs made so far.
+    public internal(set) var runs = 0
+    /// The events that these runs took.
+    public internal(set) var events: UInt64 = 0
+    /// The maximum number of runs.
+    public let limit: Int
+    /// How many seeds to try for each candidate.
+    public internal(set) var tries: Int
+
+    let tryAll: Tries
+    let report: (Progress) -> Void
+    let keepsTrap: Bool
+    var pass = ""
+    /// When the best scenario has shown the property.
+    var failsAt: Interval
+
+    /// A result of at most this many lines is not shrunk with more seeds.
+    static let shortEnough = 10
+    /// How many seeds to try for each leap, in the first and in the second round.
+    static let patience = [12, 48]
+    /// The most seeds to try for each small step.
+    static let mostTries = 12
+
+    /// Makes a shrinker; nil if there is nothing to keep, because the run holds and no other
+    /// expectation comes true.
+    public init?(
+        _ scenario: Scenario, limit: Int = 5_000, tries: Int = 4, trying tryAll: @escaping Tries,
+        report: @escaping (Progress) -> Void = { _ in }
+    ) {
+        self.limit = limit
+        self.tries = tries
+        self.tryAll = tryAll
+        self.report = report
+        guard let trial = tryAll([scenario], { _ in true }).first else { return nil }
+        best = scenario
+        failsAt = trial.at
+        keepsTrap = trial.ending == .trapped
+        switch trial.ending {
+        case .trapped:
+            // A process that crashed cannot say when.
+            best.expectations = []
+            failsAt = best.options.duration + best.options.livenessBound
+            property = "trap"
+        case _ where trial.isAsExpected && scenario.expectations.contains { $0 != .held }:
+            property = scenario.expectations.map(\.text).joined(separator: ", ")
+        case .held: return nil
+        case .violated(let checker):
+            best.expectations = [.violation(checker)]
+            property = checker
+        case .stuck:
+            best.expectations = [.stuck]
+            property = "liveness"
+        }
+    }
+
+    /// Shrinks until nothing more can be removed, or until the limit of runs is reached.
+    public mutating func run() -> Scenario {
+        cutTime()
+        takeTurns()
+        // A long run has many chances to fail, so a shorter one needs more seeds.
+        for seeds in Shrinker.patience where best.length > Shrinker.shortEnough {
+            while best.length > Shrinker.shortEnough, makesLeap(seeds) { takeTurns() }
+            let usual = tries
+            tries = min(seeds, Shrinker.mostTries)
+            takeTurns()
+            tries = usual
+        }
+        simplifyStrikes()
+        shrinkStrikes()
+        return best
+    }
+
+    private mutating func takeTurns() {
+        var before: Scenario
+        repeat {
+            before = best
+            shrinkStrikes()
+            resetOptions()
+            dropNodes()
+            dropClients()
+            cutTime()
+            closeGaps()
+        } while best != before && runs < limit
+    }
+
+    /// Tries to remove much at once, with many seeds; true if a candidate was kept.
+    private mutating func makesLeap(_ seeds: Int) -> Bool {
+        pass = "leaps"
+        let usual = tries
+        tries = seeds
+        defer { tries = usual }
+        for candidate in leaps where runs < limit {
+            if keeps(candidate) { return true }
+        }
+        return false
+    }
+
+    // MARK: Trying
+
+    /// Runs a candidate with a few seeds, and keeps it if it still has the property.
+    mutating func keeps(_ candidate: Scenario) -> Bool {
+        guard candidate != best, runs < limit else { return false }
+        let candidates = (0..<min(tries, limit - runs)).map { attempt in
+            var candidate = candidate
+            candidate.seed = best.seed &+ UInt64(attempt)
+            return candidate
+        }
+        let wanted = { [keepsTrap] (trial: Trial) in
+            keepsTrap ? trial.ending == .trapped : trial.isAsExpected
+        }
+        let trials = tryAll(candidates, wanted)
+        runs += trials.count
+        for trial in trials { events += trial.events }
+        defer {
+            report(
+                Progress(
+                    pass: pass, runs: runs, strikes: best.plan.strikes.count, lines: best.length))
+        }
+        guard let last = trials.last, wanted(last) else { return false }
+        best = candidates[trials.count - 1]
+        if !keepsTrap { failsAt = last.at }
+        return true
+    }
+}
+
+extension Scenario {
+    /// Lines without comments.
+    public var length: Int { lines.count - comments.count }
+}

@@ -1,0 +1,90 @@
+/// The outcome of one try of a scenario, as far as the shrinker needs it.
+public struct Trial: Equatable, Sendable {
+    /// How a try ended.
+    public enum Ending: Equatable, Sendable {
+        /// No checker fired, and the core served.
+        case held
+        /// This checker fired.
+        case violated(String)
+        /// The core did not serve in time.
+        case stuck
+        /// The program crashed. Only a try in another process can show that.
+        case trapped
+    }
+
+    /// How it ended.
+    public var ending: Ending
+    /// True if all expectations of the scenario came true.
+    public var isAsExpected: Bool
+    /// When the outcome was certain, so that later events are not needed. That is the end of the
+    /// run, unless the last expectation was a mark.
+    public var at: Interval
+    /// Steps of nodes.
+    public var events: UInt64
+
+    /// Makes a trial from its parts.
+    public init(ending: Ending, isAsExpected: Bool, at: Interval, events: UInt64) {
+        self.ending = ending
+        self.isAsExpected = isAsExpected
+        self.at = at
+        self.events = events
+    }
+
+    /// The trial of a process that crashed.
+    public static let trap = Trial(ending: .trapped, isAsExpected: false, at: .zero, events: 0)
+
+    /// Tries a scenario in this process. A crash would end it.
+    public init(of scenario: Scenario, codecs: ByteCodecs? = nil) {
+        var marks: [Mark] = []
+        var needsStory = false
+        for expectation in scenario.expectations {
+            switch expectation {
+            case .held, .violation, .stuck: break
+            case .mark(let mark): marks.append(mark)
+            default: needsStory = true
+            }
+        }
+        if needsStory {
+            var run = ScenarioRun(scenario, codecs: codecs)
+            let result = run.run()
+            self.init(result, isAsExpected: run.disappointments.isEmpty, at: result.simulated)
+            return
+        }
+        var world = scenario.world(codecs: codecs)
+        var decided: Interval?
+        func areHit(_ world: World) -> Bool {
+            marks.allSatisfy { world.statistics.marks[Int($0.rawValue)] > 0 }
+        }
+        if !marks.isEmpty {
+            while !areHit(world), world.advance() {}
+            if areHit(world) { decided = Interval(nanoseconds: world.now) }
+        }
+        let result = world.run()
+        let isAsExpected =
+            (marks.isEmpty || decided != nil) && scenario.expectedVerdict.isMet(by: result.verdict)
+        let at = result.verdict == .held ? decided ?? result.simulated : result.simulated
+        self.init(result, isAsExpected: isAsExpected, at: at)
+    }
+
+    private init(_ result: RunResult, isAsExpected: Bool, at: Interval) {
+        let ending: Ending =
+            switch result.verdict {
+            case .held: .held
+            case .violated(let violation): .violated(violation.checker)
+            case .stuck: .stuck
+            }
+        self.init(
+            ending: ending, isAsExpected: isAsExpected, at: at, events: result.statistics.events)
+    }
+}
+
+extension Scenario.Expectation {
+    /// True if the run ended in this way; false for an expectation that does not concern the end.
+    func isMet(by verdict: Verdict) -> Bool {
+        switch (self, verdict) {
+        case (.held, .held), (.stuck, .stuck): true
+        case (.violation(let checker), .violated(let violation)): violation.checker == checker
+        default: false
+        }
+    }
+}

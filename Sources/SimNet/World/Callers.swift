@@ -1,0 +1,112 @@
+// The clients that only a cluster with tokens has.
+extension Workload {
+    /// An operator who revokes tokens and, if the load says so, a greedy and a modest caller.
+    static func callers(
+        from first: Int, _ load: Load, _ nodes: [NodeID], _ seed: UInt64
+    ) -> [SimClient] {
+        var clients: [SimClient] = []
+        func add(
+            _ user: String, _ service: UInt8, _ use: (some ServiceUse).Type, think: Interval,
+            usesSession: Bool = false
+        ) {
+            var habits = ServiceHabits()
+            habits.user = user
+            habits.keys = [user]
+            habits.think = think * load.stretch
+            habits.usesSession = usesSession
+            habits.operations = load.operations
+            let number = first + clients.count
+            let proof = ServiceProof(service, use) { Waiting() }
+            clients.append(
+                .service(
+                    ServiceClient(
+                        proof, id: ClientID(number), nodes: nodes, habits: habits,
+                        prng: Stream.client(number).prng(seed))))
+        }
+        if load.hasGreedyCaller {
+            add(SimUsers.greedyUser, Queues.number, HoardUse.self, think: .milliseconds(60))
+            add(SimUsers.modestUser, Locks.number, LockUse.self, think: .milliseconds(600))
+        }
+        // With a session, no revocation can take effect after the command that lifts it.
+        add(
+            "operator", Revocations.number, RevocationUse.self, think: .seconds(1),
+            usesSession: true)
+        return Array(clients.prefix(max(0, mostClients - first)))
+    }
+}
+
+/// Sends large messages that nobody takes, and purges them when the faults have stopped.
+struct HoardUse: ServiceUse {
+    private let habits: ServiceHabits
+    private(set) var isSatisfied = false
+
+    init(_ habits: ServiceHabits, _ id: ClientID) { self.habits = habits }
+
+    mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
+        guard !isLast else { return .queue(habits.keys[0], .purge) }
+        let padding = String(
+            decoding: [UInt8](repeating: UInt8(ascii: "x"), count: prng.int(in: 24_000..<48_000)),
+            as: UTF8.self)
+        let body = "{\"data\":\"\(operation) \(padding)\"}"
+        return .queue(habits.keys[0], .send(NewMessage(Array(body.utf8))))
+    }
+
+    mutating func take(
+        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    ) -> Bool {
+        switch answer.answer(of: Queues.self) {
+        case .sent?: return true
+        case .purged?:
+            isSatisfied = true
+            return true
+        default: return false
+        }
+    }
+}
+
+/// Revokes the tokens of clients of services for a while, and lifts all revocations in the end.
+struct RevocationUse: ServiceUse {
+    /// The callers who may be revoked.
+    private var revoked: [String] = []
+    private var hasBegunClosing = false
+
+    init(_ habits: ServiceHabits, _ id: ClientID) {}
+
+    var isSatisfied: Bool { hasBegunClosing && revoked.isEmpty }
+
+    mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
+        hasBegunClosing = isLast
+        let caller = "web/" + SimUsers.user(ofClient: prng.int(in: 2..<9))
+        if isLast, revoked.isEmpty { revoked = [caller] }
+        if let oldest = revoked.first, isLast || prng.chance(2, in: 3) {
+            return ServiceMessage(Revocations.self, oldest, command: RevocationCommand.allow)
+        }
+        if !revoked.contains(caller) { revoked.append(caller) }
+        return ServiceMessage(Revocations.self, caller, command: RevocationCommand.revoke)
+    }
+
+    mutating func take(
+        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    ) -> Bool {
+        if request.command(to: Revocations.self) == RevocationCommand.allow {
+            revoked.removeAll { $0 == request.key }
+        }
+        return [.done, .absent].contains(answer.answer(of: Revocations.self))
+    }
+}
+
+extension Options {
+    /// The limit of the state if there is a greedy caller, who reaches it within seconds.
+    static let greedyStateBytes = 3 << 20
+
+    /// Sometimes adds a greedy caller, and lifts the limits that its large messages would not pass.
+    mutating func drawGreedyCaller(from prng: inout Prng) {
+        guard load.tokens, !bytes, !upgrades, load.stretch == 1, prng.chance(1, in: 4) else {
+            return
+        }
+        load.hasGreedyCaller = true
+        limits.pendingBytes = NodeLimits().pendingBytes
+        raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
+        crampedBytes = 0
+    }
+}

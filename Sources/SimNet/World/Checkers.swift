@@ -1,0 +1,371 @@
+/// All checkers of a world.
+///
+/// Each call goes to the checkers that need it. The checkers of consensus share one reading of the
+/// node and one pass over its effects, and see a node's numbers only when one has changed. So a
+/// step costs well under a microsecond.
+public struct Checkers: Sendable {
+    private var committed = CommittedLog()
+    private var glances = PerNode<Glance?>(nil)
+
+    private var electionSafety = ElectionSafety()
+    private var termAndVote = TermAndVote()
+    private var leaderAppendOnly = LeaderAppendOnly()
+    private var logMatching = LogMatching()
+    private var leaderCompleteness = LeaderCompleteness()
+    private var stateMachineSafety = StateMachineSafety()
+    private var committedDurable = CommittedDurable()
+    private var stateAgreement = StateAgreement()
+    private var restored = Restored()
+    private var memory = Memory()
+    /// The checkers of the services, in the order of their list.
+    private var services: [any ServiceChecker] = makeServiceCheckers()
+    /// Needs `limits`, to know how long message ids are remembered.
+    var chat = ChatChecker()
+    private var clusterTime: ClusterTimeBound
+    private var freshReads = FreshReads()
+    private var presence: Presence
+    private var unready = Unready()
+    private var isolation = Isolation()
+    private var failover = Failover()
+    private var deletionAnswers = DeletionAnswers()
+    /// Nil with several clusters, and for a cluster that was not observed from its beginning.
+    private var told: Told?
+    /// The world reports all disturbances to it.
+    var calm = Calm(Calm.Bounds())
+    private var answersExamined = 0
+    /// The checkers whose violations are ignored, as bits by their position in `names`.
+    private var muted: UInt64
+
+    /// Makes checkers for clocks that run fast by at most `drift` parts per million. Violations of
+    /// the `muted` ones are ignored.
+    public init(drift: Int64 = 0, muted: [String] = []) {
+        clusterTime = ClusterTimeBound(drift: drift)
+        presence = Presence(drift: drift)
+        self.muted = muted.reduce(0) { $0 | Checkers.bit(of: $1) }
+    }
+
+    /// The names of everything that can fail a run. Those after the checkers' own are reported by
+    /// the world itself, such as a node that refuses a good directory, or a core that does not
+    /// serve.
+    public static let names =
+        Checkers().own.map(\.name) + [
+            "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
+            "convergence", "liveness", "endless", World.leftovers, World.accessCheck,
+        ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
+
+    private static func bit(of name: String) -> UInt64 {
+        names.firstIndex(of: name).map { 1 << UInt64($0) } ?? 0
+    }
+
+    /// True if violations of this checker are ignored.
+    func isMuted(_ name: String) -> Bool { muted & Checkers.bit(of: name) != 0 }
+
+    /// Each checker's name and how often it compared something.
+    public var exercised: [(name: String, count: Int)] {
+        own + services.map { (type(of: $0).name, $0.exercised) }
+    }
+
+    /// The same for the checkers that belong to no service.
+    private var own: [(name: String, count: Int)] {
+        let first: [any Checker] = [
+            electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
+            stateMachineSafety, committedDurable, stateAgreement, restored, memory, clusterTime,
+            freshReads, presence, calm, unready, isolation, failover,
+        ]
+        return first.map { (type(of: $0).name, $0.exercised) } + [
+            (Told.name, told?.exercised ?? 0), (ChatChecker.name, chat.exercised),
+            ("answers", answersExamined),
+        ]
+    }
+
+    /// How many answers to deletions were examined.
+    package var deletionsExercised: Int { deletionAnswers.exercised }
+
+    /// The last index that any node knows as committed.
+    var lastCommitted: LogIndex { committed.last }
+
+    /// Passes a violation on, unless its checker is muted. The other checkers continue in either case.
+    @inline(__always)
+    private static func weigh(
+        _ muted: UInt64, _ look: @autoclosure () throws(Violation) -> Void?
+    ) throws(Violation) {
+        do { _ = try look() } catch { if muted & bit(of: error.checker) == 0 { throw error } }
+    }
+
+    /// Ignores all further violations except `contradiction`, which the nodes themselves report.
+    mutating func muteAll() { muted = ~Checkers.bit(of: "contradiction") }
+
+    /// Also compares answers and events with a second model. Only for a single cluster.
+    mutating func listen(_ limits: StateLimits, _ names: ConnectionNames) {
+        told = Told(limits: limits, names: names)
+    }
+
+    // MARK: Nodes
+
+    /// A node is about to handle an event.
+    @inline(__always)
+    mutating func steps(_ id: NodeID, _ event: NodeEvent, at world: Instant) {
+        isolation.steps(id, event)
+        switch event {
+        case .request, .disconnected:
+            freshReads.told(id, event, committed: committed.last)
+            presence.told(id, event)
+            deletionAnswers.told(id, event)
+            told?.hears(id, event, at: world)
+            if case .request(_, .chat(.deleteRoom(let room, _))) = event { chat.mayEnd(room) }
+        case .peer(let sender, .raft(let message)):
+            if case .appendResponse(.rejected) = message.body {
+                leaderAppendOnly.rejected(id, by: sender)
+            }
+        case .connected, .wallClock, .drain: told?.hears(id, event, at: world)
+        default: break
+        }
+    }
+
+    /// A node handled an event and has these effects; `reading` is the time on its own clock.
+    mutating func stepped(
+        _ id: NodeID, _ node: NodeInPlace, _ event: NodeEvent, _ effects: [NodeEffect],
+        reading: Instant, at world: Instant
+    ) throws(Violation) {
+        let before = glances[id]
+        try look(at: node, id, effects)
+        try Self.weigh(
+            muted,
+            calm.stepped(id, node, event, effects, before: before, reading: reading, at: world))
+        if let now = glances[id], now.role == .leader, now.last != before?.last,
+            now.last.term == now.term, let entry = node.entry(at: now.last.index)
+        {
+            try Self.weigh(muted, clusterTime.made(id, entry, at: world))
+        }
+        let applied = node.place.pointee.state.applied.index
+        if applied != before?.applied {
+            for place in services.indices {
+                try Self.weigh(muted, services[place].stepped(id, node.place))
+            }
+            try Self.weigh(
+                muted,
+                stateAgreement.applied(id, upTo: applied, node.place.pointee.state.rollingDigest))
+            try Self.weigh(
+                muted, clusterTime.applied(id, node.place.pointee.state.stamp, at: world))
+            if let entry = node.entry(at: applied) {
+                try Self.weigh(muted, clusterTime.applied(id, entry))
+            }
+            if restored.isDue(applied) {
+                try Self.weigh(muted, restored.look(id, node.place.pointee.state))
+            }
+        }
+        try Self.weigh(
+            muted,
+            presence.stepped(
+                id, effects, timeout: node.place.pointee.configuration.limits.inactivityTimeout,
+                at: world))
+        for position in effects.indices {
+            switch effects[position] {
+            case .reply(let connection, let message):
+                try Self.weigh(muted, freshReads.answers(id, connection, message, from: applied))
+                try Self.weigh(
+                    muted,
+                    deletionAnswers.answers(id, connection, message) {
+                        node.place.pointee.state.room($0) != nil
+                    })
+                guard case .answered(let answer) = message else { continue }
+                for place in services.indices {
+                    try Self.weigh(muted, services[place].answers(id, answer, node.place))
+                }
+            case .deliver(let askers, let message) where message.isRoomList:
+                for asker in askers {
+                    try Self.weigh(muted, freshReads.answers(id, asker, message, from: applied))
+                }
+            case .deliver(_, .chat(.roomDeleted(let room, _))):
+                try Self.weigh(muted, deletionAnswers.deleted(id, room))
+            default: break
+            }
+        }
+        try Self.weigh(muted, told?.stepped(id, node.place, event, effects, at: world))
+        try Self.weigh(muted, unready.stepped(id, node.place, event, reading: reading))
+        try Self.weigh(muted, isolation.stepped(id, node.place, effects))
+        try Self.weigh(muted, failover.stepped(id, node.place, event, reading: reading))
+        if memory.isDue() { try Self.weigh(muted, memory.look(id, node.place)) }
+    }
+
+    /// A leader hands over, perhaps because an operator asked for it.
+    mutating func handsOver(_ node: borrowing Node) throws(Violation) {
+        guard let wish = node.followedWish else { return }
+        let term = node.raft.term
+        try Self.weigh(muted, calm.follows(wish, in: term))
+    }
+
+    /// A node crashed and lost its volatile state.
+    mutating func crashed(_ id: NodeID) {
+        glances[id] = nil
+        freshReads.crashed(id)
+        presence.crashed(id)
+        unready.crashed(id)
+        isolation.crashed(id)
+        failover.crashed(id)
+        deletionAnswers.crashed(id)
+        told?.crashed(id)
+    }
+
+    /// A node's directory went back to an older copy.
+    mutating func setBack(_ id: NodeID) { committedDurable.setBack(id) }
+
+    /// A node restarted from its disk, or started for the first time.
+    mutating func restarted(_ id: NodeID, _ node: NodeInPlace) throws(Violation) {
+        calm.starts(id)
+        failover.restarted(id)
+        try cameBack(id, node)
+        let applied = node.place.pointee.state.applied.index
+        told?.restarted(id, applied)
+        if applied > .zero {
+            try Self.weigh(
+                muted,
+                stateAgreement.applied(id, upTo: applied, node.place.pointee.state.rollingDigest))
+        }
+    }
+
+    /// Continues from nodes that were not observed before, all at the same moment; `HardState` is
+    /// what is on disk.
+    ///
+    /// What they hold, know as committed and claim as durable is the starting point, and must fit
+    /// together already. `clusterTime` is the most that any leader's clock may show.
+    package mutating func adopt(
+        _ nodes: [(NodeID, Node, HardState)], clusterTime passed: Interval
+    ) throws(Violation) {
+        clusterTime.adopt(passed)
+        told = nil
+        var base = SnapshotPoint.zero
+        for (id, node, hardState) in nodes {
+            let now = withUnsafePointer(to: node) { NodeInPlace(place: $0).glance }
+            if now.start.index > base.index { base = now.start }
+            committedDurable.adopt(id, now)
+            termAndVote.adopt(id, hardState, now)
+        }
+        committed = CommittedLog(after: base)
+        for (id, node, _) in nodes {
+            try withUnsafePointer(to: node) { (node) throws(Violation) in
+                try restarted(id, NodeInPlace(place: node))
+            }
+        }
+    }
+
+    // MARK: Clients and the end
+
+    /// A client recorded an observation.
+    public mutating func observed(
+        _ client: ClientID, _ observation: Observation, at now: Instant
+    ) throws(Violation) {
+        switch observation {
+        case .invoked, .returned, .abandoned:
+            for place in services.indices {
+                try Self.weigh(muted, services[place].observed(client, observation, at: now))
+            }
+        case .submitted, .refused, .acknowledged, .joined, .received, .detached:
+            try Self.weigh(muted, chat.observed(client, observation, at: now))
+        }
+    }
+
+    /// The run is over and the liveness phase passed. `nodes` are the core, which has converged.
+    mutating func finished(_ nodes: [Node]) throws(Violation) {
+        if let first = nodes.first { try finished(first.state, of: first.configuration.id) }
+        try Self.weigh(muted, stateAgreement.finished(nodes))
+        for node in nodes.prefix(1) {
+            if restored.isDue(LogIndex(node.state.applied.index.rawValue * 2)) {
+                try Self.weigh(muted, restored.look(node.configuration.id, node.state))
+            }
+            try Self.weigh(muted, restored.beginAnew(node.configuration.id, node.state))
+        }
+        for node in nodes.dropFirst() {
+            try Self.weigh(
+                muted, chat.compare(of: node.configuration.id, with: node.state.history(of:)))
+        }
+        try Self.weigh(muted, told?.finished(nodes))
+    }
+
+    /// All clients have their answers: compares them with the final state of a node.
+    public mutating func finished(_ state: ReplicatedState, of node: NodeID) throws(Violation) {
+        for place in services.indices {
+            try Self.weigh(muted, services[place].finished(state))
+        }
+        try Self.weigh(muted, chat.compare(of: node, with: state.history(of:)))
+    }
+
+    /// Compares the members of the rooms at the end with what the clients know.
+    mutating func parted(_ clients: [SimClient], _ nodes: [Node]) throws(Violation) {
+        try Self.weigh(muted, presence.finished(clients.flatMap(\.seats), nodes))
+    }
+
+    /// Throws if a client received an answer that does not fit its request.
+    public mutating func answered(_ clients: [SimClient]) throws(Violation) {
+        for (number, client) in clients.enumerated() {
+            answersExamined += client.answerCount
+            guard let surprise = client.surprise, !isMuted("answers") else { continue }
+            throw Violation("answers", "client \(number): \(surprise)")
+        }
+    }
+
+    // MARK: Consensus
+
+    /// Shows the checkers of consensus a replica after a step.
+    mutating func look(
+        at node: some Replica, _ id: NodeID, _ effects: [NodeEffect]
+    ) throws(Violation) {
+        let now = node.glance
+        for position in effects.indices {
+            switch effects[position] {
+            case .send(let receiver, .raft(let message)):
+                try Self.weigh(muted, termAndVote.sends(id, to: receiver, message, now))
+                committedDurable.sends(id, message, now)
+                try Self.weigh(muted, leaderAppendOnly.sends(id, to: receiver, message, now))
+            case .persist(let write, _):
+                try Self.weigh(muted, committedDurable.writes(id, write, committed))
+                try Self.weigh(muted, logMatching.writes(id, write.entries, node))
+            case .send(_, .hello), .send(_, .images), .send(_, .takeName), .send(_, .removed),
+                .saveSnapshot, .compactLog, .reply, .deliver,
+                .close, .note, .halt, .call, .abandonCall, .imageFile:
+                break
+            }
+        }
+        let before = glances[id]
+        guard before != now else { return }
+        glances[id] = now
+        try changed(id, from: before, to: now, node)
+    }
+
+    /// Shows the checkers of consensus a replica that has just started.
+    mutating func cameBack(_ id: NodeID, _ node: some Replica) throws(Violation) {
+        let now = node.glance
+        try Self.weigh(muted, termAndVote.restarted(id, now))
+        try Self.weigh(muted, committedDurable.restarted(id, now, node, committed))
+        try Self.weigh(muted, logMatching.restarted(id, now, node))
+        glances[id] = now
+        try changed(id, from: nil, to: now, node)
+    }
+
+    private mutating func changed(
+        _ id: NodeID, from before: Glance?, to now: Glance, _ node: some Replica
+    ) throws(Violation) {
+        if let before, before.isInRepair, !now.isInRepair {
+            try Self.weigh(muted, committedDurable.restarted(id, now, node, committed))
+        }
+        if let before {
+            try Self.weigh(muted, termAndVote.changed(id, from: before, to: now))
+            try Self.weigh(muted, leaderAppendOnly.changed(id, from: before, to: now, node))
+            try Self.weigh(muted, leaderCompleteness.commits(id, from: before, to: now, node))
+        }
+        if now.role == .leader, before?.role != .leader || before?.term != now.term {
+            try Self.weigh(muted, electionSafety.changed(id, to: now))
+            try Self.weigh(muted, termAndVote.elected(id, in: now.term, by: node.voters))
+            try Self.weigh(muted, leaderCompleteness.becameLeader(id, now, node, committed))
+        }
+        try Self.weigh(muted, committedDurable.changed(id, to: now, committed))
+        let known = committed.last
+        try Self.weigh(
+            muted, stateMachineSafety.changed(id, from: before, to: now, node, &committed))
+        if committed.last > known {
+            try Self.weigh(
+                muted,
+                committedDurable.commits(id, upTo: committed.last, by: node.voters, committed))
+        }
+    }
+}

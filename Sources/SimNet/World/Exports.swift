@@ -1,0 +1,4 @@
+@_exported import Protocols
+@_exported import SimClients
+@_exported import SimModels
+@_exported import SimServices

@@ -1,0 +1,215 @@
+/// The host's end of a conversation over HTTP. It may live longer than the client's.
+struct HTTPServerEnd: Sendable {
+    var conversation: Conversation
+    /// What the conversation wants done, first in, first out.
+    var outbox = Outbox<ConversationEffect>()
+    var isPerforming = false
+    /// When the conversation is ticked.
+    var tickFor = Instant.distantFuture
+    /// The host has heard that the client sends no more.
+    var hasEnded = false
+}
+
+// Clients that speak HTTP with their node, byte by byte.
+extension World {
+    // MARK: The client's end
+
+    /// Sends a request over HTTP.
+    mutating func sendHTTP(_ request: ClientRequest, _ client: Int) {
+        guard let codecs = codecs?.http, clientLinks[client].http?.isHalfClosed == false else {
+            return
+        }
+        if options.load.tokens {
+            let access = drawAccess(client, clientLinks[client].host)
+            clientLinks[client].http?.access = access
+        }
+        guard let (said, replies) = clientLinks[client].http?.send(request, codecs) else {
+            return fail("codec", "a client cannot say over HTTP: \(request)")
+        }
+        var bytes = said
+        let isImage = if case .images = request { true } else { false }
+        if !isImage, clientLinks[client].prng.chance(1, in: 4) {
+            bytes += clientLinks[client].http?.sendOthers(codecs) ?? []
+        }
+        for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
+            push(
+                .clientBytes, at: arrivalAtHost(client), host: clientLinks[client].host,
+                other: client, payload: segments.put(segment), epoch: clientLinks[client].epoch)
+        }
+        for reply in replies {
+            push(
+                .clientMessage, other: client, payload: self.replies.put(reply),
+                epoch: clientLinks[client].epoch)
+        }
+        if isImage { return }
+        // Some say all that they have to say, and only read.
+        if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
+            clientLinks[client].http?.isHalfClosed = true
+            push(
+                .clientGone, at: arrivalAtHost(client), host: clientLinks[client].host,
+                other: client, epoch: clientLinks[client].epoch)
+        }
+        // And some leave the answer unread for a while.
+        if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
+            clientLinks[client].reads = false
+            push(
+                .clientDrain, after: draw(client: client, .milliseconds(1), .seconds(3)),
+                other: client, epoch: clientLinks[client].epoch)
+        }
+    }
+
+    /// Bytes of the host reach the client.
+    mutating func receiveResponse(_ bytes: [UInt8], _ client: Int) {
+        guard clientLinks[client].reads else {
+            clientLinks[client].unread += bytes
+            clientLinks[client].waitingBytes += bytes.count
+            return reportWaiting(client)
+        }
+        guard let codecs = codecs?.http else { return }
+        do throws(HTTPClientEnd.Surprise) {
+            guard let answer = try clientLinks[client].http?.receive(bytes, codecs) else { return }
+            stepClient(client, .message(answer))
+        } catch {
+            fail("codec", "client \(client): \(error.text)")
+        }
+    }
+
+    /// The client reads again.
+    mutating func drainResponse(_ client: Int) {
+        clientLinks[client].reads = true
+        let bytes = clientLinks[client].unread
+        clientLinks[client].unread = []
+        clientLinks[client].waitingBytes = 0
+        reportWaiting(client)
+        if !bytes.isEmpty { receiveResponse(bytes, client) }
+    }
+
+    // MARK: The host's end
+
+    /// A client has connected to a host's HTTP port.
+    mutating func acceptHTTP(_ connection: ConnectionID, _ host: Int) {
+        var limits = EdgeLimits()
+        limits.http.streamsPatches = true
+        limits.maximumUnreadBytes = 200 << Int(connection.generation % 4)
+        hosts[host].http[connection] = HTTPServerEnd(
+            conversation: Conversation(kind: .http, limits: limits, at: Instant(nanoseconds: now)))
+        armHTTP(connection, host)
+    }
+
+    /// Takes what is due at the host's end of a conversation; false if there is none under this name.
+    mutating func handleHTTP(_ event: Scheduled, _ connection: ConnectionID, _ host: Int) -> Bool {
+        guard let end = hosts[host].http[connection] else { return false }
+        let client = Int(event.other)
+        let isCurrent = clientLinks[client].epoch == event.epoch
+        switch event.kind {
+        case .clientBytes:
+            stepHTTP(connection, host, .edge(.received(segments.take(event.payload))))
+        case .clientGone:
+            // What is sent to a client that is not there any more comes back as a reset.
+            hosts[host].http[connection]?.hasEnded = true
+            stepHTTP(connection, host, .edge(end.hasEnded ? .reset : .endOfStream))
+        case .backlog:
+            if isCurrent { clientLinks[client].reports = false }
+            let unread = isCurrent ? clientLinks[client].waitingBytes : 0
+            stepHTTP(connection, host, .unread(bytes: unread))
+        case .edgeTick where event.payload == hosts[host].life:
+            hosts[host].http[connection]?.tickFor = .distantFuture
+            if let due = end.conversation.standing.deadline, due.nanoseconds <= now {
+                stepHTTP(connection, host, .edge(.tick))
+            } else {
+                armHTTP(connection, host)
+            }
+        default: break
+        }
+        return true
+    }
+
+    /// Hands an event to a conversation and performs what it wants done.
+    mutating func stepHTTP(_ connection: ConnectionID, _ host: Int, _ event: ConversationEvent) {
+        guard let codecs = codecs?.http, var end = hosts[host].http[connection] else { return }
+        end.conversation.step(
+            event, at: Instant(nanoseconds: now),
+            by: HostCodec(codecs: codecs, wantsTokens: options.load.tokens), into: &end.outbox)
+        let isInner = end.isPerforming
+        end.isPerforming = true
+        hosts[host].http[connection] = end
+        // What the node answers at once waits for its turn.
+        guard !isInner else { return }
+        var place = 0
+        while verdict == nil, let effects = hosts[host].http[connection]?.outbox.effects,
+            place < effects.count
+        {
+            perform(effects[place], connection, host)
+            place += 1
+        }
+        guard var end = hosts[host].http[connection] else { return }
+        statistics.count(end.outbox.marks)
+        end.outbox.removeAll()
+        end.isPerforming = false
+        hosts[host].http[connection] = end.conversation.standing.isOver ? nil : end
+        let client = Int(connection.slot)
+        if end.conversation.standing.isOver, hosts[host].connected[client] == connection.generation
+        {
+            hosts[host].connected[client] = 0
+        }
+        if end.conversation.standing.awaitsReading {
+            push(
+                .backlog, after: draw(client: client, .microseconds(10), .milliseconds(1)),
+                host: host, other: client, epoch: connection.generation)
+        }
+        armHTTP(connection, host)
+    }
+
+    private mutating func armHTTP(_ connection: ConnectionID, _ host: Int) {
+        guard let end = hosts[host].http[connection], let due = end.conversation.standing.deadline,
+            due < end.tickFor
+        else { return }
+        hosts[host].http[connection]?.tickFor = due
+        push(
+            .edgeTick, at: max(now, due.nanoseconds), host: host, other: Int(connection.slot),
+            payload: hosts[host].life, epoch: connection.generation)
+    }
+
+    private mutating func perform(
+        _ effect: ConversationEffect, _ connection: ConnectionID, _ host: Int
+    ) {
+        let client = Int(connection.slot)
+        guard hosts[host].status == .up else { return }
+        switch effect {
+        case .connected: post(.toNode(.connected(connection)), host)
+        case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
+        case .ask(let request): post(.toNode(.request(connection, request)), host)
+        case .piece(let bytes):
+            let piece = ImageRequest.piece(bytes, hash: imageHash(of: bytes))
+            post(.toNode(.request(connection, .images(piece))), host)
+        // One upload in four with a checksum has the wrong one.
+        case .verify:
+            stepHTTP(connection, host, .verified(!clientLinks[client].prng.chance(1, in: 4)))
+        case .disconnected: post(.toNode(.disconnected(connection)), host)
+        case .edge(.write(let bytes)): sendHTTP(bytes, connection, host)
+        case .edge(.disconnect), .edge(.endOutput), .cut:
+            guard clientLinks[client].epoch == connection.generation else { return }
+            push(
+                .clientClosed, at: arrivalAtClient(client), other: client,
+                epoch: connection.generation)
+        // Its bytes may have been on their way for long.
+        case .edge(.refused(.requestTimeout)): break
+        case .backlog, .inquire, .edge:
+            fail("codec", "a well-behaved client is answered with \(effect)")
+        }
+    }
+
+    private mutating func sendHTTP(_ bytes: [UInt8], _ connection: ConnectionID, _ host: Int) {
+        let client = Int(connection.slot)
+        guard clientLinks[client].epoch == connection.generation else {
+            return push(
+                .clientGone, after: draw(client: client, .microseconds(100), .milliseconds(5)),
+                host: host, other: client, epoch: connection.generation)
+        }
+        for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
+            push(
+                .serverBytes, at: arrivalAtClient(client), other: client,
+                payload: segments.put(segment), epoch: connection.generation)
+        }
+    }
+}

@@ -1,0 +1,224 @@
+/// The simulated machine of one node: its process, clocks, disks and connections.
+package struct Host: Sendable {
+    /// Whether the node runs, and whether it can be started.
+    package enum Status: Equatable, Sendable {
+        /// The node runs; it may be paused.
+        case up
+        /// The node crashed or stopped; a restart may be scheduled.
+        case down
+        /// The node never starts again: its directory is damaged, or the cluster does not accept it.
+        case lost
+    }
+
+    /// The node's name; changes with the data directory.
+    package var id: NodeID
+    /// The host's clocks.
+    package var clock: HostClock
+    /// What is on the disk.
+    package var disk = Disk()
+    /// The present boot of the machine; a power loss begins the next one.
+    var machine = MachineBoot(0)
+    /// The identity of the data directory.
+    package var incarnation: Incarnation
+    /// How often the node was started with this directory.
+    package var boot = Boot(0)
+
+    package var status = Status.down
+    /// Counts starts and stops; events of an earlier life are dropped.
+    package var life: UInt32 = 0
+    /// Events that arrived while the node was paused or busy, oldest first.
+    var inbox: [Scheduled] = []
+    /// How many events at the start of `inbox` are handled.
+    var inboxDone = 0
+    /// The node handles no event before this time.
+    var busyUntil: Int64 = 0
+    /// How long each step takes, in nanoseconds; 0 unless a fault slows the node down.
+    var stepCost: Int64 = 0
+    /// The strike that set `stepCost`, by its number in the plan.
+    var slowedBy = 0
+    /// A `wake` is scheduled.
+    var wakes = false
+    /// A crash that waits for a certain step.
+    var ambush: Ambush?
+    /// When the node wants a tick.
+    package var deadline: Instant?
+    /// The deadline for which a tick is scheduled, on the host's clock.
+    var tickFor = Instant.distantFuture
+    /// Distinguishes the scheduled tick from outdated ones.
+    var tickEpoch: UInt32 = 0
+    /// The value of `tickEpoch` when the search for leftovers began.
+    var restingTicks: UInt32 = 0
+    /// The search found this node without leftovers.
+    var isTidy = false
+    /// The last reading of the monotonic clock, which never goes back.
+    package var lastNow = Instant.zero
+    /// The wall clock's time that the node received last.
+    var lastWall = WallTime(milliseconds: .min)
+    /// The effects of a step are being performed, and what they cause waits.
+    var isStepping = false
+    var caused: [NodeEvent] = []
+    /// The server's ends of connections over HTTP.
+    var http: [ConnectionID: HTTPServerEnd] = [:]
+    /// The letters between these and the node while a batch is late; else nil.
+    var mail: [Letter]?
+    /// The epoch of each client's open connection, 0 where there is none.
+    var connected: [UInt32]
+    /// Connections whose clients vanished without closing them. The node still considers them open.
+    var vanishedConnections: [ConnectionID] = []
+
+    /// The files of images.
+    var images = ImageFiles()
+    /// Writes of the log and of snapshots that are under way or wait.
+    package var storage = HostStorage()
+    /// How many times longer than usual writes take.
+    var diskFactor: Int64 = 1
+    /// The strike that set `diskFactor`, by its number in the plan.
+    var diskSlowedBy = 0
+    /// No write completes before this time.
+    var diskStalled: Int64 = 0
+    /// The fault that hits the next write of the log.
+    var nextWriteFault: Fault?
+
+    /// When the node goes down next, a bit in the last synced part of the log flips.
+    var tailRots = false
+    /// A fault damaged the data directory, so the node may refuse to start.
+    var isDamaged = false
+    /// Only the end of the log was damaged, and the node is fetching it from the other members.
+    var isTailRotten = false
+    /// The directory was once set back to an older copy.
+    var wasSetBack = false
+    /// The last backup of the directory.
+    var copy: DiskCopy?
+    /// The directory was emptied, and the cluster has not accepted the new one as a member yet.
+    var isWiped = false
+    /// The host belongs to the majority that must serve in the liveness phase.
+    var isCore = true
+    /// The node is configured with limits that are too low, such as `crampedBytes`.
+    var isCramped = false
+    /// The newest version that the node's program speaks.
+    package var version = NodeConfiguration.newestVersion
+    /// The node is not started again.
+    var staysDown = false
+    /// Clients cannot reach it before this time.
+    var unreachableUntil: Int64 = 0
+    /// How long the node stays down after the next crash; nil if only a strike starts it again.
+    var downtime: Interval?
+    /// The next start crashes during recovery.
+    var stumble: Stumble?
+
+    /// Random stream for the lateness of ticks.
+    var ticks: Prng
+    /// Random stream for the duration of writes.
+    var writes: Prng
+    /// Random stream for the details of faults. Each strike restarts it.
+    var fate: Prng
+}
+
+/// A copy of a data directory, with the node's term and vote at that time.
+struct DiskCopy: Sendable {
+    let disk: Disk
+    let term: Term
+    let vote: NodeID?
+
+    init(_ disk: Disk, _ raft: Raft) {
+        self.disk = disk
+        term = raft.term
+        vote = raft.vote
+    }
+}
+
+/// A crash during the recovery of a directory.
+struct Stumble: Sendable {
+    var loss: Loss
+    var downtime: Interval
+}
+
+/// A crash that waits for a step of a certain kind, because crashes do most harm around a few rare kinds.
+struct Ambush: Sendable {
+    var kind: StepKind
+    /// How many such steps to skip first.
+    var left: Int
+    /// The effects that the node still performs before it dies.
+    var last: LastEffects
+    /// What the disk loses.
+    var loss: Loss
+
+    /// True if a step with these effects is of this kind.
+    func matches(_ effects: [NodeEffect]) -> Bool {
+        guard kind != .any else { return true }
+        for effect in effects {
+            switch effect {
+            case .persist(let write, _):
+                switch kind {
+                case .hardState: if write.hardState != nil { return true }
+                case .entries: if !write.entries.isEmpty { return true }
+                case .snapshot: if write.startAfter != nil { return true }
+                case .any, .answer: break
+                }
+            case .saveSnapshot, .compactLog: if kind == .snapshot { return true }
+            case .reply, .deliver: if kind == .answer { return true }
+            case .send, .close, .note, .halt, .call, .abandonCall, .imageFile: break
+            }
+        }
+        return false
+    }
+}
+
+/// The writes of one node that are under way or wait.
+package struct HostStorage: Sendable {
+    /// Writes the log's bytes; nil while the node is down.
+    package var writer: LogWriter?
+    /// A batch was begun and accepts writes until `turnEnds`.
+    var isBatchOpen = false
+    /// When the turn of the event loop that began the batch ends.
+    var turnEnds: Int64 = 0
+    /// The file operations of the log write under way. They take effect when it completes.
+    var logSteps: [FileOperation] = []
+    /// The end of the log after these operations.
+    var logEnd: LogPosition?
+    /// The token of the newest write under way.
+    var logToken: UInt64 = 0
+    var isLogBusy = false
+    /// Writes that wait for the next batch.
+    var gathered: [LogWrite] = []
+    /// The token of the newest of them.
+    var gatheredToken: UInt64 = 0
+
+    /// The file operations of the side job under way.
+    var sideSteps: [FileOperation] = []
+    var isSideBusy = false
+    /// Jobs besides writing the log, in order. The first one is under way if `isSideBusy`.
+    var side: [SideJob] = []
+
+    /// True while a write is not synced.
+    var isWriting: Bool { !logSteps.isEmpty || !sideSteps.isEmpty || !gathered.isEmpty }
+
+    /// True while a snapshot is being written.
+    var isSavingSnapshot: Bool {
+        if case .save? = side.first { isSideBusy } else { false }
+    }
+
+    /// The directory was closed properly, so recovery notices damage to any byte of the log.
+    var isClosed = false
+
+    /// Makes one batch of the gathered writes, unless the node is down.
+    ///
+    /// Changes the writer in place: a copy of it would copy all of its data with each batch.
+    mutating func closeBatch() {
+        if case .none = writer { return }
+        isBatchOpen = false
+        logSteps = writer!.append(gathered)
+        logSteps += writer!.syncOperations
+        gathered.removeAll(keepingCapacity: true)
+        logToken = gatheredToken
+        logEnd = writer!.end
+    }
+}
+
+/// A job of the disk besides writing the log.
+enum SideJob: Sendable {
+    /// Save a snapshot, and report it with the token.
+    case save(Snapshot, token: UInt64)
+    /// Remove files that a snapshot has replaced.
+    case removal([FileOperation])
+}

@@ -1,0 +1,102 @@
+// The last phase of some runs: all clients leave, and the nodes must free everything that belonged to them.
+extension World {
+    /// The name in reports.
+    static let leftovers = "leftovers"
+
+    /// All clients leave.
+    mutating func beginLeaving() {
+        phase = .leaving
+        note { _ in "all clients leave" }
+        for client in clients.indices {
+            disconnect(client)
+            clientLinks[client].isMuted = true
+        }
+        // All sessions must expire first, also those of nodes that are gone.
+        let life = max(options.state.clientSessionLife, options.state.nodeSessionLife)
+        push(.checkConverged, after: life + .seconds(2))
+    }
+
+    /// Checks each node of the core until it was once without leftovers, or until `restingSpan` is over.
+    mutating func checkLeft() {
+        if restingSince == 0 {
+            restingSince = now
+            for host in hosts.indices { hosts[host].restingTicks = hosts[host].tickEpoch }
+        }
+        let isOver = now >= restingSince + World.restingSpan.nanoseconds
+        for host in hosts.indices where hosts[host].isCore && !hosts[host].isTidy {
+            let left = leftovers(host)
+            hosts[host].isTidy = left.isEmpty
+            guard isOver, let first = left.first else { continue }
+            return endLeaving("\(hosts[host].id) still has \(first.count) \(first.name)")
+        }
+        guard isOver else { return push(.checkConverged, after: .milliseconds(50)) }
+        for host in hosts.indices where hosts[host].isCore {
+            let ticks = Int(hosts[host].tickEpoch &- hosts[host].restingTicks)
+            guard ticks > World.mostTicks else { continue }
+            return endLeaving("\(hosts[host].id) is still woken, \(ticks) times in two seconds")
+        }
+        leftoversCompared += 1
+        endLeaving(nil)
+    }
+
+    private mutating func endLeaving(_ problem: String?) {
+        phase = .finished
+        if let problem, !isBeyondHelp { fail(World.leftovers, "all have left, and " + problem) }
+        if verdict == nil { verdict = .held }
+    }
+
+    /// How long the nodes are checked.
+    private static var restingSpan: Interval { .seconds(2) }
+    /// The most ticks in that time, for heartbeats, upkeep and the renewal of sessions.
+    private static let mostTicks = 200
+
+    /// Everything that a node still holds in memory or on disk although nothing needs it.
+    private func leftovers(_ host: Int) -> [(name: String, count: Int)] {
+        var left = nodes[host].holdings.filter { $0.count > 0 }.map { ("\($0.name)", $0.count) }
+        // Each renewal of a node's session forgets the outcome of the one before. A node outside
+        // the core may not receive that.
+        let state = nodes[host].state
+        let disturbed = hosts.filter { !$0.isCore }.compactMap { state.nodeSession(of: $0.id) }
+        for (id, session) in state.sessions.table
+        where session.outcomes.count > 2 && !disturbed.contains(id) {
+            left.append(("outcomes of a session", session.outcomes.count))
+        }
+        // An unfinished upload may still continue. And if a node is down or lost its disk, the
+        // others keep waiting for pieces that only it had.
+        let uploads = state.services.state(of: Images.self)
+        let rests = hosts[host].images.files.contains { uploads?[$0.key.text]?.isWhole == false }
+        if rests || hosts.contains(where: { !$0.isCore || !$0.images.lost.isEmpty }) {
+            left.removeAll { $0.0 == "copies" }
+        }
+        let connected = hosts[host].connected.count { $0 != 0 }
+        if connected > 0 { left.append(("connections of the world", connected)) }
+        return left + filesLeft(host)
+    }
+
+    /// Superfluous files. Expected are the identity, a snapshot and the log after it.
+    ///
+    /// Older snapshots may stay until the next one is saved, if a crash interrupted their removal.
+    private func filesLeft(_ host: Int) -> [(name: String, count: Int)] {
+        var temporary = 0
+        var snapshots = 0
+        var (logBytes, snapshotBytes) = (0, options.limits.snapshotLogBytes)
+        for name in hosts[host].disk.listing {
+            switch DataFile(name: name) {
+            case .temporary: temporary += 1
+            case .snapshot:
+                snapshots += 1
+                snapshotBytes = max(snapshotBytes, hosts[host].disk.read(name)?.count ?? 0)
+            case .log: logBytes += hosts[host].disk.read(name)?.count ?? 0
+            case .identity, .syncMark, .other: break
+            }
+        }
+        var left: [(name: String, count: Int)] = []
+        if temporary > 0 { left.append(("temporary files", temporary)) }
+        if snapshots > 3 { left.append(("snapshots", snapshots)) }
+        // The headers of batches may double the size of the applied entries, and a file of the log
+        // stays until a snapshot covers all of it.
+        let limit = 4 * snapshotBytes + 2 * options.segmentBytes + 256 << 10
+        if logBytes > limit { left.append(("bytes of log", logBytes)) }
+        return left
+    }
+}

@@ -1,0 +1,239 @@
+// The end of a run: the faults stop for a majority, which must then serve and converge.
+extension World {
+    /// The faults stop for the core and stay for the rest.
+    mutating func settle() {
+        phase = .settling
+        chooseCore()
+        rules.removeAll()
+        candidates = nil
+        note { "the faults stop for \($0.hosts.filter(\.isCore).map(\.id))" }
+        healPaths()
+        // A write that hangs on a stalled disk does not complete earlier.
+        let stalled = hosts.map(\.diskStalled).max() ?? 0
+        for host in hosts.indices where !hosts[host].isCore { afflict(host) }
+        for host in hosts.indices where hosts[host].isCore { relieve(host) }
+        for host in hosts.indices {
+            for connection in hosts[host].vanishedConnections {
+                push(
+                    .clientGone, host: host, other: Int(connection.slot),
+                    epoch: connection.generation)
+            }
+        }
+        for a in hosts.indices where hosts[a].isCore {
+            for b in hosts.indices where a != b && hosts[b].isCore {
+                network.update(a, b) {
+                    $0.isQuiet = true
+                    $0.clogged = 0
+                }
+            }
+        }
+        for host in hosts.indices where !hosts[host].isCore {
+            hosts[host].unreachableUntil = .max
+            for client in clients.indices where hosts[host].connected[client] != 0 {
+                dropClient(client, host, code: 0, within: .milliseconds(50))
+            }
+        }
+        beginRecovery(stalledUntil: stalled)
+        for client in clients.indices where verdict == nil && takesPart(client) {
+            stepClient(client, .quiesce)
+        }
+        push(.checkConverged, after: .milliseconds(100))
+    }
+
+    /// The core is what the plan says, without damaged hosts but with at least a majority.
+    ///
+    /// Until every node has the first membership on disk, the core is all undamaged hosts, because
+    /// the first start needs all members.
+    private mutating func chooseCore() {
+        let whole = hosts.indices.filter {
+            !hosts[$0].isDamaged && !hosts[$0].isWiped && hosts[$0].status != .lost
+        }
+        // After removals, fewer hosts may be left.
+        let majority = min(hosts.count / 2 + 1, whole.count)
+        // A log with a damaged end is soon repaired if all other members are there.
+        let healing = hosts.indices.filter {
+            hosts[$0].isTailRotten && hosts[$0].status == .up && nodes[$0].raft.isInRepair
+        }
+        if !healing.isEmpty, whole.count + healing.count == hosts.count {
+            for host in hosts.indices { hosts[host].isCore = true }
+            return
+        }
+        var core = Array(whole)
+        if isBootstrapped, let wanted = plan.ending.core {
+            core = whole.filter { wanted.contains($0) }
+            let others = whole.filter { !wanted.contains($0) }
+            core += others.prefix(max(0, majority - core.count))
+        }
+        // During a change of the members, a majority may need other voters.
+        if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) { core = whole }
+        for host in hosts.indices { hosts[host].isCore = core.contains(host) }
+    }
+
+    /// True if no majority is left, because members were removed while others were damaged.
+    var isBeyondHelp: Bool {
+        let core = hosts.indices.filter { hosts[$0].isCore }
+        return core.isEmpty
+            || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
+    }
+
+    private func isMajority(_ core: [Int], of voters: [NodeID]) -> Bool {
+        let present = core.count { voters.contains(hosts[$0].id) }
+        return present > voters.count / 2
+    }
+
+    private mutating func afflict(_ host: Int) {
+        let rest = plan.ending.rest(of: host)
+        note { "\($0.hosts[host].id) stays \(rest)" }
+        switch rest {
+        case .down:
+            crash(host, .nothing)
+            hosts[host].staysDown = true
+        case .cutOff, .heardOnly, .hearsOnly:
+            for peer in hosts.indices where peer != host {
+                if rest != .heardOnly { network.update(host, peer) { $0.isCut = true } }
+                if rest != .hearsOnly { network.update(peer, host) { $0.isCut = true } }
+            }
+        case .connected: break
+        }
+    }
+
+    private mutating func relieve(_ host: Int) {
+        hosts[host].unreachableUntil = 0
+        hosts[host].ambush = nil
+        hosts[host].stepCost = 0
+        hosts[host].diskFactor = 1
+        hosts[host].diskStalled = min(hosts[host].diskStalled, now)
+        hosts[host].nextWriteFault = nil
+        let waitsForOthers = nodes[host].raft.isInRepair && !hosts.allSatisfy(\.isCore)
+        let isOld = hosts[host].version < NodeConfiguration.newestVersion
+        if hosts[host].isCramped || waitsForOthers || isOld {
+            // The operator restarts the node with higher limits, with `--accept-loss`, or with the new program.
+            hosts[host].isCramped = false
+            crash(host, .nothing)
+        }
+        if hosts[host].busyUntil > now {
+            hosts[host].busyUntil = now
+            push(.wake, host: host)
+        }
+        if hosts[host].status == .down { push(.restart, host: host) }
+    }
+
+    /// Ends the run when the core has served and converged, or when its time is over.
+    mutating func checkConverged() {
+        if phase == .leaving { return checkLeft() }
+        guard phase == .settling else { return }
+        let core = now >= options.duration.nanoseconds ? convergedCore : nil
+        // A world of several clusters continues until all of them have converged.
+        if let core, abroad == nil { return finish(core) }
+        let start = max(options.duration - options.settling, .zero)
+        guard core == nil, now > (start + options.livenessBound).nanoseconds else {
+            return push(.checkConverged, after: .milliseconds(20))
+        }
+        phase = .finished
+        verdict = checkers.isMuted("liveness") || isBeyondHelp ? .held : .stuck(explainStuck())
+    }
+
+    /// The nodes of the core, if they have served all clients, applied the same entries and have no
+    /// pending commands; otherwise nil.
+    package var convergedCore: [Int]? {
+        let core = hosts.indices.filter { hosts[$0].isCore }
+        let isServed = clients.indices.allSatisfy {
+            !takesPart($0) || clients[$0].isSatisfied || isAheadOfCluster($0)
+        }
+        let isEven = core.allSatisfy {
+            hosts[$0].status == .up && nodes[$0].pendingCount == 0
+                && nodes[$0].state.applied == nodes[core[0]].state.applied
+                && nodes[$0].raft.commitIndex == nodes[core[0]].raft.commitIndex
+        }
+        return phase == .settling && isServed && isEven && missingImages(core).isEmpty
+            && overdueLeavers(core).isEmpty ? core : nil
+    }
+
+    /// Members that are to leave and could, but are still there.
+    private func overdueLeavers(_ core: [Int]) -> [String] {
+        guard !checkers.isMuted(Standings.name),
+            let leader = core.first(where: { nodes[$0].raft.role == .leader })
+        else { return [] }
+        switch nodes[leader].memberObstacle {
+        case .learner?, .majority?: return []
+        case .images?, nil:
+            return nodes[leader].leavers.map { "\($0) is to leave and is still there" }
+        }
+    }
+
+    /// Complete images that a node of the core lacks although it could fetch them.
+    private func missingImages(_ core: [Int]) -> [String] {
+        guard !checkers.isMuted(Uploads.name) else { return [] }
+        let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
+        let missing = members.map { nodes[$0].state.images.missing(at: hosts[$0].id) }
+        return zip(members, missing).flatMap { host, ids in
+            ids.filter { id in
+                // The only good copies may be on nodes that never return.
+                !missing.allSatisfy { $0.contains(id) } || !hosts.contains { $0.hasLost(id) }
+            }.map { "\(hosts[host].id) lacks image \($0)" }
+        }
+    }
+
+    /// True for a client whose service needs an update of members that never return.
+    private func isAheadOfCluster(_ client: Int) -> Bool {
+        guard !hosts.allSatisfy(\.isCore),
+            let host = hosts.indices.first(where: { hosts[$0].isCore })
+        else { return false }
+        let since =
+            switch clients[client] {
+            case .service(let user): user.neededVersion
+            case .images: Images.since
+            case .chat: UInt32(0)
+            }
+        return since > nodes[host].state.clusterVersion
+    }
+
+    /// Compares the states of the core and ends the run.
+    package mutating func finish(_ core: [Int]) {
+        phase = .finished
+        var digests: [UInt64] = []
+        for host in core {
+            var digest = Digest()
+            nodes[host].state.digest(into: &digest)
+            digests.append(digest.value)
+        }
+        digests.forEach { digest.combine($0) }
+        guard digests.allSatisfy({ $0 == digests[0] }) else {
+            fail("convergence", "\(core.map { hosts[$0].id }) applied the same entries and differ")
+            if verdict == nil { verdict = .held }
+            return
+        }
+        do throws(Violation) {
+            try checkImages(on: core)
+            try checkers.answered(clients)
+            try checkers.finished(core.map { nodes[$0] })
+            // Members from other clusters are judged by `federation`.
+            if abroad == nil { try checkers.parted(clients, core.map { nodes[$0] }) }
+            if options.leaves, abroad == nil { beginLeaving() } else { verdict = .held }
+        } catch {
+            fail(error)
+        }
+    }
+
+    /// The state of all nodes and waiting clients, which explains why a run is stuck.
+    private func explainStuck() -> String {
+        var lines: [String] = []
+        for host in hosts.indices {
+            let raft = nodes[host].raft
+            let leader = raft.leader.map(\.description) ?? "nobody"
+            lines.append(
+                "\(hosts[host].id)\(hosts[host].isCore ? "" : " (not core)") is"
+                    + " \(hosts[host].status) and \(raft.role) in term \(raft.term.rawValue) under"
+                    + " \(leader), log to \(raft.log.lastIndex.rawValue), durable to"
+                    + " \(raft.durableIndex.rawValue), commit \(raft.commitIndex.rawValue), applied"
+                    + " \(nodes[host].state.applied.index.rawValue)")
+        }
+        let core = hosts.indices.filter { hosts[$0].isCore }
+        lines += missingImages(core) + overdueLeavers(core)
+        let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
+        for client in waiting {
+            lines.append("client \(client) waits for \(clients[client].waitsFor)")
+        }
+        return lines.joined(separator: "; ")
+    }
+}

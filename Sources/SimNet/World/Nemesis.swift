@@ -1,0 +1,407 @@
+// The nemesis performs the plan's strikes, each at its time.
+extension World {
+    /// Schedules the plan's next strike.
+    package mutating func armStrike() {
+        guard strikesDone < plan.strikes.count else { return }
+        push(
+            .nemesis, at: max(now, plan.strikes[strikesDone].at.nanoseconds),
+            payload: UInt32(strikesDone), epoch: planEpoch)
+    }
+
+    /// The next strike is due; in the liveness phase it hits only what is outside the core.
+    mutating func onStrike(_ event: Scheduled) {
+        guard event.epoch == planEpoch, phase != .finished else { return }
+        let number = Int(event.payload)
+        strikesDone = number + 1
+        armStrike()
+        strike(plan.strikes[number], number)
+    }
+
+    private mutating func strike(_ strike: Strike, _ number: Int) {
+        if phase == .chaos, let lasting = strike.act.disturbance { disturb(lasting: lasting) }
+        switch strike.act {
+        case .crash(let victims, let loss, let downtime):
+            strikeAll(victims, loss, downtime, strike.salt)
+        case .backUp(let hosts): for host in hosts where mayStrike(host) { backUp(host) }
+        case .restore(let hosts, let downtime): restore(hosts, downtime)
+        case .reseed(let future): reseed(future)
+        case .restart, .ambush, .stumble, .pause, .slowNode, .drain, .slowDisk, .stallDisk,
+            .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe:
+            if let host = strike.act.hosts.first, mayStrike(host) {
+                self.strike(host, strike, number)
+            }
+        case .partition, .oneWay, .cut, .clog, .resetLink, .heal, .rule, .candidates, .transfer,
+            .resetClient, .unreachable, .order:
+            if phase == .chaos { strikeNetwork(strike, number) }
+        }
+    }
+
+    private func mayStrike(_ host: Int) -> Bool {
+        hosts.indices.contains(host) && (phase == .chaos || !hosts[host].isCore)
+    }
+
+    /// The details of the host's next faults come from this strike's random stream.
+    private mutating func salt(_ host: Int, _ salt: UInt32) {
+        hosts[host].fate = Stream.strike(salt).prng(streams)
+    }
+
+    // MARK: Network
+
+    private mutating func strikeNetwork(_ strike: Strike, _ number: Int) {
+        switch strike.act {
+        case .partition(_, let noticed, let lasting):
+            cut(strike, .partition, noticed, lasting, number)
+        case .oneWay(_, _, let noticed, let lasting):
+            cut(strike, .oneWayPartition, noticed, lasting, number)
+        case .cut(_, _, _, let noticed, let lasting):
+            cut(strike, .partialPartition, noticed, lasting, number)
+        case .clog(let from, let to, let lasting):
+            guard isPair(from, to) else { return }
+            statistics.count(.linkClogged)
+            note { _ in "\(strike.act)" }
+            let end = now + lasting.nanoseconds
+            network.update(from, to) { $0.clogged = end }
+        case .resetLink(let a, let b, let within):
+            guard isPair(a, b) else { return }
+            statistics.count(.linkReset)
+            note { _ in "\(strike.act)" }
+            closeLink(a, b, learned: within)
+        case .heal:
+            healPaths()
+            rules.removeAll()
+            candidates = nil
+        case .rule(let rule):
+            rules.append(ActiveRule(rule, number, at: now))
+        case .candidates(let only, let lasting):
+            candidates = only
+            candidatesUntil = lasting.map { now + $0.nanoseconds } ?? .max
+        case .resetClient(let client):
+            guard clients.indices.contains(client) else { return }
+            guard let host = hosts.indices.first(where: { hosts[$0].connected[client] != 0 })
+            else { return }
+            statistics.count(.clientReset)
+            dropClient(client, host, code: 0, within: .milliseconds(100))
+        case .unreachable(let host, let lasting):
+            guard hosts.indices.contains(host) else { return }
+            statistics.count(.clientUnreachable)
+            hosts[host].unreachableUntil = now + lasting.nanoseconds
+            for client in clients.indices where hosts[host].connected[client] != 0 {
+                dropClient(client, host, code: 0, within: .seconds(1))
+            }
+        case .order(let client, let order):
+            if client < options.load.scripted { stepClient(client, .order(order)) }
+        case .transfer(let target): transfer(target)
+        default: break
+        }
+    }
+
+    private func isPair(_ a: Int, _ b: Int) -> Bool {
+        a != b && hosts.indices.contains(a) && hosts.indices.contains(b)
+    }
+
+    private mutating func cut(
+        _ strike: Strike, _ fault: Fault, _ noticed: Bool, _ lasting: Interval?, _ number: Int
+    ) {
+        let paths = strike.act.paths(among: hosts.count)
+        guard hosts.count > 1 else { return }
+        statistics.count(fault)
+        note { _ in "\(strike.act)" }
+        for (from, to) in paths { network.update(from, to) { $0.cuts += 1 } }
+        if noticed { noticeCuts() }
+        if let lasting {
+            push(.heal, after: lasting, payload: UInt32(number), epoch: cutEpoch)
+        }
+    }
+
+    private mutating func noticeCuts() {
+        for a in hosts.indices {
+            for b in hosts.indices where a < b && !network.isWhole(a, b) {
+                closeLink(a, b, learned: .seconds(1))
+            }
+        }
+    }
+
+    // MARK: Hosts
+
+    private mutating func strikeAll(
+        _ victims: [Int], _ loss: Loss, _ downtime: Interval?, _ number: UInt32
+    ) {
+        let hit = victims.filter { mayStrike($0) && hosts[$0].status == .up }
+        guard !hit.isEmpty else { return }
+        statistics.count(victims.count > 1 ? .crashOfAll : .crash)
+        for host in hit {
+            salt(host, number &+ UInt32(host) &* 10_007)
+            hosts[host].downtime = downtime
+            crashAndRestart(host, loss)
+        }
+    }
+
+    private mutating func strike(_ host: Int, _ strike: Strike, _ number: Int) {
+        let isUp = hosts[host].status == .up
+        switch strike.act {
+        case .restart: start(host)
+        case .stumble(_, let loss, let downtime):
+            salt(host, strike.salt)
+            hosts[host].stumble = Stumble(loss: loss, downtime: downtime)
+        case .ambush(_, let kind, let after, let last, let loss, let downtime) where isUp:
+            salt(host, strike.salt)
+            hosts[host].downtime = downtime
+            hosts[host].ambush = Ambush(kind: kind, left: after, last: last, loss: loss)
+        case .pause(_, let lasting) where isUp:
+            statistics.count(.pause)
+            note { _ in "\(strike.act)" }
+            hosts[host].busyUntil = max(hosts[host].busyUntil, now + lasting.nanoseconds)
+        case .slowNode(_, let step, let lasting) where isUp:
+            statistics.count(.slowNode)
+            hosts[host].stepCost = step.nanoseconds
+            hosts[host].slowedBy = number
+            push(.heal, after: lasting, payload: UInt32(number), epoch: cutEpoch)
+        case .drain(_, let downtime) where isUp:
+            hosts[host].downtime = downtime
+            arrive(.drain, host)
+        case .slowDisk(_, let factor, let lasting):
+            statistics.count(.diskSlow)
+            hosts[host].diskFactor = Int64(factor)
+            hosts[host].diskSlowedBy = number
+            push(.heal, after: lasting, payload: UInt32(number), epoch: cutEpoch)
+        case .stallDisk(_, let lasting):
+            statistics.count(.diskStall)
+            hosts[host].diskStalled = now + lasting.nanoseconds
+            note { _ in "\(strike.act)" }
+        case .failSync(_, let downtime): failNextWrite(.syncFailed, strike, host, downtime)
+        case .fillDisk(_, let downtime):
+            failNextWrite(.diskFull, strike, host, downtime)
+            // The disk may still be full when the node restarts.
+            hosts[host].images.fullUntil = now + 2 * (downtime ?? .zero).nanoseconds
+        case .misdirect:
+            if mayDamage(host) { failNextWrite(.writeMisdirected, strike, host, nil) }
+        case .rot(_, let tail):
+            salt(host, strike.salt)
+            if tail { hosts[host].tailRots = true } else { rot(host) }
+        case .jump(_, let by): if phase == .chaos { jump(host, by) }
+        case .wipe(_, let downtime): wipe(host, downtime)
+        default: break
+        }
+    }
+
+    /// Asks every node that considers itself the leader to hand over, as an operator would.
+    private mutating func transfer(_ target: Int?) {
+        if let target, !hosts.indices.contains(target) { return }
+        for host in hosts.indices
+        where hosts[host].status == .up && nodes[host].raft.role == .leader {
+            arrive(.transfer, host, payload: target.map { UInt32($0) + 1 } ?? 0)
+        }
+    }
+
+    private mutating func failNextWrite(
+        _ fault: Fault, _ strike: Strike, _ host: Int, _ downtime: Interval?
+    ) {
+        salt(host, strike.salt)
+        if fault != .writeMisdirected { hosts[host].downtime = downtime }
+        hosts[host].nextWriteFault = fault
+    }
+
+    private mutating func rot(_ host: Int) {
+        guard mayDamage(host), let target = guardedFile(host, logOnly: false) else { return }
+        var fate = hosts[host].fate
+        if fate.chance(1, in: 2), hosts[host].images.rot(from: &fate) {
+            hosts[host].fate = fate
+            hosts[host].isDamaged = true
+            statistics.count(.bitRot)
+            return note { "\($0.hosts[host].id): a bit of an image rots" }
+        }
+        let isHarmed = hosts[host].disk.rot(target.name, below: target.limit, from: &fate)
+        hosts[host].fate = fate
+        guard isHarmed else { return }
+        hosts[host].isDamaged = true
+        statistics.count(.bitRot)
+        note { "\($0.hosts[host].id): a bit of \(target.name) rots" }
+    }
+
+    private mutating func jump(_ host: Int, _ by: Interval) {
+        statistics.count(.wallJump)
+        hosts[host].clock.wallOffset += by.nanoseconds
+        note { "\($0.hosts[host].id)'s wall clock jumps by \(by.milliseconds) ms" }
+        if hosts[host].status == .up { arrive(.wallClock, host) }
+    }
+
+    /// Empties the data directory and starts the node again.
+    private mutating func wipe(_ host: Int, _ downtime: Interval?) {
+        // An acknowledgement under way may still commit an entry. All that this disk holds must be
+        // committed already.
+        guard mayDamage(host), nodes[host].raft.durableIndex <= checkers.lastCommitted else {
+            return
+        }
+        statistics.count(.wiped)
+        empty(host, downtime: downtime)
+    }
+
+    /// Empties the data directory. With a `downtime` of nil, the node stays down.
+    mutating func empty(_ host: Int, downtime: Interval?) {
+        crash(host, .nothing)
+        note { "\($0.hosts[host].id)'s directory is emptied" }
+        hosts[host].isWiped = true
+        hosts[host].disk = Disk()
+        // The copy belongs to the old directory, which had another node id.
+        hosts[host].copy = nil
+        let lost = hosts[host].images
+        hosts[host].images = ImageFiles()
+        hosts[host].images.lost = lost.lost.union(lost.files.map(\.key.text))
+        hosts[host].incarnation = Incarnation(hosts[host].incarnation.rawValue &* 5 &+ 1)
+        if let downtime { push(.restart, after: downtime, host: host) }
+    }
+
+    /// Copies the data directory while no write is under way, so that the copy has everything that
+    /// the node promised.
+    private mutating func backUp(_ host: Int) {
+        guard hosts[host].status == .up, !hosts[host].storage.isWriting, !hosts[host].isDamaged
+        else { return }
+        var disk = hosts[host].disk
+        _ = disk.crash(.nothing, from: &hosts[host].fate)
+        hosts[host].copy = DiskCopy(disk, nodes[host].raft)
+    }
+
+    /// Replaces data directories by their older copies.
+    ///
+    /// One host can forget without harm. If several do, no protocol can keep its promises; then
+    /// only nodes that contradict each other count as a failure.
+    private mutating func restore(_ restored: [Int], _ downtime: Interval?) {
+        let hit = restored.filter { mayStrike($0) && hosts[$0].copy != nil }
+        guard !hit.isEmpty, hit.count > 1 || mayForget(hit[0]) else { return }
+        if hit.count > 1 { checkers.muteAll() }
+        for host in hit {
+            guard let copy = hosts[host].copy else { continue }
+            crash(host, .nothing)
+            statistics.count(.setBack)
+            note { "\($0.hosts[host].id)'s directory is as it was" }
+            // The identity file stays, because it counts the starts and must never go back.
+            let name = "identity"
+            let identity = hosts[host].disk.read(name) ?? []
+            hosts[host].disk = copy.disk
+            hosts[host].disk.perform(.truncate(name, length: 0))
+            hosts[host].disk.perform(.append(name, identity))
+            hosts[host].disk.perform(.sync(name))
+            hosts[host].copy = nil
+            hosts[host].wasSetBack = true
+            checkers.setBack(hosts[host].id)
+            if let downtime { push(.restart, after: downtime, host: host) }
+        }
+    }
+
+    /// True if the node's disk may go back to its copy: a majority of other nodes has its whole log
+    /// on disk, and it has not voted or changed its term since the copy.
+    private func mayForget(_ host: Int) -> Bool {
+        guard let copy = hosts[host].copy, hosts[host].status == .up, !hosts[host].isDamaged,
+            !hosts[host].isWiped
+        else { return false }
+        let raft = nodes[host].raft
+        let holders = hosts.indices.count { other in
+            other != host && !hosts[other].isDamaged && !hosts[other].isWiped
+                && hosts[other].status == .up
+                && nodes[other].raft.durableIndex >= raft.log.lastIndex
+                && nodes[other].raft.log.matches(raft.log.last)
+        }
+        return holders > hosts.count / 2 && copy.term == raft.term && copy.vote == raft.vote
+    }
+
+    // MARK: Healing
+
+    /// Ends a strike whose time is over.
+    mutating func heal(_ event: Scheduled) {
+        let number = Int(event.payload)
+        switch plan.strikes[number].act {
+        case .partition, .oneWay, .cut:
+            guard event.epoch == cutEpoch else { return }
+            for (from, to) in plan.strikes[number].act.paths(among: hosts.count) {
+                network.update(from, to) { $0.cuts -= 1 }
+            }
+        case .slowNode(let host, _, _):
+            if hosts[host].slowedBy == number { hosts[host].stepCost = 0 }
+        case .slowDisk(let host, _, _):
+            if hosts[host].diskSlowedBy == number { hosts[host].diskFactor = 1 }
+        default: break
+        }
+    }
+
+    /// Ends all cuts.
+    mutating func healPaths() {
+        cutEpoch &+= 1
+        for a in hosts.indices {
+            for b in hosts.indices where a != b { network.update(a, b) { $0.cuts = 0 } }
+        }
+    }
+
+    // MARK: Rules
+
+    /// What the plan's rules do with a message; nil if none applies.
+    mutating func rule(
+        on message: PeerMessage, _ from: Int, _ to: Int
+    ) -> MessageRule.Verb? {
+        if let candidates, now < candidatesUntil, !candidates.contains(from),
+            MessageKind.preVoteRequest.matches(message)
+                || MessageKind.voteRequest.matches(message)
+        {
+            return .drop
+        }
+        for position in rules.indices where rules[position].applies(message, from, to, now) {
+            let number = rules[position].number
+            while ruled.count <= number { ruled.append(0) }
+            ruled[number] += 1
+            guard rules[position].skips == 0 else {
+                rules[position].skips -= 1
+                continue
+            }
+            rules[position].left -= 1
+            return rules[position].rule.verb
+        }
+        return nil
+    }
+}
+
+/// A rule in force.
+struct ActiveRule: Sendable {
+    let rule: MessageRule
+    /// The strike that made it.
+    let number: Int
+    let until: Int64
+    /// How many messages pass before it begins.
+    var skips: Int
+    /// How many more messages it applies to.
+    var left: Int
+
+    init(_ rule: MessageRule, _ number: Int, at now: Int64) {
+        self.rule = rule
+        self.number = number
+        until = rule.lasting.map { now + $0.nanoseconds } ?? .max
+        skips = rule.skip
+        left = rule.count ?? .max
+    }
+
+    func applies(_ message: PeerMessage, _ from: Int, _ to: Int, _ now: Int64) -> Bool {
+        left > 0 && now < until && (rule.from ?? from) == from && (rule.to ?? to) == to
+            && rule.kind.matches(message)
+    }
+}
+
+extension Act {
+    /// The directions between hosts that this act cuts.
+    func paths(among count: Int) -> [(from: Int, to: Int)] {
+        var paths: [(from: Int, to: Int)] = []
+        func add(_ from: Int, _ to: Int) {
+            if from != to, from < count, to < count { paths.append((from, to)) }
+        }
+        switch self {
+        case .partition(let side, _, _):
+            for a in 0..<count {
+                for b in 0..<count where side.contains(a) != side.contains(b) { add(a, b) }
+            }
+        case .oneWay(let host, let incoming, _, _):
+            for peer in 0..<count { incoming ? add(peer, host) : add(host, peer) }
+        case .cut(let a, let b, let bothWays, _, _):
+            add(a, b)
+            if bothWays { add(b, a) }
+        default: break
+        }
+        return paths
+    }
+}

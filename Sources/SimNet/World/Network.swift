@@ -1,0 +1,209 @@
+/// The links between the hosts: which are open, how messages travel on them, what cuts them.
+///
+/// Knows nothing of nodes; the world asks it when a message arrives, if at all.
+struct Network: Sendable {
+    /// One direction between two hosts.
+    struct Path: Sendable {
+        /// How many faults cut it; nothing gets through while there are any.
+        var cuts = 0
+        /// Nothing gets through.
+        var isCut: Bool {
+            get { cuts > 0 }
+            set { cuts = newValue ? max(cuts, 1) : 0 }
+        }
+        /// Messages sent before this time arrive only after it.
+        var clogged: Int64 = 0
+        /// No message arrives before this time, so that messages keep their order.
+        var floor: Int64 = 0
+        /// When the present link was opened. Not even a reordered message arrives earlier.
+        var opened: Int64 = 0
+        /// Random faults are off.
+        var isQuiet = false
+        /// Bytes on their way into the stream, in byte mode.
+        var outgoing: [UInt8] = []
+        /// Bytes that arrived and are no whole frame yet, in byte mode.
+        var incoming: [UInt8] = []
+        /// An event that sends `outgoing` is scheduled.
+        var flushes = false
+        /// `outgoing` contains a message that is sent only once per link (`isSaidOnce`).
+        var saysOnce = false
+        /// The epoch of the link that the sending host considers open; 0 if none.
+        var known: UInt32 = 0
+        /// The epoch of a closed link whose last messages may still arrive; 0 if none.
+        var lingers: UInt32 = 0
+    }
+
+    /// Both directions between two hosts.
+    struct Link: Sendable {
+        var isUp = false
+        /// Counts openings and closings. Messages of an earlier epoch are lost.
+        var epoch: UInt32 = 0
+        /// An attempt to open it is scheduled.
+        var tries = false
+    }
+
+    /// The longest delay of an echo, which is a duplicate that arrives long after the original.
+    static let oldestEcho = Interval.seconds(10)
+
+    /// What becomes of a message.
+    enum Fate {
+        case lost
+        case arrives(Int64)
+        case arrivesTwice(Int64, Int64)
+    }
+
+    private(set) var paths: [Path]
+    var links: [Link]
+    let count: Int
+    private let options: Options
+    private let base: Int64
+    private let spread: UInt64
+
+    /// Makes a network of closed links between `options.nodes` hosts.
+    init(_ options: Options) {
+        count = options.nodes
+        self.options = options
+        base = max(1, options.latency.nanoseconds)
+        spread = UInt64(max(1, options.jitter.nanoseconds))
+        paths = Array(repeating: Path(), count: count * count)
+        links = Array(repeating: Link(), count: count * count)
+    }
+
+    /// The index of a direction in `paths`.
+    @inline(__always)
+    func path(_ from: Int, _ to: Int) -> Int { from * count + to }
+
+    /// The index of a pair in `links`, the same both ways.
+    @inline(__always)
+    func link(_ a: Int, _ b: Int) -> Int { min(a, b) * count + max(a, b) }
+
+    /// The link of a pair.
+    @inline(__always)
+    func between(_ a: Int, _ b: Int) -> Link { links[link(a, b)] }
+
+    /// Changes a direction in place.
+    mutating func update<Result>(
+        _ from: Int, _ to: Int, _ body: (inout Path) -> Result
+    ) -> Result {
+        body(&paths[path(from, to)])
+    }
+
+    /// True if messages get through in both directions.
+    func isWhole(_ a: Int, _ b: Int) -> Bool {
+        !paths[path(a, b)].isCut && !paths[path(b, a)].isCut
+    }
+
+    /// Opens a link. Each end learns of it at its own time and receives nothing before.
+    mutating func open(_ a: Int, _ b: Int, learnsA: Int64, learnsB: Int64) {
+        links[link(a, b)].isUp = true
+        links[link(a, b)].epoch &+= 1
+        reset(path(a, b), floor: learnsB)
+        reset(path(b, a), floor: learnsA)
+    }
+
+    /// Closes a link. Messages under way are lost, unless the path lingers.
+    mutating func close(_ a: Int, _ b: Int) {
+        links[link(a, b)].isUp = false
+        links[link(a, b)].epoch &+= 1
+    }
+
+    /// True if a host still receives what the other end sent in this epoch of their link: it knows
+    /// of the link, and the link is open or its last messages are in the host's kernel.
+    func hears(_ host: Int, _ other: Int, _ epoch: UInt32) -> Bool {
+        guard paths[path(host, other)].known == epoch else { return false }
+        return between(host, other).epoch == epoch || paths[path(other, host)].lingers == epoch
+    }
+
+    /// True if a host can send to another one: their link is open, and the host knows it.
+    func speaks(_ host: Int, _ other: Int) -> Bool {
+        let link = between(host, other)
+        return link.isUp && paths[path(host, other)].known == link.epoch
+    }
+
+    /// A process is gone: forgets its links and the messages that waited for it.
+    mutating func forget(_ host: Int) {
+        for other in 0..<count where other != host {
+            paths[path(host, other)].known = 0
+            paths[path(other, host)].lingers = 0
+        }
+    }
+
+    private mutating func reset(_ path: Int, floor: Int64) {
+        paths[path].floor = floor
+        paths[path].opened = floor
+        paths[path].outgoing = []
+        paths[path].incoming = []
+        paths[path].flushes = false
+        paths[path].saysOnce = false
+    }
+
+    /// Decides when a message sent now arrives, and counts the faults that hit it.
+    ///
+    /// Rare kinds of messages are delayed, duplicated and reordered more often. There are thousands
+    /// of appends for each vote, so with equal chances a fault would hardly ever hit a vote.
+    mutating func send(
+        _ from: Int, _ to: Int, isRare: Bool = false, at now: Int64, from prng: inout Prng,
+        counts: inout Statistics
+    ) -> Fate {
+        let number = path(from, to)
+        if paths[number].isCut { return .lost }
+        let bits = prng.next()
+        var arrival = now + base + Int64(((bits >> 48) &* spread) >> 16)
+        var again: Int64?
+        var overtakes = false
+        if !paths[number].isQuiet {
+            if bits & 0xFFFF < options.lossChance {
+                counts.count(.messageLost)
+                return .lost
+            }
+            if bits >> 16 & 0xFFFF < weigh(options.duplicateChance, isRare) {
+                counts.count(.messageDuplicated)
+                again = arrival + Int64(prng.below(spread * 8 + 1_000_000))
+            }
+            if bits >> 32 & 0xFFFF < weigh(options.lateChance, isRare) {
+                counts.count(.messageLate)
+                arrival += Int64(prng.below(UInt64(options.lateness.nanoseconds)))
+            }
+            if options.echoChance > 0, prng.next() & 0xFFFF < weigh(options.echoChance, isRare) {
+                counts.count(.messageEchoed)
+                // From milliseconds to seconds, so that the echo may meet another leader, term or snapshot.
+                let age = Network.oldestEcho / (1 << Int64(prng.below(11)))
+                again = arrival + prng.interval(from: age / 2, to: age).nanoseconds
+            }
+            overtakes =
+                options.reorderChance > 0
+                && prng.next() & 0xFFFF < weigh(options.reorderChance, isRare)
+        }
+        arrival = max(arrival, paths[number].clogged)
+        if overtakes, arrival < paths[number].floor {
+            counts.count(.messageReordered)
+            arrival = max(arrival, paths[number].opened)
+        } else {
+            arrival = max(arrival, paths[number].floor)
+            paths[number].floor = arrival
+        }
+        if let again { return .arrivesTwice(arrival, max(again, paths[number].opened)) }
+        return .arrives(arrival)
+    }
+
+    @inline(__always)
+    private func weigh(_ chance: UInt64, _ isRare: Bool) -> UInt64 {
+        isRare ? max(chance, min(chance * 16, 1 << 14)) : chance
+    }
+
+    /// Decides when bytes sent now arrive, in order, in byte mode; nil when they are lost.
+    mutating func carry(
+        _ from: Int, _ to: Int, at now: Int64, from prng: inout Prng, counts: inout Statistics
+    ) -> Int64? {
+        let number = path(from, to)
+        if paths[number].isCut { return nil }
+        var arrival = now + base + Int64(prng.below(spread))
+        if !paths[number].isQuiet, prng.next() & 0xFFFF < options.lateChance {
+            counts.count(.messageLate)
+            arrival += Int64(prng.below(UInt64(options.lateness.nanoseconds)))
+        }
+        arrival = max(arrival, paths[number].clogged, paths[number].floor)
+        paths[number].floor = arrival
+        return arrival
+    }
+}

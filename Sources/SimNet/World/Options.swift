@@ -1,0 +1,494 @@
+/// A named set of faults and workloads, from which the options of a run are drawn.
+public enum Mix: String, CaseIterable, Sendable {
+    /// Every fault may be on; each seed draws its own.
+    case swarm
+    /// No faults at all.
+    case calm
+    /// Faults of the network alone.
+    case network
+    /// Faults of the disks, with the crashes that expose them.
+    case disk
+    /// Crashes, pauses and restarts alone.
+    case crash
+    /// As swarm, always through the real codecs.
+    case bytes
+    /// Disks are lost, and members removed, replaced and chosen to lead, while nodes crash and are cut off.
+    case members
+    /// Three nodes and 200 clients that only chat; nodes crash, are paused and are cut off.
+    case hour
+    /// Few requests, and half an hour of virtual time for each minute, so that leases, sessions and
+    /// delays expire.
+    case rare
+    /// Several clusters that are federated, each with faults of its own and cuts between them.
+    case clusters
+}
+
+/// The clients of a run. The seed draws most of them; scripted ones only follow the orders of a plan.
+public struct Load: Equatable, Sendable {
+    /// How many clients are scripted; they have the lowest numbers.
+    public var scripted = 0
+    /// The drawn clients that take part, counted from 0 among the drawn; nil for all.
+    public var only: [Int]?
+    /// The most acts of each drawn client before the faults stop.
+    public var operations = Int.max
+    /// How many clients only chat, each in one room of twenty; 0 draws clients of all kinds.
+    public var crowd = 0
+    /// The beginning of the rooms' names.
+    public var rooms = "room"
+    /// How many rooms there are besides the few that are drawn.
+    var moreRooms = 0
+    /// Pairs of clients share a user name.
+    var sharesUsers = false
+    /// All clients use the same sequence of message ids.
+    public var sharesMessageIDs = false
+
+    /// Some clients vanish without closing their connection, as a phone does when it changes
+    /// networks. The node notices seconds later, when the client may already be back.
+    var vanishes = false
+    /// The factor by which clients are slower than usual and ask for longer leases, delays and waits.
+    var stretch: Int64 = 1
+    /// Some clients use services over HTTP, and images are uploaded over it. Only with `bytes`.
+    public var speaksHTTP = false
+    /// The nodes want tokens, and all clients have one.
+    public var tokens = false
+    /// One caller fills the state, and another needs little. Only with `tokens`.
+    public var hasGreedyCaller = false
+    /// Half of the clients of services change the members, as operators do.
+    public var changesMembers = false
+}
+
+/// What one seed drew: the size of the cluster, its times and limits, which faults and how often.
+///
+/// Chances are out of 65,536. An interval of zero between faults means that the fault is off.
+public struct Options: Equatable, Sendable {
+    /// What the options were drawn from.
+    public var mix: Mix
+    /// Virtual time of the whole run. The liveness phase may exceed it.
+    public var duration = Interval.seconds(60)
+    /// How long before the duration's end the faults stop.
+    public var settling = Interval.seconds(10)
+    /// How long the core may take to serve and converge once the faults have stopped.
+    package var livenessBound = Interval.seconds(60)
+
+    /// How many nodes there are.
+    public var nodes = 3
+    /// Consensus: times and limits, equal on all nodes.
+    public var raft = RaftConfiguration()
+    /// What shapes the replicated state, equal on all nodes.
+    public var state = StateLimits()
+    /// What bounds a node's own work, equal on all nodes.
+    public var limits = NodeLimits()
+    /// A limit for the state in bytes that one node has by mistake and that is too low; 0 if no node has it.
+    public var crampedBytes = 0
+    /// How many rooms that node allows; 0 for any number.
+    public var crampedRooms = 0
+    /// How many members of a room that node allows; 0 for any number.
+    public var crampedMembers = 0
+    /// How many messages per room every second node keeps; 0 if all nodes have the same limits.
+    public var shortHistory = 0
+    /// How long these nodes keep a message; zero for ever.
+    public var shortHistoryAge = Interval.zero
+    /// The nodes begin with an older program, the same on all, and are updated one by one.
+    public var upgrades = false
+    /// Peers and clients speak through the real codecs.
+    public var bytes = false
+    /// The size of a log file in bytes at which the next one begins.
+    public var segmentBytes = 1 << 20
+    /// At the end all clients leave, and the nodes must free everything that belonged to them.
+    public var leaves = false
+    /// The clients and what they do.
+    public var load = Load()
+    /// Faults and checkers that are left out.
+    public var ablation = Ablation()
+
+    /// The shortest time that a message takes from one node to another.
+    public var latency = Interval.microseconds(200)
+    /// The most by which an ordinary message exceeds `latency`.
+    public var jitter = Interval.microseconds(400)
+    /// The most by which a late message is delayed.
+    public var lateness = Interval.seconds(1)
+    /// The chance that a message is lost.
+    public var lossChance: UInt64 = 0
+    /// The chance that a message comes twice.
+    public var duplicateChance: UInt64 = 0
+    /// The chance that a message overtakes those before it.
+    public var reorderChance: UInt64 = 0
+    /// The chance that a message is very late.
+    var lateChance: UInt64 = 0
+    /// The chance that a duplicate arrives up to ten seconds later.
+    var echoChance: UInt64 = 0
+
+    /// The chance, for each message, that a leader also receives one that no correct member would send.
+    public var forgeChance: UInt64 = 0
+    /// The chance that a client sends junk in place of a request or a handshake. Only with `bytes`.
+    var garbageChance: UInt64 = 0
+    /// The silence after which a client is pinged. Only with `bytes`.
+    var pingInterval = EdgeLimits().pingInterval
+
+    /// The shortest time of a write with its sync.
+    public var diskLatency = Interval.microseconds(300)
+    /// The most by which an ordinary write exceeds `diskLatency`.
+    var diskJitter = Interval.milliseconds(2)
+    /// The longest stall of a disk.
+    public var diskStall = Interval.seconds(4)
+
+    /// How many times slower the disk for images is on the first node.
+    var imageDiskFactor: Int64 = 1
+
+    /// The most by which a clock runs fast or slow, in parts per million.
+    public var clockDrift: Int64 = 0
+    /// The most by which a tick comes late.
+    public var tickLateness = Interval.microseconds(500)
+    /// The longest pause of a process.
+    public var pause = Interval.seconds(3)
+    /// The longest time that a crashed node stays down.
+    package var downtime = Interval.seconds(5)
+    /// The longest time that a cut or a clog lasts.
+    public var cut = Interval.seconds(6)
+
+    /// The mean time between two faults of a kind, by the fault's number; zero when it is off.
+    package var meanIntervals = [Interval](repeating: .zero, count: Fault.allCases.count)
+
+    /// The mean time between two faults of this kind; zero when it is off.
+    public subscript(fault: Fault) -> Interval {
+        get { meanIntervals[Int(fault.rawValue)] }
+        set { meanIntervals[Int(fault.rawValue)] = newValue }
+    }
+
+    /// Makes options without faults; `draw` makes those of a seed.
+    public init(mix: Mix = .calm) { self.mix = mix }
+
+    /// Draws the options of a seed.
+    public static func draw(mix: Mix, seed: UInt64, duration: Interval) -> Options {
+        var prng = Stream.options.prng(seed)
+        var options = draw(mix: mix, from: &prng)
+        options.duration = duration * options.load.stretch
+        if mix == .hour { return options }
+        var presence = Stream.presence.prng(seed)
+        options.drawPresence(from: &presence)
+        options.drawHistories(from: &presence)
+        var narrow = Stream.narrow.prng(seed)
+        options.drawNarrow(from: &narrow)
+        options.drawEchoes(from: &narrow)
+        options.leaves = presence.chance(1, in: 6)
+        options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
+        var access = Stream.access.prng(seed)
+        options.load.tokens = mix != .clusters && access.chance(1, in: 6)
+        options.drawGreedyCaller(from: &access)
+        return options
+    }
+
+    /// Draws options.
+    public static func draw(mix: Mix, from prng: inout Prng) -> Options {
+        var options = Options(mix: mix)
+        if mix == .hour {
+            options.drawHour(from: &prng)
+            return options
+        }
+        options.nodes = prng.chance(1, in: 10) ? 1 : prng.chance(1, in: 6) ? 5 : 3
+        options.bytes = mix == .bytes || prng.chance(1, in: 8)
+        options.drawTimes(from: &prng)
+        options.drawLimits(from: &prng)
+        if mix != .calm {
+            if prng.chance(1, in: 10) { options.crampedBytes = 1 << prng.int(in: 10..<15) }
+            options.upgrades = prng.chance(1, in: 5)
+            if options.upgrades {
+                options.limits.upgradeDelay = .milliseconds(Int64(prng.int(in: 0..<4_000)))
+            }
+        }
+        switch mix {
+        case .calm, .hour: break
+        case .rare: options.drawRare(from: &prng)
+        case .clusters: options.drawOneOfClusters(from: &prng)
+        case .members:
+            options.nodes = max(3, options.nodes)
+            options.load.changesMembers = true
+            options.drawNetworkFaults(from: &prng)
+            options.drawCrashes(from: &prng, always: false)
+            options[.wiped] = .seconds(Int64(prng.int(in: 5..<20)))
+            if prng.chance(1, in: 3) { options.imageDiskFactor = 1 << Int64(prng.int(in: 4..<12)) }
+        case .network: options.drawNetworkFaults(from: &prng)
+        case .disk:
+            options.drawDiskFaults(from: &prng)
+            options.drawCrashes(from: &prng, always: true)
+        case .crash: options.drawCrashes(from: &prng, always: true)
+        case .swarm, .bytes:
+            if prng.chance(3, in: 4) { options.drawNetworkFaults(from: &prng) }
+            if prng.chance(3, in: 4) { options.drawCrashes(from: &prng, always: false) }
+            if prng.chance(1, in: 2) { options.drawDiskFaults(from: &prng) }
+            if prng.chance(1, in: 2) { options.drawClockFaults(from: &prng) }
+            if prng.chance(1, in: 8) { options[.wiped] = .seconds(40) }
+            options.draw(.transfer, chance: 1, in: 3, from: &prng)
+        }
+        if options.bytes { options.drawWire(from: &prng) }
+        if mix == .swarm || mix == .bytes, prng.chance(1, in: 10) {
+            options.forgeChance = 1 << UInt64(prng.int(in: 0..<9))
+        }
+        if mix == .swarm || mix == .disk || mix == .bytes, prng.chance(1, in: 6) {
+            options[.setBack] = .seconds(4)
+        }
+        options.load.speaksHTTP = options.bytes && prng.chance(2, in: 3)
+        return options
+    }
+
+    /// Many clients and frequent crashes, pauses and partitions; everything else is as usual.
+    private mutating func drawHour(from prng: inout Prng) {
+        nodes = 3
+        load.crowd = 200
+        drawTimes(from: &prng)
+        downtime = .seconds(4)
+        pause = .seconds(5)
+        cut = .seconds(8)
+        for fault in [Fault.crash, .crashMidStep, .pause, .partition] {
+            self[fault] = .milliseconds(Int64(prng.int(in: 6_000..<12_000)))
+        }
+        self[.crashOfAll] = .seconds(25)
+    }
+
+    /// Half an hour of virtual time for each minute. Heartbeats are slow and requests rare, so it
+    /// costs hardly more than a busy minute.
+    private mutating func drawRare(from prng: inout Prng) {
+        load.stretch = 30
+        settling = .seconds(120)
+        livenessBound = .seconds(1_800)
+        bytes = false
+        raft.heartbeat = .milliseconds(Int64(prng.int(in: 800..<2_000)))
+        raft.electionLower = raft.heartbeat * 4
+        raft.electionUpper = raft.heartbeat * 8
+        raft.readLease = raft.heartbeat
+        state.nodeSessionLife = .seconds(Int64(prng.int(in: 60..<240)))
+        state.clientSessionLife = .seconds(Int64(prng.int(in: 30..<1_800)))
+        // With more rooms, upkeep that goes through all of them takes several rounds.
+        if prng.chance(1, in: 2) { load.moreRooms = prng.int(in: 4..<12) }
+        if prng.chance(1, in: 2) {
+            shortHistory = 1 << prng.int(in: 4..<8)
+            shortHistoryAge = .seconds(Int64(prng.int(in: 60..<600)))
+        }
+        downtime = .seconds(Int64(prng.int(in: 1..<600)))
+        pause = .seconds(Int64(prng.int(in: 1..<60)))
+        cut = .seconds(Int64(prng.int(in: 1..<300)))
+        for fault in [
+            Fault.crash, .crashOfAll, .pause, .partition, .drain, .clientReset, .transfer,
+        ]
+        where prng.chance(1, in: 2) {
+            self[fault] = .seconds(Int64(prng.int(in: 120..<1_800)))
+        }
+    }
+
+    /// The faults within one cluster of several; a third of the clusters has a single node.
+    private mutating func drawOneOfClusters(from prng: inout Prng) {
+        nodes = prng.chance(1, in: 3) ? 1 : 3
+        bytes = false
+        upgrades = false
+        crampedBytes = 0
+        if prng.chance(1, in: 2) { drawNetworkFaults(from: &prng) }
+        if prng.chance(1, in: 2) { drawCrashes(from: &prng, always: false) }
+        if prng.chance(1, in: 4) { drawDiskFaults(from: &prng) }
+        if prng.chance(1, in: 4) { drawClockFaults(from: &prng) }
+        draw(.transfer, chance: 1, in: 3, from: &prng)
+    }
+
+    private mutating func drawWire(from prng: inout Prng) {
+        if prng.chance(1, in: 2) {
+            pingInterval = .milliseconds(Int64(prng.int(in: 1_000..<8_000)))
+        }
+        if mix != .calm, prng.chance(1, in: 2) { garbageChance = 1 << UInt64(prng.int(in: 7..<13)) }
+    }
+
+    private mutating func drawTimes(from prng: inout Prng) {
+        let pace = Int64(prng.int(in: 60..<160))
+        raft.heartbeat = .milliseconds(pace)
+        raft.electionLower = .milliseconds(pace * Int64(prng.int(in: 3..<6)))
+        raft.electionUpper =
+            raft.electionLower + .milliseconds(pace * Int64(prng.int(in: 3..<6)))
+        raft.readLease = raft.electionLower / 2
+        raft.diskStall = .milliseconds(Int64(prng.int(in: 600..<2_500)))
+        latency = .microseconds(Int64(prng.int(in: 20..<1_000)))
+        jitter = .microseconds(Int64(1 << prng.int(in: 4..<15)))
+        diskLatency = .microseconds(Int64(prng.int(in: 20..<2_000)))
+        diskJitter = .microseconds(Int64(1 << prng.int(in: 4..<14)))
+        tickLateness = .microseconds(Int64(1 << prng.int(in: 0..<13)))
+    }
+
+    private mutating func drawLimits(from prng: inout Prng) {
+        if prng.chance(2, in: 3) {
+            limits.snapshotLogBytes = 1 << prng.int(in: 11..<18)
+            // A snapshot takes from one part to hundreds of them.
+            limits.snapshotPartBytes = 1 << prng.int(in: 6..<17)
+            raft.trailingBytes = prng.chance(1, in: 2) ? 0 : 1 << prng.int(in: 10..<16)
+        }
+        if prng.chance(1, in: 3) { raft.inflightCount = prng.int(in: 1..<9) }
+        if prng.chance(1, in: 3) { raft.inflightBytes = 1 << prng.int(in: 9..<15) }
+        if prng.chance(1, in: 3) { raft.appendBytes = 1 << prng.int(in: 8..<14) }
+        if prng.chance(1, in: 4) { raft.uncommittedBytes = 1 << prng.int(in: 11..<16) }
+        if prng.chance(1, in: 3) {
+            state.historyCount = 1 << prng.int(in: 2..<8)
+            state.historyBytes = 1 << prng.int(in: 11..<18)
+            state.historyBlockBytes = 1 << prng.int(in: 8..<12)
+        }
+        if prng.chance(1, in: 4) {
+            state.nodeSessionLife = .seconds(Int64(prng.int(in: 4..<15)))
+            state.clientSessionLife = .seconds(Int64(prng.int(in: 3..<30)))
+            state.clientSessions = prng.int(in: 3..<20)
+        }
+        if prng.chance(1, in: 4) { limits.pendingRequests = prng.int(in: 2..<30) }
+        if prng.chance(1, in: 4) { limits.clientBacklog = 1 << prng.int(in: 9..<14) }
+        if prng.chance(1, in: 3) { limits.imageBytes = prng.int(in: 2_000..<40_000) }
+        if prng.chance(1, in: 3) { limits.applyBatch = prng.int(in: 1..<20) }
+        if prng.chance(1, in: 2) { limits.checkpointEntries = UInt64(1 << prng.int(in: 2..<9)) }
+        if prng.chance(1, in: 3) { limits.joinHistory = prng.int(in: 0..<20) }
+        if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
+    }
+
+    /// Draws how long members may be idle, which is sometimes shorter than the pauses of clients,
+    /// and the rate limit.
+    private mutating func drawPresence(from prng: inout Prng) {
+        guard prng.chance(1, in: 4) else { return }
+        limits.inactivityTimeout = .milliseconds(Int64(prng.int(in: 500..<4_000)))
+        limits.cleanupInterval = .milliseconds(Int64(prng.int(in: 100..<2_000)))
+        if prng.chance(1, in: 3) {
+            limits.rateLimit = prng.int(in: 3..<20)
+            limits.rateBurst = prng.int(in: 2..<20)
+            // A client that the rate limit holds back is not idle yet.
+            limits.inactivityTimeout = limits.inactivityTimeout + .seconds(2)
+        }
+    }
+
+    /// Gives some members other limits for histories, as while an operator changes the setting node by node.
+    private mutating func drawHistories(from prng: inout Prng) {
+        guard prng.chance(1, in: 5) else { return }
+        shortHistory = 1 << prng.int(in: 2..<8)
+        if prng.chance(1, in: 2) {
+            // Another cluster never receives messages that the host of a room removed before it joined.
+            let least = mix == .clusters ? 15_000 : 1_000
+            shortHistoryAge = .milliseconds(Int64(prng.int(in: least..<20_000)))
+        }
+    }
+
+    /// The limits for histories on this host; every second host has shorter ones.
+    func toldHistory(_ host: Int) -> HistoryLimits? {
+        guard shortHistory > 0 else { return nil }
+        var told = state.history
+        if host % 2 == 0 {
+            told.count = min(told.count, shortHistory)
+            told.age = shortHistoryAge
+        }
+        return told
+    }
+
+    private mutating func drawNetworkFaults(from prng: inout Prng) {
+        if prng.chance(1, in: 2) { lossChance = 1 << UInt64(prng.int(in: 4..<14)) }
+        if prng.chance(1, in: 2) { duplicateChance = 1 << UInt64(prng.int(in: 4..<14)) }
+        if prng.chance(1, in: 2) { reorderChance = 1 << UInt64(prng.int(in: 4..<14)) }
+        if prng.chance(1, in: 2) {
+            lateChance = 1 << UInt64(prng.int(in: 3..<11))
+            lateness = .milliseconds(Int64(1 << prng.int(in: 6..<13)))
+        }
+        cut = .milliseconds(Int64(prng.int(in: 500..<8_000)))
+        for fault in [
+            Fault.partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset,
+            .clientReset, .clientUnreachable,
+        ] {
+            draw(fault, chance: 2, in: 5, from: &prng)
+        }
+    }
+
+    private mutating func drawEchoes(from prng: inout Prng) {
+        switch mix {
+        case .swarm, .network:
+            if prng.chance(1, in: 4) { echoChance = 1 << UInt64(prng.int(in: 4..<12)) }
+        case .calm, .disk, .crash, .bytes, .members, .hour, .rare, .clusters: break
+        }
+    }
+
+    private mutating func drawCrashes(from prng: inout Prng, always: Bool) {
+        downtime = .milliseconds(Int64(prng.int(in: 50..<8_000)))
+        pause = .milliseconds(Int64(prng.int(in: 200..<5_000)))
+        for fault in [Fault.crash, .crashMidStep, .crashOfAll, .pause, .slowNode, .drain] {
+            draw(fault, chance: 2, in: 5, from: &prng)
+        }
+        if always, self[.crash] == .zero { self[.crashMidStep] = .seconds(4) }
+    }
+
+    private mutating func drawDiskFaults(from prng: inout Prng) {
+        diskStall = .milliseconds(Int64(prng.int(in: 300..<6_000)))
+        for fault in [Fault.diskSlow, .diskStall, .syncFailed, .diskFull] {
+            draw(fault, chance: 2, in: 5, from: &prng)
+        }
+        if prng.chance(1, in: 4) { self[.bitRot] = .seconds(30) }
+        if prng.chance(1, in: 4) { self[.writeMisdirected] = .seconds(30) }
+        if prng.chance(1, in: 4) { self[.tailRot] = .seconds(10) }
+    }
+
+    private mutating func drawClockFaults(from prng: inout Prng) {
+        clockDrift = Int64(1 << prng.int(in: 4..<15))
+        draw(.wallJump, chance: 2, in: 3, from: &prng)
+    }
+
+    private mutating func draw(
+        _ fault: Fault, chance: UInt64, in denominator: UInt64, from prng: inout Prng
+    ) {
+        guard prng.chance(chance, in: denominator) else { return }
+        self[fault] = .milliseconds(Int64(prng.int(in: 1_500..<25_000)))
+    }
+}
+
+extension Options: CustomStringConvertible {
+    /// The options that differ from a calm run, as `name=value` with one space between.
+    public var description: String {
+        var parts = ["mix=\(mix.rawValue)", "nodes=\(nodes)"]
+        parts.append("heartbeat=\(raft.heartbeat.milliseconds)ms")
+        parts.append(
+            "election=\(raft.electionLower.milliseconds)-\(raft.electionUpper.milliseconds)ms")
+        parts.append("latency=\(latency.nanoseconds / 1_000)+\(jitter.nanoseconds / 1_000)us")
+        parts.append("disk=\(diskLatency.nanoseconds / 1_000)+\(diskJitter.nanoseconds / 1_000)us")
+        if bytes { parts.append("bytes") }
+        if upgrades { parts.append("upgrades") }
+        if imageDiskFactor > 1 { parts.append("imageDisk=\(imageDiskFactor)x") }
+        if leaves { parts.append("leaves") }
+        if load.crowd > 0 { parts.append("crowd=\(load.crowd)") }
+        if load.sharesUsers { parts.append("sharesUsers") }
+        if load.vanishes { parts.append("vanishes") }
+        if load.speaksHTTP { parts.append("http") }
+        if load.tokens { parts.append("tokens") }
+        if load.hasGreedyCaller { parts.append("greedy") }
+        if load.sharesMessageIDs { parts.append("sharesMessageIDs") }
+        if load.changesMembers { parts.append("changesMembers") }
+        let calm = Options()
+        func add(_ names: String...) {
+            for name in names {
+                guard let field = OptionField.named(name), !field.isEqual(self, calm) else {
+                    continue
+                }
+                parts.append("\(Self.joined(name))=\(field.text(self))")
+            }
+        }
+        add(
+            "cramped", "cramped-rooms", "cramped-members", "loss", "duplicate", "reorder", "late",
+            "echo", "forged", "garbage")
+        if pingInterval.milliseconds != calm.pingInterval.milliseconds {
+            parts.append("pingMilliseconds=\(pingInterval.milliseconds)")
+        }
+        add(
+            "drift", "inflight", "inflight-bytes", "append-bytes", "uncommitted", "trailing",
+            "snapshot-log", "snapshot-part", "history", "client-sessions", "outcomes",
+            "message-keys", "pending", "pending-bytes", "backlog", "apply-batch")
+        if limits.inactivityTimeout.milliseconds != 0 {
+            parts.append("inactivityMilliseconds=\(limits.inactivityTimeout.milliseconds)")
+        }
+        add("rate", "short-history")
+        for fault in Fault.allCases where self[fault] > .zero {
+            parts.append("\(fault)=\(self[fault].milliseconds)ms")
+        }
+        let left = ablation.faults.map { "\($0)" } + ablation.checkers
+        if !left.isEmpty { parts.append("without=" + left.joined(separator: ",")) }
+        return parts.joined(separator: " ")
+    }
+
+    /// The name of an option in one word: `clientSessions` for `client-sessions`.
+    private static func joined(_ name: String) -> String {
+        let words = name.split(separator: "-")
+        return words[0]
+            + words.dropFirst().map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()
+    }
+}

@@ -1,0 +1,249 @@
+extension World {
+    /// One HTML page that shows the run: complete in itself, it loads nothing.
+    ///
+    /// The world must have been recorded from its start, see `beginRecording`. The same run gives
+    /// the same bytes.
+    ///
+    /// - Parameters:
+    ///   - command: the command that repeats the run.
+    ///   - commit: the commit of the sources.
+    ///   - template: the page with `@data@` where the run belongs.
+    public func reportPage(command: String, commit: String, template: [UInt8]) -> [UInt8] {
+        let mark = Array("@data@".utf8)
+        let place = template.indices.first { template[$0...].starts(with: mark) }
+        guard let place else { preconditionFailure("the page has no place for the run") }
+        var data = ReportData(self, command: command, commit: commit)
+        return template[..<place] + data.json() + template[(place + mark.count)...]
+    }
+}
+
+/// Says what a report's page draws, as one JSON object of compact arrays.
+///
+/// Times are microseconds since the run's start, -1 where there is none. Texts stand once, in
+/// `strings`, and are named by position. Equal runs give equal bytes.
+struct ReportData {
+    private let world: World
+    private var book: Recorder
+    private let command: String
+    private let commit: String
+
+    /// Takes what the recorder of a world gathered; the world must have one.
+    init(_ world: World, command: String, commit: String) {
+        guard let book = world.recorder else {
+            preconditionFailure("the world was not recorded")
+        }
+        self.world = world
+        self.book = book
+        self.command = command
+        self.commit = commit
+    }
+
+    /// The object.
+    mutating func json() -> [UInt8] {
+        var json = JSONBytes()
+        json.open("{")
+        head(&json)
+        messages(&json)
+        json.rows("spans", book.spans) {
+            [
+                micro($0.time), $0.host, $0.status, Int($0.role.rawValue), Int($0.term),
+                Int($0.leader), Int($0.boot),
+            ]
+        }
+        json.rows("bars", book.bars) {
+            [Int($0.kind.rawValue), $0.host, micro($0.start), micro($0.end), Int($0.text)]
+        }
+        json.rows("writes", book.writes) {
+            [$0.host, micro($0.start), micro($0.end), $0.isSnapshot ? 1 : 0, Int($0.text)]
+        }
+        json.rows("progress", book.progress) {
+            [micro($0.time), $0.host, $0.isApply ? 1 : 0, Int($0.index)]
+        }
+        json.rows("moments", book.moments) {
+            [micro($0.time), $0.host, Int($0.kind.rawValue), Int($0.value), Int($0.text)]
+        }
+        json.rows("operations", book.operations.all) {
+            [
+                $0.client, micro($0.invoked), micro($0.returned), Int($0.outcome.rawValue),
+                $0.host, Int(book.intern($0.text)), Int(book.intern($0.result)),
+            ]
+        }
+        // Last, for operations add to them.
+        json.list("strings", book.strings)
+        json.close("}")
+        return json.bytes
+    }
+
+    private func head(_ json: inout JSONBytes) {
+        let result = world.result
+        json.field("seed", "\(world.seed)")
+        json.field("options", "\(world.options)")
+        json.field("commit", commit)
+        json.field("replay", command)
+        switch result.verdict {
+        case .held: json.list("verdict", ["held", "", ""])
+        case .violated(let violation):
+            json.list("verdict", ["violated", violation.checker, violation.message])
+        case .stuck(let reason): json.list("verdict", ["stuck", "liveness", reason])
+        }
+        json.field("nodes", world.hosts.count)
+        json.list(
+            "clients",
+            world.clients.map {
+                switch $0 {
+                case .chat: "chat"
+                case .service: "service"
+                case .images: "images"
+                }
+            })
+        json.field("end", micro(world.now))
+        json.field("settled", micro(book.settled))
+        json.field("events", Int(book.steps))
+        json.field("digest", String(result.digest, radix: 16))
+        json.object("counts") { json in
+            for fault in Fault.allCases where result.statistics.faults[Int(fault.rawValue)] > 0 {
+                json.field("\(fault)", Int(result.statistics.faults[Int(fault.rawValue)]))
+            }
+        }
+        json.object("checkers") { json in
+            for count in result.statistics.checkers { json.field(count.name, Int(count.count)) }
+        }
+        json.list("kinds", Recorder.kinds)
+        json.list("fates", Recorder.Fate.allCases)
+        json.list("barKinds", Recorder.Bar.Kind.allCases)
+        json.list("momentKinds", Recorder.Moment.Kind.allCases)
+        json.list("outcomes", Operations.Outcome.allCases)
+    }
+
+    /// Messages in columns, in order of sending: `t` the time since the message before, `d` how
+    /// long it was under way or -1, `p` sender and receiver, `k` kind, fate and copy, `r` the
+    /// term, `s` the text.
+    private func messages(_ json: inout JSONBytes) {
+        var last = 0
+        json.object("messages") { json in
+            json.column("t", book.messages) { message in
+                defer { last = micro(message.sent) }
+                return micro(message.sent) - last
+            }
+            json.column("d", book.messages) {
+                $0.ended < 0 ? -1 : micro($0.ended) - micro($0.sent)
+            }
+            json.column("p", book.messages) { $0.from * 256 + $0.to }
+            json.column("k", book.messages) {
+                Recorder.kinds.firstIndex(of: $0.kind)! * 16 + Int($0.fate.rawValue) * 2
+                    + ($0.isCopy ? 1 : 0)
+            }
+            json.column("r", book.messages) { Int($0.term) }
+            json.column("s", book.messages) { Int($0.text) }
+        }
+    }
+
+    private func micro(_ time: Int64) -> Int { time < 0 ? -1 : Int(time / 1_000) }
+}
+
+/// Writes JSON (RFC 8259) that may stand in a `script` element: `<` is escaped.
+struct JSONBytes {
+    private(set) var bytes: [UInt8] = []
+    private var wantsComma = false
+
+    /// Begins an object or array.
+    mutating func open(_ bracket: Unicode.Scalar) {
+        separate()
+        bytes.append(UInt8(ascii: bracket))
+        wantsComma = false
+    }
+
+    /// Ends an object or array.
+    mutating func close(_ bracket: Unicode.Scalar) {
+        bytes.append(UInt8(ascii: bracket))
+        wantsComma = true
+    }
+
+    /// Begins a member of an object.
+    mutating func key(_ name: String) {
+        text(name)
+        bytes.append(UInt8(ascii: ":"))
+        wantsComma = false
+    }
+
+    /// A member that is a number.
+    mutating func field(_ name: String, _ value: Int) {
+        key(name)
+        number(value)
+    }
+
+    /// A member that is a text.
+    mutating func field(_ name: String, _ value: String) {
+        key(name)
+        text(value)
+    }
+
+    /// A member that is an object.
+    mutating func object(_ name: String, _ members: (inout JSONBytes) -> Void) {
+        key(name)
+        open("{")
+        members(&self)
+        close("}")
+    }
+
+    /// A member that is an array of texts, one for each item.
+    mutating func list<Item>(_ name: String, _ items: [Item]) {
+        key(name)
+        open("[")
+        for item in items { text("\(item)") }
+        close("]")
+    }
+
+    /// A member that is an array of numbers, one for each item.
+    mutating func column<Item>(_ name: String, _ items: [Item], _ value: (Item) -> Int) {
+        key(name)
+        open("[")
+        for item in items { number(value(item)) }
+        close("]")
+    }
+
+    /// A member that is an array of arrays of numbers, one for each item.
+    mutating func rows<Item>(_ name: String, _ items: [Item], _ values: (Item) -> [Int]) {
+        key(name)
+        open("[")
+        for item in items {
+            open("[")
+            for value in values(item) { number(value) }
+            close("]")
+        }
+        close("]")
+    }
+
+    /// A number.
+    mutating func number(_ value: Int) {
+        separate()
+        bytes.append(contentsOf: String(value).utf8)
+        wantsComma = true
+    }
+
+    /// A text.
+    mutating func text(_ text: String) {
+        separate()
+        bytes.append(UInt8(ascii: "\""))
+        for byte in text.utf8 {
+            switch byte {
+            case UInt8(ascii: "\""), UInt8(ascii: "\\"):
+                bytes.append(UInt8(ascii: "\\"))
+                bytes.append(byte)
+            case 0..<0x20, UInt8(ascii: "<"):
+                bytes.append(contentsOf: "\\u00".utf8)
+                bytes.append(JSONBytes.digits[Int(byte >> 4)])
+                bytes.append(JSONBytes.digits[Int(byte & 15)])
+            default: bytes.append(byte)
+            }
+        }
+        bytes.append(UInt8(ascii: "\""))
+        wantsComma = true
+    }
+
+    private static let digits = Array("0123456789abcdef".utf8)
+
+    private mutating func separate() {
+        if wantsComma { bytes.append(UInt8(ascii: ",")) }
+    }
+}

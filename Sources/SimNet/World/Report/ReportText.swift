@@ -1,0 +1,80 @@
+/// The words of a report: short, and the same for equal values, so that each is kept once.
+enum ReportText {
+    /// What one node says to another, without the term.
+    static func text(_ message: PeerMessage) -> String {
+        switch message {
+        case .hello, .images, .takeName, .removed: Trace.text(message)
+        case .raft(let message): Trace.text(message.body)
+        }
+    }
+
+    /// What a client asks.
+    static func text(_ request: ClientRequest) -> String {
+        switch request {
+        case .chat(.listRooms): "list rooms"
+        case .chat(.discoverRooms): "discover rooms"
+        case .chat(.findRooms(let query)): query.name.map { "find room \($0)" } ?? "a page of rooms"
+        case .chat(.createRoom(let name, let creator, _)): "create \(name) as \(creator)"
+        case .chat(.joinRoom(let room, let user, let since, let limit)):
+            "join \(text(room)) as \(user)\(since.map { " since \($0)" } ?? "")"
+                + (limit.map { ", the newest \($0)" } ?? "")
+        case .chat(.leaveRoom(let room, let user)): "leave \(text(room)) as \(user)"
+        case .chat(.sendMessage(let room, _, let content, let name)):
+            "send \(name ?? "unnamed") to \(text(room)): \(text(content))"
+        case .chat(.deleteRoom(let room, let user)): "delete \(text(room)) as \(user)"
+        case .chat(.call(let call, _)): "call \(call)"
+        case .openSession: "open a session"
+        case .service(let message, let request):
+            "\(message)" + (request.map { " (#\($0.sequence))" } ?? "")
+        case .watch(let message, _, _): "\(message), when it has changed"
+        case .images(.piece(let bytes, _)): "a piece of an image, \(bytes.count) bytes"
+        case .images(let request): "image: \(request)"
+        }
+    }
+
+    /// What a node says to a client.
+    static func text(_ message: ServerMessage) -> String {
+        switch message {
+        case .chat(.roomsList(let rooms)): "\(rooms.count) rooms here"
+        case .chat(.roomsPage(let rooms, _)): "\(rooms.count) rooms here, and more"
+        case .chat(.globalRoomsList(let rooms, _)): "\(rooms.count) rooms"
+        case .chat(.deletionBegun(let room, _, _)): "\(text(room)) is being deleted"
+        case .chat(.deletionDone(let room, _)): "deleted \(text(room))"
+        case .chat(.deletionFailed(let room, _, let error, _)):
+            "not deleted \(text(room)): \(error)"
+        case .chat(.roomDeleted(let room, _)): "\(text(room)) is deleted"
+        case .chat(.roomCreated(let room, _, _)): "created \(room.name), \(text(room.id))"
+        case .chat(.createFailed(let error, _)): "not created: \(error)"
+        case .chat(.joined(let reply)):
+            "joined \(text(reply.room.id)), history from \(reply.historyFrom)"
+                + (reply.historyComplete ? "" : ", incomplete")
+        case .chat(.joinFailed(let room, let error, _)): "not joined \(text(room)): \(error)"
+        case .chat(.left(let room, let user)): "\(user) left \(text(room))"
+        case .chat(.leaveFailed(let room, let error)): "not left \(text(room)): \(error)"
+        case .chat(.messageSent(let room, _, let sequence, _, let name)):
+            "sent \(name ?? "unnamed") as #\(sequence) in \(text(room))"
+        case .chat(.messageFailed(let room, let name, let error, _)):
+            "not sent \(name ?? "unnamed") in \(text(room)): \(error)"
+        case .chat(.newMessage(let room, let message)):
+            "#\(message.sequence) in \(text(room)) of \(message.user): \(text(message.content))"
+        case .chat(.memberJoined(let room, let user, _, _)): "\(user) joins \(text(room))"
+        case .chat(.memberLeft(let room, let user, _, let reason, _)):
+            "\(user) leaves \(text(room)), \(reason)"
+        case .sessionOpened(let session): "session \(session.rawValue)"
+        case .answered(let answer): "\(answer)"
+        case .serviceFailed(_, let key, let error): "\(key) failed: \(error)"
+        case .failed(let error): "failed: \(error)"
+        case .chat(.answer(let answer)): "\(answer)"
+        case .images(.bytes(let bytes)): "\(bytes.count) bytes of an image"
+        case .images(let reply): "image: \(reply)"
+        }
+    }
+
+    /// The last digits of a room's id.
+    static func text(_ room: UniqueID) -> String { "room …\(room.description.suffix(4))" }
+
+    private static func text(_ content: String) -> String {
+        guard content.utf8.count > 60 else { return content }
+        return "\(content.prefix(50))… (\(content.utf8.count) bytes)"
+    }
+}

@@ -1,0 +1,124 @@
+/// How a run ended.
+public enum Verdict: Equatable, Sendable {
+    /// Nothing forbidden was seen, and the core served and converged.
+    case held
+    /// A checker saw what must never be.
+    case violated(Violation)
+    /// The faults had stopped, a majority was whole and connected, and still it did not serve.
+    case stuck(String)
+}
+
+/// The input and the outcome of one run.
+public struct RunResult: Equatable, Sendable {
+    /// The seed.
+    public var seed: UInt64
+    /// What the seed drew.
+    public var options: Options
+    /// How it ended.
+    public var verdict: Verdict
+    /// Virtual time at the end.
+    public var simulated: Interval
+    /// The rolling fingerprint of all events and effects.
+    public var digest: UInt64
+    /// Counts of steps, faults, marks and comparisons.
+    public var statistics: Statistics
+
+    package init(
+        seed: UInt64, options: Options, verdict: Verdict, simulated: Interval, digest: UInt64,
+        statistics: Statistics
+    ) {
+        self.seed = seed
+        self.options = options
+        self.verdict = verdict
+        self.simulated = simulated
+        self.digest = digest
+        self.statistics = statistics
+    }
+}
+
+/// Counts of one run, or of many together.
+public struct Statistics: Equatable, Sendable {
+    /// Steps of nodes.
+    public var events: UInt64 = 0
+    /// Faults that took effect, by the fault's number.
+    public var faults = [UInt64](repeating: 0, count: Fault.allCases.count)
+    /// Steps that took a rare path, by the mark's number.
+    public var marks = [UInt64](repeating: 0, count: Mark.allCases.count)
+    /// Comparisons that each checker made, in the order of the checkers.
+    public var checkers: [Count] = []
+
+    package init() {}
+
+    /// A checker's name and how many comparisons it made.
+    public struct Count: Equatable, Sendable {
+        /// The name.
+        public var name: String
+        /// How often.
+        public var count: UInt64
+
+        package init(name: String, count: UInt64) {
+            self.name = name
+            self.count = count
+        }
+    }
+
+    /// Counts one fault.
+    mutating func count(_ fault: Fault) { faults[Int(fault.rawValue)] += 1 }
+
+    /// Counts one rare path that the world itself saw.
+    mutating func count(mark: Mark) { marks[Int(mark.rawValue)] += 1 }
+
+    /// Counts the rare paths of one step.
+    mutating func count(_ marks: MarkSet) {
+        for mark in marks { count(mark: mark) }
+    }
+
+    /// The names of all marks, faults and checkers whose count is zero.
+    public var unhit: [(name: String, missing: [String])] {
+        [
+            ("marks", Mark.allCases.filter { marks[Int($0.rawValue)] == 0 }.map { "\($0)" }),
+            ("faults", Fault.allCases.filter { faults[Int($0.rawValue)] == 0 }.map { "\($0)" }),
+            ("checkers", checkers.filter { $0.count == 0 }.map(\.name)),
+        ]
+    }
+
+    /// Adds another run's counts.
+    public mutating func add(_ other: Statistics) {
+        events += other.events
+        for index in faults.indices { faults[index] += other.faults[index] }
+        for index in marks.indices { marks[index] += other.marks[index] }
+        for count in other.checkers {
+            if let index = checkers.firstIndex(where: { $0.name == count.name }) {
+                checkers[index].count += count.count
+            } else {
+                checkers.append(count)
+            }
+        }
+    }
+}
+
+/// The outcome of many runs.
+public struct BatchResult: Sendable {
+    /// How many seeds were run.
+    public var seeds = 0
+    /// The failed runs, in order of seed.
+    public var failures: [RunResult] = []
+    /// Virtual time of all runs together, in nanoseconds.
+    public var simulatedNanoseconds: Int64 = 0
+    /// The fingerprints of all runs, combined in order of seed.
+    public var digest = Digest()
+    /// All counts together.
+    public var statistics = Statistics()
+
+    /// Makes an empty result.
+    public init() {}
+
+    /// Adds one run; runs must be added in order of seed.
+    public mutating func add(_ run: RunResult) {
+        seeds += 1
+        simulatedNanoseconds += run.simulated.nanoseconds
+        digest.combine(run.digest)
+        statistics.add(run.statistics)
+        if run.verdict != .held { failures.append(run) }
+    }
+}

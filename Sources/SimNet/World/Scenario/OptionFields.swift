@@ -1,0 +1,140 @@
+/// A named option of a run, which scenarios set and shrinking resets.
+public struct OptionField: Sendable {
+    /// The name in scenarios.
+    public let name: String
+    /// The form of a value, for error messages.
+    let form: String
+    /// The value in a scenario. Options with equal values have equal texts.
+    let text: @Sendable (Options) -> String
+    /// Sets the value from its text; false if the text has another form.
+    let set: @Sendable (String, inout Options) -> Bool
+    private let take: @Sendable (Options, inout Options) -> Void
+
+    private init<Value>(
+        _ name: String, _ path: WritableKeyPath<Options, Value> & Sendable, form: String,
+        text: @escaping @Sendable (Value) -> String,
+        value: @escaping @Sendable (String) -> Value?
+    ) {
+        self.name = name
+        self.form = form
+        self.text = { text($0[keyPath: path]) }
+        set = { text, options in
+            guard let value = value(text) else { return false }
+            options[keyPath: path] = value
+            return true
+        }
+        take = { $1[keyPath: path] = $0[keyPath: path] }
+    }
+
+    private init(_ name: String, _ path: WritableKeyPath<Options, Interval> & Sendable) {
+        self.init(
+            name, path, form: "a time such as 300us, 20ms or 1.5s, up to 3600s", text: { $0.text }
+        ) { text in
+            Interval(text).flatMap { $0 >= .zero && $0 <= .seconds(3_600) ? $0 : nil }
+        }
+    }
+
+    private init(_ name: String, _ path: WritableKeyPath<Options, Bool> & Sendable) {
+        self.init(name, path, form: "'yes' or 'no'", text: { $0 ? "yes" : "no" }) {
+            $0 == "yes" ? true : $0 == "no" ? false : nil
+        }
+    }
+
+    private init<Number: FixedWidthInteger & Sendable>(
+        _ name: String, _ path: WritableKeyPath<Options, Number> & Sendable,
+        form: String = "a whole number, 0 or more", in range: ClosedRange<Number> = 0...1 << 40
+    ) {
+        self.init(name, path, form: form, text: { "\($0)" }) { text in
+            Number(text).flatMap { range.contains($0) ? $0 : nil }
+        }
+    }
+
+    /// All options that a scenario can set, in the order in which they are printed.
+    package static let all: [OptionField] = [
+        OptionField("settling", \.settling),
+        OptionField("liveness-bound", \.livenessBound),
+        OptionField("loss", \.lossChance),
+        OptionField("duplicate", \.duplicateChance),
+        OptionField("reorder", \.reorderChance),
+        OptionField("late", \.lateChance),
+        OptionField("lateness", \.lateness),
+        OptionField("echo", \.echoChance),
+        OptionField("forged", \.forgeChance),
+        OptionField("garbage", \.garbageChance),
+        OptionField("ping", \.pingInterval),
+        OptionField("bytes", \.bytes),
+        OptionField("upgrades", \.upgrades),
+        OptionField("leaves", \.leaves),
+        OptionField("cramped", \.crampedBytes),
+        OptionField("cramped-rooms", \.crampedRooms),
+        OptionField("cramped-members", \.crampedMembers),
+        OptionField(
+            "drift", \.clockDrift, form: "a whole number of parts per million",
+            in: -500_000...500_000),
+        OptionField("heartbeat", \.raft.heartbeat),
+        OptionField("election-from", \.raft.electionLower),
+        OptionField("election-to", \.raft.electionUpper),
+        OptionField("read-lease", \.raft.readLease),
+        OptionField("disk-stall", \.raft.diskStall),
+        OptionField("latency", \.latency),
+        OptionField("jitter", \.jitter),
+        OptionField("disk-latency", \.diskLatency),
+        OptionField("disk-jitter", \.diskJitter),
+        OptionField("tick-lateness", \.tickLateness),
+        OptionField("segment", \.segmentBytes),
+        OptionField("snapshot-log", \.limits.snapshotLogBytes),
+        OptionField("snapshot-part", \.limits.snapshotPartBytes),
+        OptionField("trailing", \.raft.trailingBytes),
+        OptionField("inflight", \.raft.inflightCount),
+        OptionField("inflight-bytes", \.raft.inflightBytes),
+        OptionField("append-bytes", \.raft.appendBytes),
+        OptionField("uncommitted", \.raft.uncommittedBytes),
+        OptionField("history", \.state.historyCount),
+        OptionField("history-bytes", \.state.historyBytes),
+        OptionField("history-block", \.state.historyBlockBytes),
+        OptionField("node-session", \.state.nodeSessionLife),
+        OptionField("client-session", \.state.clientSessionLife),
+        OptionField("client-sessions", \.state.clientSessions),
+        OptionField("outcomes", \.state.outcomesPerSession),
+        OptionField("message-keys", \.state.messageKeyCount),
+        OptionField("message-key-life", \.state.messageKeyLife),
+        OptionField("request-timeout", \.limits.requestTimeout),
+        OptionField("proposal-retry", \.limits.proposalRetry),
+        OptionField("drain-span", \.limits.drainSpan),
+        OptionField("pending", \.limits.pendingRequests),
+        OptionField("pending-bytes", \.limits.pendingBytes),
+        OptionField("image-bytes", \.limits.imageBytes),
+        OptionField("backlog", \.limits.clientBacklog),
+        OptionField("apply-batch", \.limits.applyBatch),
+        OptionField("checkpoint", \.limits.checkpointEntries),
+        OptionField("upgrade-delay", \.limits.upgradeDelay),
+        OptionField("join-history", \.limits.joinHistory),
+        OptionField("inactivity", \.limits.inactivityTimeout),
+        OptionField("cleanup", \.limits.cleanupInterval),
+        OptionField("short-history", \.shortHistory),
+        OptionField("short-history-age", \.shortHistoryAge),
+        OptionField("rate", \.limits.rateLimit),
+        OptionField("rate-burst", \.limits.rateBurst),
+        OptionField("image-disk", \.imageDiskFactor, in: 1...100_000),
+        OptionField("operations", \.load.operations),
+        OptionField("crowd", \.load.crowd),
+        OptionField("more-rooms", \.load.moreRooms),
+        OptionField("stretch", \.load.stretch, in: 1...10_000),
+        OptionField("shared-users", \.load.sharesUsers),
+        OptionField("vanishes", \.load.vanishes),
+        OptionField("http", \.load.speaksHTTP),
+        OptionField("tokens", \.load.tokens),
+        OptionField("greedy", \.load.hasGreedyCaller),
+        OptionField("changes-members", \.load.changesMembers),
+        OptionField("shared-message-ids", \.load.sharesMessageIDs),
+    ]
+
+    /// The option of this name.
+    public static func named(_ name: String) -> OptionField? { all.first { $0.name == name } }
+
+    /// True if both have the same value.
+    package func isEqual(_ a: Options, _ b: Options) -> Bool { text(a) == text(b) }
+
+    /// Copies the value from other options.
+    package func copy(from source: Options, to target: inout Options) { take(source, &target) }
+}

@@ -1,0 +1,200 @@
+/// All faults and orders of one run, drawn or written before it begins.
+///
+/// ## Overview
+/// A plan is a value. Removing one strike leaves all others as they are, down to the details that
+/// each draws from its own salt. So a plan can be shrunk, written by hand and printed.
+public struct Plan: Equatable, Sendable {
+    /// The faults and orders, in order of time.
+    public var strikes: [Strike] = []
+    /// Which nodes must serve at the end.
+    public var ending = Ending()
+
+    /// How many clients have orders; they have the lowest numbers.
+    var ordered: Int {
+        strikes.reduce(0) { count, strike in
+            if case .order(let client, _) = strike.act { max(count, client + 1) } else { count }
+        }
+    }
+
+    /// The rooms in a client's orders, each once. A client without rooms uses a service.
+    func rooms(of client: Int) -> [String] {
+        var rooms: [String] = []
+        for strike in strikes {
+            guard case .order(client, let order) = strike.act, let room = order.room,
+                !rooms.contains(room)
+            else { continue }
+            rooms.append(room)
+        }
+        return rooms
+    }
+}
+
+/// The last phase of a run: the faults stop for a majority and continue for the other nodes.
+public struct Ending: Equatable, Sendable {
+    /// What a node outside the core still suffers.
+    public enum Rest: String, CaseIterable, Sendable {
+        /// It is not started any more.
+        case down
+        /// It is cut off in both directions.
+        case cutOff
+        /// Others receive its messages, and it receives none.
+        case heardOnly
+        /// It receives messages, and others do not receive its own.
+        case hearsOnly
+        /// Only the faults of its own process and disk continue.
+        case connected
+    }
+
+    /// The numbers of the hosts in the core; nil for all with undamaged data.
+    package var core: [Int]?
+    /// What each host suffers if it is not in the core; `down` beyond the end of the array.
+    package var rests: [Rest] = []
+
+    package init() {}
+
+    /// What a host suffers outside the core.
+    func rest(of host: Int) -> Rest { host < rests.count ? rests[host] : .down }
+}
+
+/// One fault or order, with all its parameters.
+public struct Strike: Equatable, Sendable {
+    /// The time since the run's start.
+    package var at: Interval
+    /// What it does.
+    package var act: Act
+    /// The seed of details that `act` does not name. Strikes with equal acts and salts have equal details.
+    package var salt: UInt32
+
+    /// Makes a strike.
+    package init(at: Interval, _ act: Act, salt: UInt32 = 0) {
+        self.at = at
+        self.act = act
+        self.salt = salt
+    }
+}
+
+/// The effects of its last step that a process still performs before it dies.
+public enum LastEffects: String, CaseIterable, Sendable {
+    /// Drawn from the salt, as well as whether the crash comes in that step or soon after it.
+    case drawn
+    /// All of them. The writes are under way.
+    case all
+    /// All but the writes, so that messages are sent whose data is not durable.
+    case said
+    /// Only the writes, so that data is durable although no message says so.
+    case wrote
+}
+
+/// The kinds of steps for which an ambush waits.
+public enum StepKind: String, CaseIterable, Sendable {
+    /// Any step.
+    case any
+    /// A step that writes term or vote.
+    case hardState
+    /// A step that writes entries.
+    case entries
+    /// A step that saves a snapshot, removes files, or starts the log anew.
+    case snapshot
+    /// A step that answers a client.
+    case answer
+}
+
+/// What a strike does. Hosts and clients are numbered from 0. An interval of nil lasts until the
+/// faults stop, or until another strike ends it.
+public enum Act: Equatable, Sendable {
+    // Network
+    /// Cuts these hosts off from the others. If `noticed`, their links close.
+    case partition([Int], noticed: Bool, lasting: Interval?)
+    /// Cuts off a host in one direction.
+    case oneWay(Int, incoming: Bool, noticed: Bool, lasting: Interval?)
+    /// Cuts off the second host from messages of the first, or both from each other.
+    case cut(Int, Int, bothWays: Bool, noticed: Bool, lasting: Interval?)
+    /// Messages from the first host to the second arrive only after this time.
+    case clog(Int, Int, lasting: Interval)
+    /// A link breaks and may be opened again. Both ends learn of it within this time.
+    case resetLink(Int, Int, within: Interval)
+    /// All cuts and rules end.
+    case heal
+    /// Changes what happens to some messages.
+    case rule(MessageRule)
+    /// Only these hosts can be elected: vote requests of all others are lost. Nil for no limit.
+    case candidates([Int]?, lasting: Interval?)
+    // Clients
+    /// A client's connection is lost.
+    case resetClient(Int)
+    /// Clients cannot reach a host.
+    case unreachable(Int, lasting: Interval)
+    /// Gives an order to a scripted client.
+    case order(client: Int, ClientOrder)
+    // Processes
+    /// Processes die; they start again after the downtime.
+    case crash([Int], Loss, downtime: Interval?)
+    /// A process that is down starts.
+    case restart(Int)
+    /// A process dies around a step of this kind, after it has passed the given number of them.
+    case ambush(Int, StepKind, after: Int, LastEffects, Loss, downtime: Interval?)
+    /// The next start of a host crashes during recovery, and is repeated after the downtime.
+    case stumble(Int, Loss, downtime: Interval)
+    /// A process stands still for a while.
+    case pause(Int, lasting: Interval)
+    /// Each step of a node takes this long.
+    case slowNode(Int, step: Interval, lasting: Interval)
+    /// A node is told to hand over and stop.
+    case drain(Int, downtime: Interval?)
+    /// The leader is asked to hand over to this host, or to the best one.
+    case transfer(to: Int?)
+    // Disks and clocks
+    /// Writes take this many times longer.
+    case slowDisk(Int, factor: Int, lasting: Interval)
+    /// No write completes for a while.
+    case stallDisk(Int, lasting: Interval)
+    /// The next sync fails, and the process stops.
+    case failSync(Int, downtime: Interval?)
+    /// The next write finds the disk full, and the process stops.
+    case fillDisk(Int, downtime: Interval?)
+    /// The next write lands elsewhere in the log.
+    case misdirect(Int)
+    /// One bit of durable data flips. With `tail`, it is in the part of the log that was synced
+    /// last before the next crash, and flips while the node is down.
+    case rot(Int, tail: Bool)
+    /// The wall clock jumps.
+    case jump(Int, by: Interval)
+    /// Copies the data directories.
+    case backUp([Int])
+    /// Processes die and restart with the last copies of their directories, so that later durable
+    /// data is lost. A single host loses only data that a majority of the others has.
+    case restore([Int], downtime: Interval?)
+    /// Empties the data directory and starts the node again.
+    case wipe(Int, downtime: Interval?)
+    // Branches
+    /// From here on, all random streams have another seed.
+    case reseed(UInt64)
+}
+
+/// Changes what happens to messages of one kind on some links. Not in byte mode.
+public struct MessageRule: Equatable, Sendable {
+    /// What happens to a message.
+    public enum Verb: Equatable, Sendable {
+        /// It is lost.
+        case drop
+        /// It arrives with this delay, and later messages may overtake it.
+        case delay(Interval)
+        /// It arrives, and a second time with this delay.
+        case duplicate(Interval)
+    }
+
+    /// What happens to the messages.
+    var verb: Verb
+    /// The kind of messages.
+    public var kind: MessageKind
+    /// The sending host; nil for any.
+    var from: Int?
+    /// The receiving host; nil for any.
+    var to: Int?
+    /// How many matching messages to skip first.
+    var skip = 0
+    /// How many messages it applies to; nil for all.
+    public var count: Int?
+    /// How long it applies; nil until the faults stop.
+    var lasting: Interval?
+}

@@ -1,0 +1,87 @@
+/// A run as text: its cluster, its seed, its faults with their times, and the expected end.
+///
+/// ## Overview
+/// `Scenario.parse` reads a scenario from text, and `text` prints it again. docs/Scenarios.md
+/// describes the form. Everything that a scenario does not set is calm: there are no faults besides
+/// its own lines.
+public struct Scenario: Equatable, Sendable {
+    /// What should be true when the run is over.
+    public enum Expectation: Equatable, Sendable {
+        /// No checker fires, and the core serves.
+        case held
+        /// This checker fires.
+        case violation(String)
+        /// The core does not serve in time.
+        case stuck
+        /// This host leads at this time at the latest, and after the leaders of earlier lines.
+        case leader(Int, by: Interval)
+        /// No host leads at this time.
+        case noLeader(at: Interval)
+        /// Some node took this rare path.
+        case mark(Mark)
+        /// No node took this rare path.
+        case noMark(Mark)
+        /// The answers that a scripted client got about a key or a room until the faults stop,
+        /// complete and in order.
+        case answers(client: Int, Answers.Question, about: String, [String])
+    }
+
+    /// Comments at the top of the text, such as the name and the source.
+    public var comments: [String] = []
+    /// The seed of everything that is not written.
+    public var seed: UInt64 = 1
+    /// The cluster, its times and its clients.
+    public var options = Options()
+    /// The faults and orders.
+    public var plan = Plan()
+    /// The expected end; `held` if no line expects a verdict.
+    public var expectations: [Expectation] = []
+
+    /// Makes a calm run that is expected to hold.
+    package init() {
+        options.load.only = []
+        options.duration = .seconds(30)
+        // Nodes renew their sessions after a third of this time. Shorter sessions would only
+        // clutter a short log.
+        options.state.nodeSessionLife = .seconds(300)
+    }
+
+    /// The run of a seed, with all drawn faults written out.
+    public init(seed: UInt64, mix: Mix = .swarm, duration: Interval = .seconds(60)) {
+        self.seed = seed
+        let drawn = Options.draw(mix: mix, seed: seed, duration: duration)
+        plan = Plan.draw(drawn, seed: seed)
+        options = drawn.written
+    }
+
+    /// The world that runs this scenario.
+    public func world(codecs: ByteCodecs? = nil) -> World {
+        World(seed: seed, options: options, plan: plan, codecs: codecs)
+    }
+
+    /// The expected verdict.
+    package var expectedVerdict: Expectation {
+        for expectation in expectations {
+            switch expectation {
+            case .held, .violation, .stuck: return expectation
+            case .leader, .noLeader, .mark, .noMark, .answers: continue
+            }
+        }
+        return .held
+    }
+}
+
+extension Options {
+    /// The options without those that are only needed to draw a plan.
+    package var written: Options {
+        let plain = Options()
+        var options = self
+        options.mix = .calm
+        options.meanIntervals = plain.meanIntervals
+        options.pause = plain.pause
+        options.downtime = plain.downtime
+        options.cut = plain.cut
+        options.diskStall = plain.diskStall
+        return options
+    }
+}

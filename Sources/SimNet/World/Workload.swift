@@ -1,0 +1,227 @@
+/// Draws the clients of a world.
+public enum Workload {
+    /// The clients of a seed: 2 to 6 that chat in 1 to 3 rooms, 1 to 4 that use the services, and
+    /// up to 3 guests, whose rooms come and go.
+    ///
+    /// Together they send 6 to 18 requests per second, so that a minute takes about ten thousand
+    /// steps of three nodes.
+    static func draw(_ options: Options, _ plan: Plan = Plan(), seed: UInt64) -> [SimClient] {
+        var prng = Stream.load.prng(seed)
+        let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
+        var clients: [SimClient] = []
+        for number in 0..<options.load.scripted {
+            clients.append(scripted(number, plan.rooms(of: number), nodes, seed))
+        }
+        if options.load.only?.isEmpty == true { return clients }
+        if options.load.crowd > 0 { return clients + crowd(options.load, nodes, seed) }
+        let pauses = !options.ablation.lacks(.slowReader)
+        clients += draw(prng: &prng, nodes: nodes, load: options.load, pauses: pauses) {
+            Stream.client($0).prng(seed)
+        }
+        // Images are not uploaded over WebSocket.
+        let speaksHTTP = options.load.speaksHTTP
+        if !options.bytes || speaksHTTP, options.load.stretch == 1, seed % 2 == 0 {
+            clients.append(
+                .images(
+                    ImageClient(
+                        id: ClientID(clients.count), nodes: nodes, speaksHTTP: speaksHTTP,
+                        prng: Stream.client(clients.count).prng(seed))))
+        }
+        if options.load.tokens {
+            clients += callers(from: clients.count, options.load, nodes, seed)
+        }
+        return clients
+    }
+
+    /// A client that only follows orders. It chats in these rooms or, without any, uses a service.
+    private static func scripted(
+        _ number: Int, _ rooms: [String], _ nodes: [NodeID], _ seed: UInt64
+    ) -> SimClient {
+        let prng = Stream.client(-1 - number).prng(seed)
+        guard rooms.isEmpty else {
+            return .chat(
+                ChatClient(
+                    id: ClientID(number), nodes: nodes,
+                    settings: .scripted(tag: "s\(number)", rooms: rooms), prng: prng))
+        }
+        var habits = ServiceHabits()
+        habits.isScripted = true
+        habits.usesSession = false
+        habits.tag = "s\(number)"
+        return .service(
+            ServiceClient(
+                serviceProofs[0], id: ClientID(number), nodes: nodes, habits: habits, prng: prng))
+    }
+
+    /// Clients that only chat, each in a room of twenty, about every 5 seconds.
+    private static func crowd(_ load: Load, _ nodes: [NodeID], _ seed: UInt64) -> [SimClient] {
+        (0..<min(load.crowd, largestCrowd)).map { number in
+            var prng = Stream.client(number).prng(seed)
+            var settings = ChatClient.Settings()
+            settings.rooms = ["\(load.rooms) \(number / 20)"]
+            settings.think = pace(.seconds(5), &prng)
+            settings.rude = 0
+            settings.operations = load.operations
+            return .chat(
+                ChatClient(
+                    id: ClientID(number), nodes: nodes, settings: settings, prng: prng.split()))
+        }
+    }
+
+    /// Clients for live nodes: four that chat, and three of each service. The names of everything
+    /// that they create begin with `tag`, because the cluster may have other users.
+    public static func live(nodes: [NodeID], tag: String, seed: UInt64) -> [SimClient] {
+        var prng = Prng(seed: seed)
+        var clients: [SimClient] = []
+        for _ in 0..<4 {
+            var settings = chatSettings(
+                (0..<2).map { "\(tag) room \($0)" }, .milliseconds(100), &prng)
+            settings.tag = "\(tag).\(clients.count)"
+            // The connection of a real client is always read.
+            settings.pause = 0
+            clients.append(
+                .chat(
+                    ChatClient(
+                        id: ClientID(clients.count), nodes: nodes, settings: settings,
+                        prng: prng.split())))
+        }
+        for proof in serviceProofs where proof.service != Members.number {
+            for _ in 0..<3 {
+                var habits = ServiceHabits()
+                habits.keys = (0..<2).map { "\(tag).k\($0)" }
+                habits.tag = "\(tag).\(clients.count)"
+                habits.think = .milliseconds(100)
+                habits.usesSession = prng.chance(3, in: 4)
+                clients.append(
+                    .service(
+                        ServiceClient(
+                            proof, id: ClientID(clients.count), nodes: nodes, habits: habits,
+                            prng: prng.split())))
+            }
+        }
+        return clients
+    }
+
+    /// The most clients in a crowd.
+    static let largestCrowd = 1_000
+
+    /// The most drawn clients, not counting a crowd.
+    public static let mostClients = 16
+
+    /// The clients of a seed, for these nodes.
+    public static func draw(prng: inout Prng, nodes: [NodeID]) -> [SimClient] {
+        let base = prng.next()
+        return draw(prng: &prng, nodes: nodes, load: Load()) {
+            Stream.client($0).prng(base)
+        }
+    }
+
+    /// Each client has its own random stream, so that removing one changes nothing for the others.
+    private static func draw(
+        prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true, own: (Int) -> Prng
+    ) -> [SimClient] {
+        let chats = prng.int(in: 2..<7)
+        let users = prng.int(in: 2..<7)
+        let rate = Int64(prng.int(in: 6..<19))
+        let think = Interval.seconds(load.stretch) * Int64(chats + users) / rate
+        let rooms = (0..<prng.int(in: 1..<4) + load.moreRooms).map { "\(load.rooms) \($0)" }
+        let keys = (0..<prng.int(in: 1..<4)).map { "r\($0)" }
+        var clients: [SimClient] = []
+        for number in 0..<chats {
+            var prng = own(number)
+            var settings = chatSettings(rooms, think, &prng)
+            // Some clients send a few messages and then only listen.
+            let acts = prng.chance(1, in: 8) ? prng.int(in: 1..<10) : .max
+            settings.operations = min(acts, load.operations)
+            if load.sharesUsers { settings.user = "user\(number / 2)" }
+            settings.sharesMessageIDs = load.sharesMessageIDs
+            if !pauses { settings.pause = 0 }
+            clients.append(
+                .chat(
+                    ChatClient(
+                        id: ClientID(number), nodes: nodes, settings: settings,
+                        prng: prng.split())))
+        }
+        // Registers and one more service, so that each has several clients.
+        var other = 1 + (chats + users) % (serviceProofs.count - 1)
+        if load.changesMembers {
+            other = serviceProofs.firstIndex { $0.service == Members.number } ?? other
+        }
+        // Or only that service, because more clients of one service find more conflicts between them.
+        let kinds = prng.chance(1, in: 2) && !load.changesMembers ? [other] : [0, other]
+        for number in chats..<chats + users {
+            var prng = own(number)
+            var habits = ServiceHabits()
+            habits.stretch = load.stretch
+            habits.keys = keys
+            habits.operations = load.operations
+            habits.think = pace(think, &prng)
+            habits.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
+            habits.usesSession = prng.chance(1, in: 2)
+            // Requests over HTTP have no session numbers.
+            let proof = serviceProofs[kinds[(number - chats) % kinds.count]]
+            habits.speaksHTTP = load.speaksHTTP && proof.speaksHTTP && !habits.usesSession
+            clients.append(
+                .service(
+                    ServiceClient(
+                        proof,
+                        id: ClientID(number), nodes: nodes, habits: habits, prng: prng.split())))
+        }
+        let guests = prng.chance(1, in: 2) ? prng.int(in: 1..<4) : 0
+        for number in clients.count..<clients.count + guests {
+            clients.append(
+                guest(
+                    number, "guest\(number)", in: (0..<2).map { "\(load.rooms) guests \($0)" },
+                    nodes, load, pauses: pauses, own: own(number)))
+        }
+        return clients
+    }
+
+    /// A client of rooms that come and go: the client that created a room deletes it again.
+    package static func guest(
+        _ number: Int, _ tag: String, in rooms: [String], _ nodes: [NodeID], _ load: Load = Load(),
+        pauses: Bool = true, own: Prng
+    ) -> SimClient {
+        var prng = own
+        var settings = chatSettings(rooms, .milliseconds(450) * load.stretch, &prng)
+        settings.tag = tag
+        settings.delete = 20
+        settings.operations = load.operations
+        if !pauses { settings.pause = 0 }
+        return .chat(
+            ChatClient(
+                id: ClientID(number), nodes: nodes, settings: settings, prng: prng.split()))
+    }
+
+    private static func chatSettings(
+        _ rooms: [String], _ think: Interval, _ prng: inout Prng
+    ) -> ChatClient.Settings {
+        var settings = ChatClient.Settings()
+        // All clients use the first room. Each draws its own choice of the others.
+        settings.rooms = rooms.enumerated().filter { $0.offset == 0 || prng.chance(2, in: 3) }
+            .map(\.element)
+        settings.think = pace(think, &prng)
+        settings.timeout = .milliseconds(Int64(prng.int(in: 1_000..<8_000)))
+        settings.leave = prng.below(60)
+        settings.joinAgain = prng.below(30)
+        settings.rude = prng.chance(1, in: 2) ? prng.below(60) : 0
+        settings.again = prng.below(60)
+        settings.list = prng.below(40)
+        settings.hop = prng.below(20)
+        settings.long = prng.below(20)
+        if prng.chance(1, in: 3) {
+            settings.burst = prng.below(60)
+            settings.burstSize = prng.int(in: 2..<25)
+        }
+        if prng.chance(1, in: 3) {
+            settings.pause = prng.below(60)
+            settings.pauseTime = .milliseconds(Int64(prng.int(in: 200..<5_000)))
+        }
+        if prng.chance(1, in: 4) { settings.forget = prng.below(1_000) }
+        return settings
+    }
+
+    private static func pace(_ think: Interval, _ prng: inout Prng) -> Interval {
+        prng.interval(from: think / 2, to: think * 3 / 2)
+    }
+}

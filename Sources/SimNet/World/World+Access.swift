@@ -1,0 +1,174 @@
+// Clients with tokens, in a cluster that wants them, and strangers without the right one.
+extension World {
+    /// What the world itself reports about rights.
+    static let accessCheck = "access"
+
+    /// A host hears of a client, and of its token.
+    mutating func welcome(_ connection: ConnectionID, _ host: Int) {
+        step(host, .connected(connection))
+        let client = Int(connection.slot)
+        guard options.load.tokens, client < clients.count else { return }
+        let access = drawAccess(client, host)
+        // A node that was paused may hear of a connection that its client has long replaced.
+        if clientLinks[client].epoch == connection.generation {
+            clientLinks[client].access = access
+        }
+        // Half of the connections to services are like those of HTTP, which outlast their tokens.
+        var lasts = true
+        if case .service = clients[client] { lasts = clientLinks[client].prng.chance(1, in: 2) }
+        tell(host, .access(connection, access, lasts: lasts))
+    }
+
+    /// A token that allows all that the client does, in one of many ways.
+    mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
+        let now = hosts[host].clock.wall(at: now).milliseconds
+        var life: Int64 = 3_600_000
+        if phase == .chaos, clientLinks[client].prng.chance(1, in: 3) {
+            let rest = clientLinks[client].prng.int(in: 1_000..<40_000)
+            life = Int64(rest) - Access.leeway.milliseconds
+        }
+        let user = clients[client].user
+        let kinds = ["lock", "queue", "cache", "register", "image", "node"]
+        let rooms = String(options.load.rooms.prefix(clientLinks[client].prng.int(in: 0..<3)))
+        let scopes =
+            clientLinks[client].prng.chance(1, in: 3) || clients[client].usesSession
+            ? ["*"] : kinds.map { "\($0)*:" } + ["room*:\(rooms)", "room*:last words"]
+        return Access(
+            issuer: "web", user: user, expires: WallTime(milliseconds: now + life),
+            write: scopes.compactMap { Scope($0) })
+    }
+
+    /// Deliveries must end with the token. A node knows only the time that it has read: one that was paused is
+    /// late, and has not seen that its clock was set.
+    mutating func checkDelivery(_ message: ServerMessage, to client: Int, _ host: Int) {
+        guard case .chat(.newMessage) = message, let access = clientLinks[client].access else {
+            return
+        }
+        let wall = hosts[host].clock.wall(at: now).milliseconds
+        let read = hosts[host].lastWall.milliseconds
+        let late = min(wall, read) - access.expires.milliseconds
+        let most = Access.leeway + .seconds(10) + options.pause
+        if late > most.milliseconds {
+            fail(Self.accessCheck, "client \(client) gets messages \(late) ms after its token")
+        }
+    }
+
+    // MARK: Strangers
+
+    /// Sometimes a stranger asks the same as a client. This happens to a copy of the node, so that the run does not
+    /// depend on it.
+    mutating func intrude(_ request: ClientRequest, of client: Int, _ host: Int) {
+        if case .images(let step) = request {
+            // The others go on with what was judged.
+            guard case .append = step else { return }
+        }
+        guard options.load.tokens, hosts[host].status == .up,
+            clientLinks[client].prng.chance(1, in: 16)
+        else { return }
+        let wall = hosts[host].clock.wall(at: now)
+        let kind = clientLinks[client].prng.int(in: 0..<Stranger.allCases.count)
+        let stranger = Stranger.allCases[kind]
+        let images = nodes[host].state.images
+        guard let access = stranger.access(for: request, images, at: wall) else { return }
+        let reading = max(hosts[host].clock.monotonic(at: now), hosts[host].lastNow)
+        let id = ConnectionID(slot: 1 << 20, generation: 1)
+        var copy = nodes[host]
+        // A future of recorded nodes has their settings.
+        guard copy.configuration.access == .closed else { return }
+        var out = Outbox<NodeEffect>()
+        copy.step(.wallClock(wall), at: reading, into: &out)
+        copy.step(.connected(id), at: reading, into: &out)
+        copy.step(.access(id, access.first, lasts: false), at: reading, into: &out)
+        out.removeAll()
+        let before = copy.pendingCount
+        copy.step(.request(id, request), at: reading, into: &out)
+        // A node that does not know the room asks its leader first.
+        if out.marks.contains(.accessJudgedAgain) { return }
+        let isAnswered = out.effects.contains { effect in
+            switch effect {
+            case .reply(id, .images(.failed)): false
+            case .reply(id, let message): message.failure == nil
+            default: false
+            }
+        }
+        guard isAnswered || copy.pendingCount > before else { return }
+        fail(Self.accessCheck, "\(hosts[host].id) does \(request) for a stranger: \(stranger)")
+    }
+}
+
+/// A caller whose token does not allow what a client asks.
+private enum Stranger: CaseIterable {
+    /// It has no token.
+    case bare
+    /// Its token is over.
+    case late
+    /// Its token is for other names.
+    case elsewhere
+    /// Its token only reads.
+    case reader
+    /// Its token allows the first command of a batch alone.
+    case first
+    /// Its token allows only its own images.
+    case uploader
+
+    /// The token in an array, which is empty if there is none; nil if this stranger may ask that.
+    func access(for request: ClientRequest, _ images: Images, at time: WallTime) -> [Access]? {
+        func token(
+            _ life: Int64, write: [String] = [], read: [String] = []
+        ) -> [Access] {
+            [
+                Access(
+                    issuer: "web", expires: WallTime(milliseconds: time.milliseconds + life),
+                    write: write.compactMap { Scope($0) }, read: read.compactMap { Scope($0) })
+            ]
+        }
+        switch self {
+        case .bare: return []
+        case .uploader:
+            let id: String? =
+                switch request {
+                case .images(.append(let id, _, _)): id
+                case .service(let message, _) where message.service == Images.number:
+                    message.command(to: Images.self)?.newImage == nil ? message.key : nil
+                default: nil
+                }
+            guard let id, images[id] != nil else { return nil }
+            return token(60_000, write: ["\(Images.ownScope)*:"])
+        case .late: return token(-61_000, write: ["*"])
+        case .elsewhere:
+            guard request.isAboutNames else { return nil }
+            let kinds = ["room", "lock", "queue", "cache", "register", "image", "node", "user"]
+            return token(60_000, write: kinds.map { "\($0)*:zz" })
+        case .reader: return request.isChange ? token(60_000, read: ["*"]) : nil
+        case .first:
+            guard case .service(let message, _) = request, let batch = message.batch,
+                let first = batch.commands.first,
+                batch.commands.contains(where: {
+                    $0.key != first.key || $0.service != first.service
+                })
+            else { return nil }
+            return token(60_000, write: ["\(Services.scope(of: first.service)):\(first.key)"])
+        }
+    }
+}
+
+extension ClientRequest {
+    /// It names something, so that a token may be for other names.
+    fileprivate var isAboutNames: Bool {
+        switch self {
+        case .service, .watch, .images(.append): true
+        case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .openSession, .images:
+            false
+        case .chat: true
+        }
+    }
+
+    /// It changes something.
+    fileprivate var isChange: Bool {
+        switch self {
+        case .service(let message, _): !message.isQuery
+        case .images(.append), .chat(.sendMessage), .chat(.createRoom), .chat(.deleteRoom): true
+        default: false
+        }
+    }
+}

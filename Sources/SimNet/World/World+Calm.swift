@@ -1,0 +1,124 @@
+// Tells the checker `calm` when the cluster is disturbed, and how long requests may take when it is not.
+extension World {
+    /// Begins a disturbance of this length. Its effects may show for a while after that.
+    mutating func disturb(lasting: Interval = .zero) {
+        let end = now + lasting.nanoseconds + options.recovery.nanoseconds
+        checkers.calm.disturbed(until: Instant(nanoseconds: end), isHopeless: !canBeCalm)
+    }
+
+    /// The faults stop for the core. Messages and writes that they delayed may still be under way.
+    mutating func beginRecovery(stalledUntil: Int64) {
+        checkers.calm.recovers(by: Instant(nanoseconds: now))
+        let latest = max(stalledUntil, network.paths.map(\.floor).max() ?? 0)
+        let late = Interval(nanoseconds: max(0, latest - now))
+        disturb(lasting: options.echoChance > 0 ? max(late, Network.oldestEcho) : late)
+    }
+
+    /// True if a majority runs and no fault hits single messages.
+    ///
+    /// Other clusters and running nodes outside the core can behave like a fault; with them it is always false.
+    private var canBeCalm: Bool {
+        guard abroad == nil, hosts.count(where: { $0.status == .up }) > hosts.count / 2 else {
+            return false
+        }
+        // The first start waits for all members.
+        guard nodes.allSatisfy({ $0.raft.log.lastIndex > .zero }) else { return false }
+        // A node with an emptied disk is not a member yet.
+        guard hosts.allSatisfy({ !$0.isWiped }) else { return false }
+        // A node in repair does not vote.
+        guard nodes.allSatisfy({ !$0.raft.isInRepair }) else { return false }
+        return phase == .chaos
+            ? !options.isRestless
+            : hosts.allSatisfy { $0.isCore || $0.staysDown || $0.status == .lost }
+    }
+}
+
+extension Act {
+    /// How long this act disturbs the cluster; nil if it does not, or if the code that performs it
+    /// calls `disturb`, as `crash` does.
+    ///
+    /// A jump of a wall clock or a lost connection of a client disturbs nothing.
+    var disturbance: Interval? {
+        switch self {
+        case .partition(_, _, let lasting), .oneWay(_, _, _, let lasting),
+            .cut(_, _, _, _, let lasting), .candidates(_, let lasting):
+            lasting ?? .seconds(1 << 20)
+        case .rule(let rule): rule.lasting ?? .seconds(1 << 20)
+        case .clog(_, _, let lasting), .pause(_, let lasting), .slowNode(_, _, let lasting),
+            .slowDisk(_, _, let lasting), .stallDisk(_, let lasting),
+            .resetLink(_, _, let lasting):
+            lasting
+        case .heal: .zero
+        case .resetClient, .unreachable, .order, .crash, .restart, .ambush, .stumble, .drain,
+            .transfer, .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe, .backUp, .restore,
+            .reseed:
+            nil
+        }
+    }
+}
+
+extension Options {
+    /// True when faults may strike any message at any time.
+    fileprivate var isRestless: Bool {
+        lossChance | duplicateChance | reorderChance | lateChance | echoChance | forgeChance > 0
+    }
+
+    /// How long the effects of a disturbance may show: an election, retries, and nodes that catch up.
+    fileprivate var recovery: Interval { raft.electionUpper * 4 + .seconds(1) }
+
+    /// The bounds for a cluster without disturbances.
+    var calm: Calm.Bounds {
+        let plain = NodeLimits()
+        let way = latency + jitter + tickLateness
+        let write = (diskLatency + diskJitter) * 2
+        var bounds = Calm.Bounds()
+        // A request goes to the leader and on to a follower's disk; the answer returns, and all
+        // nodes learn of the commit. `write` allows for waiting until another write completes, and
+        // 5% for clocks that run fast.
+        bounds.wait = (way * 4 + write) * 21 / 20 + .milliseconds(2)
+        // The new leader first gets the missing entries; then it and its voters store the vote. The
+        // transfer begins when all read leases have expired.
+        bounds.handover =
+            bounds.wait + way * 4 + write * 2 + raft.readLease + raft.readLease / 3
+        if isNarrow {
+            // With small limits, a burst of requests is replicated in many small steps.
+            bounds.wait = bounds.wait * 256
+            bounds.handover = bounds.handover * 256
+        }
+        if raft.uncommittedBytes < RaftConfiguration().uncommittedBytes {
+            // A leader drops proposals above this limit, and they are proposed again later.
+            bounds.wait = max(bounds.wait, limits.requestTimeout)
+        }
+        if limits.pendingRequests < plain.pendingRequests
+            || limits.pendingBytes < plain.pendingBytes
+        {
+            bounds.excused.append(.overloaded)
+        }
+        if crampedRooms > 0 { bounds.excused.append(.roomLimit) }
+        if crampedMembers > 0 { bounds.excused.append(.roomFull) }
+        if crampedBytes > 0 { bounds.excused.append(.stateFull) }
+        if load.hasGreedyCaller { bounds.excused += [.stateFull, .overloaded] }
+        if limits.rateLimit > 0 { bounds.excused.append(.rateLimited) }
+        if load.tokens { bounds.excused.append(.unauthenticated) }
+        bounds.patience = limits.requestTimeout
+        if bounds.wait >= limits.requestTimeout {
+            bounds.excused += [.unavailable, .outcomeUnknown]
+        }
+        // Cluster time stands still without a leader, so a long wait may expire at its node before
+        // it does in the log.
+        if load.stretch > 1 { bounds.excused.append(.outcomeUnknown) }
+        // The requests of an idle member are refused while it is being removed.
+        if limits.inactivityTimeout > .zero { bounds.excused.append(.unavailable) }
+        bounds.dropsClients =
+            state.historyCount < StateLimits().historyCount || shortHistory > 0
+        return bounds
+    }
+
+    private var isNarrow: Bool {
+        let plain = RaftConfiguration()
+        return raft.inflightCount < plain.inflightCount || raft.inflightBytes < plain.inflightBytes
+            || raft.appendBytes < plain.appendBytes
+            || raft.uncommittedBytes < plain.uncommittedBytes
+            || state.outcomesPerSession < StateLimits().outcomesPerSession
+    }
+}

@@ -1,0 +1,343 @@
+// How the writes of a node reach its disk: group commit, snapshots, and faults of the disk.
+extension World {
+    // MARK: The log
+
+    /// Queues a write of the log. One batch is written and synced at a time; later writes gather.
+    ///
+    /// A batch has the writes of one turn of the node's event loop. It takes writes until the turn
+    /// ends, and none of them reaches the disk before.
+    package mutating func persist(_ write: LogWrite, _ token: PersistToken, _ host: Int) {
+        closeBatch(host, ifTurnEndsBefore: now)
+        hosts[host].storage.gathered.append(write)
+        hosts[host].storage.gatheredToken = token.sequence
+        if !hosts[host].storage.isLogBusy { beginLogWrite(host) }
+    }
+
+    private mutating func beginLogWrite(_ host: Int) {
+        let delay = diskDelay(host)
+        hosts[host].storage.isLogBusy = true
+        hosts[host].storage.isBatchOpen = true
+        // The last bits of the delay are random, too.
+        switch delay & 3 {
+        case 0: hosts[host].storage.turnEnds = now - 1
+        case 1: hosts[host].storage.turnEnds = now
+        default: hosts[host].storage.turnEnds = now + min(delay / 4, World.longestTurn)
+        }
+        push(.logWritten, at: now + delay, host: host, epoch: hosts[host].life)
+    }
+
+    /// The longest turn of an event loop in which writes gather, in nanoseconds.
+    private static var longestTurn: Int64 { 200_000 }
+
+    /// Closes the open batch if its turn is over. Its file operations are then under way.
+    private mutating func closeBatch(_ host: Int, ifTurnEndsBefore time: Int64 = .max) {
+        guard hosts[host].storage.isBatchOpen, hosts[host].storage.turnEnds < time,
+            !hosts[host].storage.gathered.isEmpty
+        else { return }
+        hosts[host].storage.closeBatch()
+    }
+
+    /// How long a write with its sync takes now.
+    mutating func diskDelay(_ host: Int) -> Int64 {
+        let delay = hosts[host].writes.interval(
+            from: options.diskLatency, to: options.diskLatency + options.diskJitter)
+        return max(delay.nanoseconds * hosts[host].diskFactor, hosts[host].diskStalled - now)
+    }
+
+    /// The write under way is complete, or fails.
+    mutating func onLogWritten(_ host: Int, _ event: Scheduled) {
+        guard event.epoch == hosts[host].life, hosts[host].status == .up else { return }
+        if hosts[host].diskStalled > now {
+            push(.logWritten, at: hosts[host].diskStalled, host: host, epoch: event.epoch)
+            return
+        }
+        closeBatch(host)
+        if let fault = hosts[host].nextWriteFault {
+            hosts[host].nextWriteFault = nil
+            if failWrite(host, fault) { return }
+        }
+        finishLog(host)
+        hosts[host].storage.isLogBusy = false
+        if !hosts[host].storage.isSideBusy { beginSideJob(host) }
+        let token = UInt32(truncatingIfNeeded: hosts[host].storage.logToken)
+        arrive(.persisted, host, payload: token)
+        guard hosts[host].status == .up, !hosts[host].storage.isLogBusy else { return }
+        if !hosts[host].storage.gathered.isEmpty { beginLogWrite(host) }
+    }
+
+    /// Applies a fault to a write; true if the node stops because of it.
+    private mutating func failWrite(_ host: Int, _ fault: Fault) -> Bool {
+        switch fault {
+        case .syncFailed, .diskFull:
+            // The driver never retries a failed write: the process stops, and restarts when the
+            // disk works again.
+            note {
+                "\($0.hosts[host].id) stops: \(fault == .diskFull ? "disk full" : "sync failed")"
+            }
+            statistics.count(fault)
+            crashAndRestart(host, fault == .syncFailed ? .power : .nothing)
+            return true
+        case .writeMisdirected:
+            misdirectWrite(host)
+            return false
+        default: preconditionFailure("\(fault) is no fault of a write")
+        }
+    }
+
+    /// The bytes of the last append overwrite older ones of the log, and zeros take their place.
+    private mutating func misdirectWrite(_ host: Int) {
+        guard mayDamage(host), let target = guardedFile(host, logOnly: true) else { return }
+        let steps = hosts[host].storage.logSteps
+        guard
+            let position = steps.lastIndex(where: { if case .append = $0 { true } else { false } }),
+            case .append(let name, let bytes) = steps[position]
+        else { return }
+        var fate = hosts[host].fate
+        let isHarmed = hosts[host].disk.misdirect(
+            bytes, onto: target.name, below: target.limit, from: &fate)
+        hosts[host].fate = fate
+        guard isHarmed else { return }
+        hosts[host].isDamaged = true
+        statistics.count(.writeMisdirected)
+        note { "\($0.hosts[host].id): a write of \(name) lands in \(target.name)" }
+        hosts[host].storage.logSteps[position] = .append(
+            name, [UInt8](repeating: 0, count: bytes.count))
+    }
+
+    // MARK: Beside the log
+
+    /// Saves a snapshot. Snapshots are written beside the log, one at a time.
+    package mutating func save(_ snapshot: Snapshot, _ token: PersistToken, _ host: Int) {
+        let raft = nodes[host].raft
+        if snapshot.point.index > raft.commitIndex, raft.log.lastIndex >= snapshot.point.index {
+            moments.snapshotsOverSuffix += 1
+            moments.host = host
+        }
+        hosts[host].storage.side.append(.save(snapshot, token: token.sequence))
+        if !hosts[host].storage.isSideBusy { beginSideJob(host) }
+    }
+
+    /// Removes the log's files up to an index. This waits in line with the snapshots while the log
+    /// is written, so a crash may leave any of the files.
+    mutating func compact(_ index: LogIndex, _ host: Int) {
+        guard var writer = hosts[host].storage.writer else { return }
+        let steps = writer.compact(through: index)
+        hosts[host].storage.writer = writer
+        guard !steps.isEmpty else { return }
+        hosts[host].storage.side.append(.removal(steps))
+        if !hosts[host].storage.isSideBusy { beginSideJob(host) }
+    }
+
+    private mutating func beginSideJob(_ host: Int) {
+        guard let job = hosts[host].storage.side.first else { return }
+        // The log write under way may replace a file that this job removes, and must complete
+        // first. Later writes need not.
+        if case .removal = job, !hosts[host].storage.logSteps.isEmpty { return }
+        hosts[host].storage.isSideBusy = true
+        hosts[host].storage.sideSteps = steps(of: job, host)
+        var delay = diskDelay(host)
+        if case .save(let snapshot, _) = job { delay += Int64(snapshot.size) * 2 }
+        push(.snapshotWritten, at: now + delay, host: host, epoch: hosts[host].life)
+    }
+
+    private func steps(of job: SideJob, _ host: Int) -> [FileOperation] {
+        switch job {
+        case .save(let snapshot, _):
+            hosts[host].storage.writer.map { Array($0.save(snapshot)) } ?? []
+        case .removal(let steps): steps
+        }
+    }
+
+    mutating func onSnapshotWritten(_ host: Int, _ event: Scheduled) {
+        guard event.epoch == hosts[host].life, hosts[host].status == .up else { return }
+        if hosts[host].diskStalled > now {
+            push(.snapshotWritten, at: hosts[host].diskStalled, host: host, epoch: event.epoch)
+            return
+        }
+        if let token = finishSideJob(host) {
+            arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
+        }
+        guard hosts[host].status == .up, !hosts[host].storage.isSideBusy else { return }
+        beginSideJob(host)
+    }
+
+    /// Completes the side job under way; returns the token of a saved snapshot.
+    private mutating func finishSideJob(_ host: Int) -> UInt64? {
+        let steps = hosts[host].storage.sideSteps
+        hosts[host].storage.sideSteps = []
+        hosts[host].storage.isSideBusy = false
+        for step in steps { hosts[host].disk.perform(step) }
+        switch hosts[host].storage.side.removeFirst() {
+        case .removal: return nil
+        case .save(let snapshot, let token):
+            hosts[host].storage.writer?.saved(snapshot.point.index)
+            return token
+        }
+    }
+
+    /// Closes the directory properly: all writes complete, though they are not reported any more,
+    /// and the log is sealed.
+    mutating func closeStorage(_ host: Int) {
+        beginClosing(host)
+        finishLog(host)
+        while let job = hosts[host].storage.side.first {
+            if !hosts[host].storage.isSideBusy {
+                hosts[host].storage.sideSteps = steps(of: job, host)
+            }
+            _ = finishSideJob(host)
+        }
+        hosts[host].storage.isClosed = true
+        guard let seal = hosts[host].storage.writer?.seal(), !seal.isEmpty else { return }
+        for step in seal { hosts[host].disk.perform(step) }
+        for step in hosts[host].storage.writer?.syncOperations ?? [] {
+            hosts[host].disk.perform(step)
+        }
+        if let end = hosts[host].storage.writer?.end {
+            hosts[host].storage.writer?.synced(through: end)
+        }
+    }
+
+    /// Begins to close the directory: the log write under way completes, and the next one takes all
+    /// waiting writes.
+    mutating func beginClosing(_ host: Int) {
+        closeBatch(host)
+        finishLog(host)
+        hosts[host].storage.isBatchOpen = true
+        closeBatch(host)
+    }
+
+    /// Completes the log write under way.
+    private mutating func finishLog(_ host: Int) {
+        let steps = hosts[host].storage.logSteps
+        hosts[host].storage.logSteps = []
+        for step in steps { hosts[host].disk.perform(step) }
+        if let end = hosts[host].storage.logEnd { hosts[host].storage.writer?.synced(through: end) }
+    }
+
+    // MARK: Damage
+
+    /// Performs some of the steps that were under way when the process died.
+    mutating func landPartOfWrites(_ host: Int, _ loss: Loss) {
+        // Only a write that is under way can be torn.
+        closeBatch(host, ifTurnEndsBefore: loss == .torn ? .max : now)
+        var fate = hosts[host].fate
+        let lanes = [hosts[host].storage.logSteps, hosts[host].storage.sideSteps]
+        for steps in lanes where !steps.isEmpty {
+            switch loss {
+            case .nothing, .power:
+                let count = fate.int(in: 0..<steps.count + 1)
+                for step in steps.prefix(count) { hosts[host].disk.perform(step) }
+                if count < steps.count { hosts[host].disk.performPart(steps[count], from: &fate) }
+            case .torn: tear(host, steps)
+            case .unsynced: break
+            }
+        }
+        hosts[host].fate = fate
+    }
+
+    /// Performs the steps up to the first append, and half of that.
+    private mutating func tear(_ host: Int, _ steps: [FileOperation]) {
+        for step in steps {
+            guard case .append(let name, let bytes) = step else {
+                hosts[host].disk.perform(step)
+                continue
+            }
+            statistics.count(.writeTorn)
+            hosts[host].disk.perform(.append(name, Array(bytes.prefix(bytes.count / 2))))
+            return
+        }
+    }
+
+    /// Flips a bit in the last synced part of the log, while the node is down.
+    ///
+    /// After a crash this looks like a torn write, because no later batch confirms the sync. A
+    /// properly closed log confirms it itself, so recovery must notice the damage.
+    mutating func rotTail(_ host: Int, _ writer: LogWriter) {
+        guard mayDamage(host) else { return }
+        let (synced, guarded) = (writer.durable, writer.guarded)
+        var fate = hosts[host].fate
+        let isHarmed =
+            hosts[host].storage.isClosed
+            ? hosts[host].disk.rot(
+                DataFile.logName(guarded.segment), below: guarded.offset, from: &fate)
+            : hosts[host].disk.rot(
+                DataFile.logName(synced.segment),
+                start: max(guarded.segment == synced.segment ? guarded.offset : 0, 1),
+                below: synced.offset, from: &fate)
+        hosts[host].fate = fate
+        guard isHarmed else { return }
+        hosts[host].tailRots = false
+        hosts[host].isDamaged = true
+        statistics.count(.tailRot)
+        note { "\($0.hosts[host].id): a bit of what it synced last rots" }
+    }
+
+    /// True if a fault may destroy this host's data: a majority has undamaged copies, and every
+    /// node has the first membership on disk.
+    mutating func mayDamage(_ host: Int) -> Bool {
+        noticeRenewed()
+        guard phase == .chaos, !hosts[host].isDamaged, !hosts[host].isWiped else { return false }
+        let harmed = hosts.count {
+            $0.isDamaged || $0.isWiped || $0.status == .lost || !$0.images.lost.isEmpty
+        }
+        guard harmed + 1 <= (hosts.count - 1) / 2 else { return false }
+        return isBootstrapped && nodes.allSatisfy { isSpared(host, by: $0.raft.quorum.voters) }
+    }
+
+    /// A member with a new disk counts as undamaged again once the other nodes see that it has
+    /// fetched all images.
+    private mutating func noticeRenewed() {
+        for host in hosts.indices where !hosts[host].images.lost.isEmpty && !hosts[host].isWiped {
+            let others = hosts.indices.filter { $0 != host && hosts[$0].status == .up }
+            func applied(_ host: Int) -> LogIndex { nodes[host].state.applied.index }
+            let latest = others.max { applied($0) < applied($1) }
+            guard let latest, nodes[latest].members.contains(hosts[host].id),
+                nodes[latest].missingImages.isEmpty
+            else { continue }
+            hosts[host].images.lost = []
+        }
+    }
+
+    /// True if a majority of these voters has undamaged data without the host.
+    private func isSpared(_ host: Int, by voters: [NodeID]) -> Bool {
+        let whole = voters.count { voter in
+            let other = Int(voter.number) - 1
+            return other != host && hosts[other].id == voter && !hosts[other].isDamaged
+                && !hosts[other].isWiped && hosts[other].status != .lost
+        }
+        return whole > voters.count / 2
+    }
+
+    /// Every node has the first membership on its disk.
+    var isBootstrapped: Bool {
+        nodes.allSatisfy { $0.raft.durableIndex > .zero }
+    }
+
+    /// A file, and the length up to which recovery must notice damage to it.
+    mutating func guardedFile(_ host: Int, logOnly: Bool) -> (name: String, limit: Int)? {
+        guard let writer = hosts[host].storage.writer else { return nil }
+        var files: [(String, Int)] = []
+        var newestSnapshot: (name: String, index: LogIndex)?
+        for name in hosts[host].disk.listing {
+            switch DataFile(name: name) {
+            case .log(let segment):
+                if segment < writer.guarded.segment {
+                    files.append((name, .max))
+                } else if segment == writer.guarded.segment, writer.guarded.offset > 0 {
+                    files.append((name, writer.guarded.offset))
+                }
+            case .snapshot(let index):
+                if index >= newestSnapshot?.index ?? .zero { newestSnapshot = (name, index) }
+            case .identity: if !logOnly { files.append((name, .max)) }
+            case .syncMark, .temporary, .other: break
+            }
+        }
+        if !logOnly, let newestSnapshot {
+            // The newest snapshot is one file among many segments, but as important as all of them.
+            if hosts[host].fate.chance(1, in: 3) { return (newestSnapshot.name, .max) }
+            files.append((newestSnapshot.name, .max))
+        }
+        guard !files.isEmpty else { return nil }
+        return files[hosts[host].fate.int(in: 0..<files.count)]
+    }
+}

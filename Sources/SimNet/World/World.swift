@@ -1,0 +1,388 @@
+/// A whole cluster with its network, disks, clocks and clients, driven by one seed.
+///
+/// ## Overview
+/// A value: a copy is a branch with the same past. The world takes one event at a time from the
+/// schedule and hands it to a node or a client, whose effects become new events. The plan says
+/// which faults strike when. Every other choice, such as the delay or loss of a message, is drawn
+/// from the random stream of one host, link, disk or client. So a run can be repeated exactly, and
+/// changed in one place.
+///
+/// ## Function
+/// First comes chaos, in which safety is checked after each step. Then the faults stop for a
+/// majority, the core, and stay for the rest. The core must elect a leader, serve every client and
+/// reach one state within bounded time.
+public struct World: Sendable {
+    /// The phase of a run.
+    public enum Phase: Equatable, Sendable {
+        /// Faults strike everywhere.
+        case chaos
+        /// The faults have stopped for a majority.
+        case settling
+        /// All clients have left.
+        case leaving
+        /// The run is over.
+        case finished
+    }
+
+    /// The seed of all random choices.
+    public let seed: UInt64
+    /// What the seed drew.
+    public let options: Options
+    /// The faults, each with its time.
+    public package(set) var plan: Plan
+    /// Virtual nanoseconds since the start.
+    public internal(set) var now: Int64 = 0
+    /// The phase of the run.
+    package var phase = Phase.chaos
+    /// How the run ended; nil before it has.
+    public internal(set) var verdict: Verdict?
+    /// Counts of steps, faults and marks.
+    public internal(set) var statistics = Statistics()
+    /// The rolling fingerprint of all events and effects.
+    public internal(set) var digest = Digest()
+    /// The nodes, in order of id. The node of a host that is down keeps its last state.
+    public package(set) var nodes: [Node]
+
+    /// The seed of the random streams; differs from `seed` after a branch.
+    var streams: UInt64
+    /// How many of the plan's strikes have struck.
+    package var strikesDone = 0
+    /// Distinguishes the strikes of this plan from those of the plan before a branch.
+    package var planEpoch: UInt32 = 0
+    /// Counts how often all cuts were ended at once.
+    var cutEpoch: UInt32 = 0
+    /// The plan's rules for messages that are in force.
+    var rules: [ActiveRule] = []
+    /// The hosts whose vote requests arrive; nil for all.
+    var candidates: [Int]?
+    var candidatesUntil: Int64 = 0
+    /// True while a node handles a forged message. The node is right to call the sender faulty.
+    var isForging = false
+    /// Counts rare moments at which a run can be branched.
+    package var moments = Moments()
+    /// The random stream of each direction, by `network.path`.
+    var pathStreams: [Prng]
+    /// The random stream of each pair of hosts, by `network.link`.
+    var linkStreams: [Prng]
+    /// The random stream for batches of letters that are late.
+    var lateMail: Prng
+    package var schedule = Schedule()
+    package var hosts: [Host]
+    var network: Network
+    package var clients: [SimClient]
+    package var clientLinks: [ClientLink]
+    package var checkers: Checkers
+    var messages = Pool<PeerMessage>(
+        empty: .raft(RaftMessage(group: .main, term: .zero, body: .timeoutNow)))
+    var requests = Pool<ClientRequest>(empty: .openSession)
+    var replies = Pool<ServerMessage>(empty: .failed(.unavailable))
+    var segments = Pool<[UInt8]>(empty: [])
+    var outbox = Outbox<NodeEffect>()
+    var clientOutbox = Outbox<ClientEffect>()
+    let codecs: ByteCodecs?
+    /// The lines of the trace since the last `takeTrace`; nil without a trace.
+    var trace: [String]?
+    /// What scripted clients saw since the last `takeObservations`; nil before the first call.
+    var observations: [(client: Int, what: Observation)]?
+    /// How many messages matched each rule, with the skipped ones, by the number of its strike.
+    var ruled: [Int] = []
+    /// Records the run for a report; nil without one.
+    var recorder: Recorder?
+    /// Connections up to this generation existed before the world began, and no simulated client has them.
+    package var strangers: UInt32 = 0
+    /// Translates connection ids between the world and its nodes.
+    package var names: ConnectionNames
+    /// Takes the place of the nodes when a test drives disks and links; nil in a run.
+    var probe: Probe?
+    /// Detects that time does not advance.
+    var pace = Pace()
+    /// Calls to and from other clusters; nil in a world of one cluster.
+    package var abroad: Abroad?
+    /// Events that come from other clusters.
+    var foreign = Pool<NodeEvent>(empty: .tick)
+
+    /// When the search for leftovers began, after all clients had gone; 0 before.
+    var restingSince: Int64 = 0
+    /// How many of these searches found nothing.
+    var leftoversCompared = 0
+
+    /// Makes the world of a seed, with drawn options.
+    public init(
+        seed: UInt64, mix: Mix = .swarm, duration: Interval = .seconds(60),
+        codecs: ByteCodecs? = nil
+    ) {
+        self.init(
+            seed: seed, options: Options.draw(mix: mix, seed: seed, duration: duration),
+            codecs: codecs)
+    }
+
+    /// Makes the world of a seed with the given options, and draws its plan from them.
+    public init(seed: UInt64, options: Options, codecs: ByteCodecs? = nil) {
+        self.init(
+            seed: seed, options: options, plan: Plan.draw(options, seed: seed), codecs: codecs)
+    }
+
+    /// Makes the world of a seed with the given plan. `guests` are further clients, in a world of
+    /// several clusters.
+    package init(
+        seed: UInt64, options: Options, plan: Plan, codecs: ByteCodecs? = nil,
+        guests: [SimClient] = [], abroad: Abroad? = nil
+    ) {
+        var options = options
+        if codecs?.http == nil { options.load.speaksHTTP = false }
+        precondition((1...15).contains(options.nodes), "a cluster has 1 to 15 nodes")
+        self.seed = seed
+        self.options = options
+        self.plan = plan
+        self.codecs = codecs
+        streams = seed
+        lateMail = Stream.fault(.lateBatch).prng(seed)
+        self.abroad = abroad
+        clients = Workload.draw(options, plan, seed: seed) + guests
+        let firstGuest = clients.count - guests.count
+        clientLinks = clients.indices.map {
+            // Drawn clients are numbered without the scripted ones, so that another scripted client
+            // changes nothing for them.
+            let number = $0 - options.load.scripted
+            let isDrawn = number >= 0 && $0 < firstGuest
+            return ClientLink(
+                isMuted: isDrawn && options.load.only?.contains(number) == false,
+                prng: Stream.clientLink(number).prng(seed))
+        }
+        network = Network(options)
+        checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
+        checkers.calm = Calm(options.calm)
+        checkers.chat.limits = options.state
+        let clientCount = clients.count
+        names = ConnectionNames(clients: UInt32(clientCount))
+        if abroad == nil { checkers.listen(options.state, names) }
+        hosts = (0..<options.nodes).map { World.host($0, options, clientCount, seed) }
+        let members = hosts.map(\.id)
+        nodes = hosts.map { World.blankNode($0, members) }
+        // A pair has the same number in clusters of any size, so that removing a node does not
+        // change the other streams.
+        let pairs = (0..<options.nodes * options.nodes).map {
+            $0 / options.nodes * 16 + $0 % options.nodes
+        }
+        pathStreams = pairs.map { Stream.path($0).prng(seed) }
+        linkStreams = pairs.map { Stream.link($0).prng(seed) }
+        begin()
+    }
+
+    private static func host(
+        _ number: Int, _ options: Options, _ clients: Int, _ seed: UInt64
+    ) -> Host {
+        var prng = Stream.host(number).prng(seed)
+        var drift: Int64 = 0
+        if options.clockDrift > 0 {
+            let reach = Int(options.clockDrift)
+            drift = Int64(prng.int(in: -reach..<reach + 1))
+        }
+        let clock = HostClock(
+            drift: drift, offset: Int64(prng.below(1 << 50)),
+            wallOffset: 1_750_000_000_000_000_000 + Int64(prng.below(10_000_000_000)))
+        return Host(
+            id: NodeID(UInt32(number + 1)), clock: clock,
+            incarnation: Incarnation(prng.next()),
+            connected: Array(repeating: 0, count: clients),
+            downtime: .seconds(1), ticks: Stream.ticks(number).prng(seed),
+            writes: Stream.disk(number).prng(seed), fate: Stream.fate(number).prng(seed))
+    }
+
+    /// The placeholder for a node that was never started.
+    private static func blankNode(_ host: Host, _ members: [NodeID]) -> Node {
+        let configuration = NodeConfiguration(
+            id: host.id, members: members, incarnation: host.incarnation, boot: Boot(0), seed: 0)
+        do throws(StartRefusal) {
+            return try Node(configuration, durable: DurableState(), now: .zero)
+        } catch {
+            preconditionFailure("an empty disk is refused: \(error)")
+        }
+    }
+
+    /// The version that all members speak before the first update: any but the newest.
+    private var firstVersion: UInt32 {
+        let older = NodeConfiguration.newestVersion - NodeConfiguration.oldestVersion
+        return NodeConfiguration.oldestVersion + UInt32(seed % UInt64(older))
+    }
+
+    private mutating func begin() {
+        digest.combine(seed)
+        if options.crampedBytes | options.crampedRooms | options.crampedMembers > 0 {
+            var prng = Stream.cramped.prng(seed)
+            hosts[prng.int(in: 0..<hosts.count)].isCramped = true
+        }
+        for host in hosts.indices {
+            if options.upgrades { hosts[host].version = firstVersion }
+            if hosts[host].clock.drift != 0 { statistics.count(.clockDrift) }
+            let delay = hosts[host].ticks.interval(from: .zero, to: .milliseconds(300))
+            push(.restart, after: delay, host: host)
+        }
+        for client in clients.indices { armClient(client, clients[client].deadline) }
+        armStrike()
+        let chaos = options.duration - options.settling
+        push(.liveness, after: max(chaos, .zero))
+    }
+
+    // MARK: Running
+
+    /// Runs to the end.
+    public mutating func run() -> RunResult {
+        while advance() {}
+        return result
+    }
+
+    /// The outcome of the run. Call it when the run is over.
+    package var result: RunResult {
+        var statistics = statistics
+        statistics.checkers = checkers.exercised.map {
+            Statistics.Count(name: $0.name, count: UInt64($0.count))
+        }
+        statistics.checkers.append(
+            Statistics.Count(name: World.leftovers, count: UInt64(leftoversCompared)))
+        return RunResult(
+            seed: seed, options: options, verdict: verdict ?? .held,
+            simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)
+    }
+
+    /// Takes one event; false when the run is over.
+    public mutating func advance() -> Bool {
+        guard verdict == nil, let event = schedule.pop() else { return false }
+        now = event.time
+        if pace.isLost(at: now) { giveUp(at: event) }
+        if event.kind.isForHost {
+            arrive(event)
+        } else {
+            happen(event)
+        }
+        if recorder != nil { recordTurn(event) }
+        return verdict == nil
+    }
+
+    /// Starts to write a trace; `takeTrace` hands over its lines.
+    public mutating func beginTrace() {
+        trace = ["seed \(seed): \(options)"]
+    }
+
+    /// The lines of the trace since the last call.
+    public mutating func takeTrace() -> [String] {
+        guard let lines = trace else { return [] }
+        trace = []
+        return lines
+    }
+
+    /// What scripted clients saw since the last call. Nothing is recorded before the first call.
+    mutating func takeObservations() -> [(client: Int, what: Observation)] {
+        let seen = observations ?? []
+        observations = []
+        return seen
+    }
+
+    private mutating func happen(_ event: Scheduled) {
+        let host = Int(event.host)
+        switch event.kind {
+        case .wake: wake(host)
+        case .linkTry: tryLink(host, Int(event.other))
+        case .peerFlush: flushPeer(host, Int(event.other), event.epoch)
+        case .logWritten: onLogWritten(host, event)
+        case .snapshotWritten: onSnapshotWritten(host, event)
+        case .wallSecond: onWallSecond(host, event)
+        case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
+            onClientEvent(event)
+        case .nemesis: onStrike(event)
+        case .restart: start(host)
+        case .heal: heal(event)
+        case .ambush: onAmbush(host, event)
+        case .liveness: settle()
+        case .checkConverged: checkConverged()
+        case .tick, .peerUp, .peerDown, .peerMessage, .peerBytes, .persisted, .snapshotSaved,
+            .clientConnect, .clientRequest, .clientBytes, .clientGone, .backlog, .edgeTick,
+            .wallClock, .drain, .transfer, .foreign, .imageFile, .mail:
+            preconditionFailure("\(event.kind) is for a host")
+        }
+    }
+
+    /// Switches to other random streams: another future of the same past.
+    mutating func reseed(_ future: UInt64) {
+        streams = seed ^ future &* 0x9FB2_1C65_1E98_DF25
+        lateMail = Stream.fault(.lateBatch).prng(streams)
+        for host in hosts.indices {
+            hosts[host].ticks = Stream.ticks(host).prng(streams)
+            hosts[host].writes = Stream.disk(host).prng(streams)
+            hosts[host].fate = Stream.fate(host).prng(streams)
+        }
+        for path in pathStreams.indices {
+            let pair = path / hosts.count * 16 + path % hosts.count
+            pathStreams[path] = Stream.path(pair).prng(streams)
+            linkStreams[path] = Stream.link(pair).prng(streams)
+        }
+        for client in clients.indices {
+            clientLinks[client].prng = Stream.clientLink(client).prng(streams)
+            clients[client].reseed(Stream.client(client).prng(streams))
+        }
+    }
+
+    /// Ends a run whose time hardly advances.
+    private mutating func giveUp(at event: Scheduled) {
+        phase = .finished
+        verdict = .violated(
+            Violation(
+                "endless",
+                "\(Pace.span) events in less than \(Pace.least.milliseconds) ms of the world's time; "
+                    + "the last one is \(event.kind) at host \(event.host)"))
+    }
+
+    // MARK: Helpers
+
+    /// Schedules an event `delay` from now.
+    package mutating func push(
+        _ kind: ScheduledKind, after delay: Interval = .zero, host: Int = 0, other: Int = 0,
+        payload: UInt32 = 0, epoch: UInt32 = 0
+    ) {
+        push(
+            kind, at: now + delay.nanoseconds, host: host, other: other, payload: payload,
+            epoch: epoch)
+    }
+
+    /// Schedules an event at a virtual time.
+    @inline(__always)
+    mutating func push(
+        _ kind: ScheduledKind, at time: Int64, host: Int = 0, other: Int = 0,
+        payload: UInt32 = 0, epoch: UInt32 = 0
+    ) {
+        schedule.push(
+            Scheduled(
+                time: time, kind: kind, host: UInt8(truncatingIfNeeded: host),
+                other: UInt16(truncatingIfNeeded: other), payload: payload, epoch: epoch))
+    }
+
+    /// Draws an interval between the two from the stream of a pair of hosts.
+    package mutating func draw(link a: Int, _ b: Int, _ lower: Interval, _ upper: Interval)
+        -> Interval
+    {
+        linkStreams[network.link(a, b)].interval(from: lower, to: upper)
+    }
+
+    /// Draws an interval between the two from the stream of a client's connection.
+    mutating func draw(client: Int, _ lower: Interval, _ upper: Interval) -> Interval {
+        clientLinks[client].prng.interval(from: lower, to: upper)
+    }
+
+    /// Ends the run: a checker found a violation.
+    mutating func fail(_ checker: String, _ message: String) { fail(Violation(checker, message)) }
+
+    /// Ends the run: a checker found a violation.
+    mutating func fail(_ violation: Violation) {
+        guard !checkers.isMuted(violation.checker) else { return }
+        if verdict == nil { verdict = .violated(violation) }
+        note { _ in "VIOLATION \(violation.checker): \(violation.message)" }
+    }
+
+    /// Adds a line to the trace, if there is one.
+    mutating func note(_ line: (World) -> String) {
+        guard trace != nil || recorder != nil else { return }
+        let text = line(self)
+        trace?.append("\(Trace.time(now)) \(text)")
+        recorder?.tell(-1, .note, text, at: now)
+    }
+}

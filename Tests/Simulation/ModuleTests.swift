@@ -1,0 +1,74 @@
+import Testing
+
+/// A Swift module, as `Package.swift` declares it on one line.
+struct Module {
+    let name: String
+    let directory: String
+    let isPure: Bool
+    /// Without C modules.
+    let dependencies: [String]
+
+    static let all: [Module] = TidyPackage.content(of: "Package.swift").split(separator: "\n")
+        .compactMap { line in
+            let isPure = line.hasPrefix("    pure(\"")
+            guard isPure || line.hasPrefix("    live(\"") else { return nil }
+            let parts = line.split(separator: "\"").map(String.init)
+            let uses = parts.count > 6 ? parts[5].split(separator: " ").map(String.init) : []
+            return Module(
+                name: parts[1], directory: "Sources/" + parts[3], isPure: isPure,
+                dependencies: uses.filter {
+                    !($0.first == "C" && $0.dropFirst().first!.isUppercase)
+                })
+        }
+
+    static func named(_ name: String) -> Module? { all.first { $0.name == name } }
+
+    /// Everything that is compiled before this module.
+    var closure: Set<String> {
+        dependencies.reduce(Set(dependencies)) { $0.union(Module.named($1)?.closure ?? []) }
+    }
+}
+
+@Suite struct ModuleTests {
+    @Test("Architecture.md lists the modules and dependencies of Package.swift")
+    func architecture() {
+        let page = TidyPackage.content(of: "docs/Architecture.md").split(separator: "\n")
+        let rows = page.drop { !$0.hasPrefix("| Module |") }.dropFirst(2).prefix {
+            $0.hasPrefix("|")
+        }
+        let documented = rows.filter { $0.hasPrefix("| `") }.map { row in
+            let cells = row.split(separator: "|", omittingEmptySubsequences: false)
+            return (cells[1] + cells[2] + cells[4]).split { " `,".contains($0) }.map(String.init)
+        }
+        let declared = Module.all.map {
+            [$0.name, String($0.directory.dropFirst("Sources/".count))] + $0.dependencies
+        }
+        #expect(declared.count > 30)
+        #expect(documented == declared)
+    }
+
+    @Test("a pure module depends only on pure modules")
+    func purity() {
+        for module in Module.all where module.isPure {
+            #expect(
+                module.dependencies.allSatisfy { Module.named($0)?.isPure == true },
+                "\(module.name)")
+        }
+    }
+
+    @Test("every source file of the pure folders is in a pure module")
+    func folders() {
+        let directories = Module.all.filter(\.isPure).map { $0.directory + "/" }
+        let files = ["Sources/Protocols", "Sources/SimNet"].flatMap { TidyPackage.files(below: $0) }
+        #expect(files.filter { file in !directories.contains { file.hasPrefix($0) } } == [])
+    }
+
+    @Test(
+        "a change to a service does not recompile the core, the agents or the exhaustive search",
+        arguments: ["ParleyCore", "ParleyChatAgent", "ParleyImageAgent", "SimExplore", "LiveCore"])
+    func services(module: String) throws {
+        let closure = try #require(Module.named(module)).closure
+        #expect(closure.contains("ParleyKernel"))
+        #expect(closure.isDisjoint(with: ["ParleyLocks", "ParleyQueues", "ParleyCache"]))
+    }
+}
