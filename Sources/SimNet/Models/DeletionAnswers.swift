@@ -8,15 +8,9 @@ package struct DeletionAnswers: Checker {
     /// How many final answers were compared with the state and with earlier answers.
     package private(set) var exercised = 0
 
-    private struct Asker: Hashable {
-        var connection: ConnectionID
-        var room: UniqueID
-    }
-
-    /// Requests without a final answer, by node. Only looked up, because the order of a Dictionary
-    /// differs between processes.
-    private var open = PerNode<[Asker: Int]>([:])
-    /// The same by room. A request whose connection ended stays counted.
+    /// The room of each request without a final answer.
+    private var open = PerConnection<[UniqueID]>([])
+    /// Their number by room. A request whose connection ended stays counted.
     private var undecided: [UniqueID: Int] = [:]
     /// Rooms that must stay, because every request to delete them was answered with a failure.
     private var staying: Set<UniqueID> = []
@@ -26,13 +20,13 @@ package struct DeletionAnswers: Checker {
     /// A node is about to handle an event.
     package mutating func told(_ id: NodeID, _ event: NodeEvent) {
         guard case .request(let connection, .chat(.deleteRoom(let room, _))) = event else { return }
-        open.update(id) { $0[Asker(connection: connection, room: room), default: 0] += 1 }
+        open.update(id, connection) { $0.append(room) }
         undecided[room, default: 0] += 1
         staying.remove(room)
     }
 
     /// A node crashed and lost its clients.
-    package mutating func crashed(_ id: NodeID) { open[id] = [:] }
+    package mutating func crashed(_ id: NodeID) { open.removeAll(of: id) }
 
     /// A node answers a client. `hasRoom` says whether a room is in its state.
     package mutating func answers(
@@ -68,13 +62,12 @@ package struct DeletionAnswers: Checker {
         _ id: NodeID, _ connection: ConnectionID, _ room: UniqueID, _ answer: String
     ) throws(Violation) {
         exercised += 1
-        let asker = Asker(connection: connection, room: room)
-        guard let count = open[id][asker], count > 0 else {
+        guard let index = open[id, connection].firstIndex(of: room) else {
             throw Violation(
                 Self.name,
                 "\(id) answers a deletion of \(room) with \(answer), and has answered it before")
         }
-        open.update(id) { $0[asker] = count - 1 }
+        open.update(id, connection) { $0.remove(at: index) }
         undecided[room, default: 1] -= 1
     }
 }

@@ -9,14 +9,8 @@ package struct FreshReads: Checker {
     /// How many answers were compared with what was committed before.
     package private(set) var exercised = 0
 
-    private struct Asked: Sendable {
-        var connection: ConnectionID
-        /// The last index that any node knew as committed.
-        var committed: LogIndex
-    }
-
-    /// The open reads of each node, in order.
-    private var asked = PerNode<[Asked]>([])
+    /// For each open read, oldest first: the last index that any node knew as committed when it began.
+    private var asked = PerConnection<[LogIndex]>([])
 
     package init() {}
 
@@ -24,9 +18,8 @@ package struct FreshReads: Checker {
     package mutating func told(_ id: NodeID, _ event: NodeEvent, committed: LogIndex) {
         switch event {
         case .request(let connection, let request) where request.isRead:
-            asked.update(id) { $0.append(Asked(connection: connection, committed: committed)) }
-        case .disconnected(let connection):
-            asked.update(id) { $0.removeAll { $0.connection == connection } }
+            asked.update(id, connection) { $0.append(committed) }
+        case .disconnected(let connection): asked.remove(id, connection)
         case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
             .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found, .access:
             break
@@ -46,21 +39,18 @@ package struct FreshReads: Checker {
         case .failed: isValue = false
         default: return
         }
-        let waiting = asked[id]
-        guard let oldest = waiting.first(where: { $0.connection == connection }),
-            let newest = waiting.lastIndex(where: { $0.connection == connection })
-        else { return }
-        asked.update(id) { _ = $0.remove(at: newest) }
+        guard let oldest = asked[id, connection].first else { return }
+        asked.update(id, connection) { $0.removeLast() }
         guard isValue else { return }
         exercised += 1
         try Self.require(
-            applied >= oldest.committed,
+            applied >= oldest,
             "\(id) answers a read from its state at \(applied.rawValue), and "
-                + "\(oldest.committed.rawValue) was committed when it was asked")
+                + "\(oldest.rawValue) was committed when it was asked")
     }
 
     /// A node crashed and lost its open reads.
-    package mutating func crashed(_ id: NodeID) { asked[id] = [] }
+    package mutating func crashed(_ id: NodeID) { asked.removeAll(of: id) }
 }
 
 extension ServerMessage {

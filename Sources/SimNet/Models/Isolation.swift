@@ -16,13 +16,13 @@ package struct Isolation: Checker {
     }
 
     private struct NodeView: Sendable {
-        var connections = OrderedMap<ConnectionID, Connection>()
         var wall = WallTime(milliseconds: 0)
         /// The revocations before the present step.
         var revocations = Revocations()
     }
 
     private var nodes = PerNode(NodeView())
+    private var connections = PerConnection(Connection())
     /// True once a client has shown a token; until then the checker costs nothing.
     private var isActive = false
     /// The requests that each caller has sent under each key.
@@ -42,11 +42,11 @@ package struct Isolation: Checker {
         switch event {
         case .wallClock(let time): nodes.update(id) { $0.wall = time }
         case .access(let connection, let access, _):
-            nodes.update(id) { $0.connections[connection] = Connection(access: access) }
-        case .disconnected(let connection): nodes.update(id) { $0.connections[connection] = nil }
+            connections.update(id, connection) { $0 = Connection(access: access) }
+        case .disconnected(let connection): connections.remove(id, connection)
         case .request(let connection, let request):
-            guard let access = nodes[id].connections[connection]?.access else { return }
-            nodes.update(id) { $0.connections[connection]?.request = request }
+            guard let access = connections[id, connection].access else { return }
+            connections.update(id, connection) { $0.request = request }
             guard case .service(let message, _) = request, let batch = message.batch,
                 let key = batch.key, keys[[access.caller, key]]?.contains(batch.commands) != true
             else { return }
@@ -55,7 +55,10 @@ package struct Isolation: Checker {
         }
     }
 
-    package mutating func crashed(_ id: NodeID) { nodes[id] = NodeView() }
+    package mutating func crashed(_ id: NodeID) {
+        nodes[id] = NodeView()
+        connections.removeAll(of: id)
+    }
 
     /// A node has handled an event.
     package mutating func stepped(
@@ -66,9 +69,8 @@ package struct Isolation: Checker {
         let revocations = node.pointee.state.services.state(of: Revocations.self) ?? Revocations()
         defer { nodes.update(id) { $0.revocations = revocations } }
         for case .reply(let connection, let message) in effects {
-            guard let known = nodes[id].connections[connection], let access = known.access,
-                let request = known.request
-            else { continue }
+            let known = connections[id, connection]
+            guard let access = known.access, let request = known.request else { continue }
             switch message {
             case .answered(let answer):
                 try checkKey(answer, request, access)

@@ -13,8 +13,7 @@ package struct Presence: Checker {
         var answeredAt = Instant.zero
     }
 
-    /// The clients of each node. Only looked up, because the order of a Dictionary differs between processes.
-    private var clients = PerNode<[ConnectionID: Client]>([:])
+    private var clients = PerConnection(Client())
     /// The most by which a clock runs fast, in parts per million.
     private let drift: Int64
 
@@ -24,7 +23,7 @@ package struct Presence: Checker {
     /// A node is about to handle an event.
     package mutating func told(_ id: NodeID, _ event: NodeEvent) {
         guard case .disconnected(let connection) = event else { return }
-        clients.update(id) { $0[connection] = nil }
+        clients.remove(id, connection)
     }
 
     /// A node has handled an event. It removes members that are idle for `timeout`.
@@ -37,7 +36,7 @@ package struct Presence: Checker {
                 try answered(id, connection, message, timeout, now)
             case .deliver(let receivers, .chat(.newMessage(let room, _))):
                 for receiver in receivers { try hears(id, receiver, room) }
-            case .close(let connection, _): clients.update(id) { $0[connection] = nil }
+            case .close(let connection, _): clients.remove(id, connection)
             case .deliver, .send, .persist, .saveSnapshot, .compactLog, .note, .halt, .call,
                 .abandonCall, .imageFile:
                 break
@@ -91,7 +90,7 @@ package struct Presence: Checker {
     }
 
     /// A node crashed and lost its clients.
-    package mutating func crashed(_ id: NodeID) { clients[id] = [:] }
+    package mutating func crashed(_ id: NodeID) { clients.removeAll(of: id) }
 
     private mutating func answered(
         _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, _ timeout: Interval,
@@ -114,9 +113,9 @@ package struct Presence: Checker {
     private mutating func update(
         _ id: NodeID, _ connection: ConnectionID, _ now: Instant, _ change: (inout Client) -> Void
     ) {
-        clients.update(id) {
-            change(&$0[connection, default: Client()])
-            $0[connection]?.answeredAt = now
+        clients.update(id, connection) {
+            change(&$0)
+            $0.answeredAt = now
         }
     }
 
@@ -125,7 +124,7 @@ package struct Presence: Checker {
     ) throws(Violation) {
         exercised += 1
         try Self.require(
-            clients[id][connection]?.rooms.contains(room) == true,
+            clients[id, connection].rooms.contains(room),
             "\(id) gives connection \(connection.slot).\(connection.generation) a message of "
                 + "room \(room), which it has not joined or was removed from")
     }
@@ -136,17 +135,16 @@ package struct Presence: Checker {
     ) throws(Violation) {
         exercised += 1
         let name = "connection \(connection.slot).\(connection.generation)"
-        guard let client = clients[id][connection], client.rooms.contains(room) else {
-            throw Violation(
-                Self.name, "\(id) removes \(name) from room \(room), where it is no member")
-        }
-        let idle = now - client.answeredAt
+        try Self.require(
+            clients[id, connection].rooms.contains(room),
+            "\(id) removes \(name) from room \(room), where it is no member")
+        let idle = now - clients[id, connection].answeredAt
         // A fast clock reaches the timeout early. The microsecond allows for rounding.
         let least = timeout - timeout / 1_000_000 * (drift + 1) - .microseconds(1)
         try Self.require(
             timeout > .zero && idle >= least,
             "\(id) removes \(name) from room \(room) after \(idle.milliseconds) ms, and members "
                 + "may be idle for \(timeout.milliseconds) ms")
-        clients.update(id) { $0[connection]?.rooms.removeAll { $0 == room } }
+        clients.update(id, connection) { $0.rooms.removeAll { $0 == room } }
     }
 }

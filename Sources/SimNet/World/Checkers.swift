@@ -33,15 +33,14 @@ public struct Checkers: Sendable {
     /// The world reports all disturbances to it.
     var calm = Calm(Calm.Bounds())
     private var answersExamined = 0
-    /// The checkers whose violations are ignored, as bits by their position in `names`.
-    private var muted: UInt64
+    private var muted: MutedCheckers
 
     /// Makes checkers for clocks that run fast by at most `drift` parts per million. Violations of
     /// the `muted` ones are ignored.
     public init(drift: Int64 = 0, muted: [String] = []) {
         clusterTime = ClusterTimeBound(drift: drift)
         presence = Presence(drift: drift)
-        self.muted = muted.reduce(0) { $0 | Checkers.bit(of: $1) }
+        self.muted = MutedCheckers(muted)
     }
 
     /// The names of everything that can fail a run. Those after the checkers' own are reported by
@@ -53,12 +52,8 @@ public struct Checkers: Sendable {
             "convergence", "liveness", "endless", World.leftovers, World.accessCheck,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
-    private static func bit(of name: String) -> UInt64 {
-        names.firstIndex(of: name).map { 1 << UInt64($0) } ?? 0
-    }
-
     /// True if violations of this checker are ignored.
-    func isMuted(_ name: String) -> Bool { muted & Checkers.bit(of: name) != 0 }
+    func isMuted(_ name: String) -> Bool { muted.contains(name) }
 
     /// Each checker's name and how often it compared something.
     public var exercised: [(name: String, count: Int)] {
@@ -84,16 +79,8 @@ public struct Checkers: Sendable {
     /// The last index that any node knows as committed.
     var lastCommitted: LogIndex { committed.last }
 
-    /// Passes a violation on, unless its checker is muted. The other checkers continue in either case.
-    @inline(__always)
-    private static func weigh(
-        _ muted: UInt64, _ look: @autoclosure () throws(Violation) -> Void?
-    ) throws(Violation) {
-        do { _ = try look() } catch { if muted & bit(of: error.checker) == 0 { throw error } }
-    }
-
     /// Ignores all further violations except `contradiction`, which the nodes themselves report.
-    mutating func muteAll() { muted = ~Checkers.bit(of: "contradiction") }
+    mutating func muteAll() { muted = MutedCheckers(Self.names.filter { $0 != "contradiction" }) }
 
     /// Also compares answers and events with a second model. Only for a single cluster.
     mutating func listen(_ limits: StateLimits, _ names: ConnectionNames) {
@@ -129,70 +116,69 @@ public struct Checkers: Sendable {
     ) throws(Violation) {
         let before = glances[id]
         try look(at: node, id, effects)
-        try Self.weigh(
-            muted,
+        try muted.filter(
             calm.stepped(id, node, event, effects, before: before, reading: reading, at: world))
         if let now = glances[id], now.role == .leader, now.last != before?.last,
             now.last.term == now.term, let entry = node.entry(at: now.last.index)
         {
-            try Self.weigh(muted, clusterTime.made(id, entry, at: world))
+            try muted.filter(clusterTime.made(id, entry, at: world))
         }
         let applied = node.place.pointee.state.applied.index
-        if applied != before?.applied {
-            for place in services.indices {
-                try Self.weigh(muted, services[place].stepped(id, node.place))
-            }
-            try Self.weigh(
-                muted,
-                stateAgreement.applied(id, upTo: applied, node.place.pointee.state.rollingDigest))
-            try Self.weigh(
-                muted, clusterTime.applied(id, node.place.pointee.state.stamp, at: world))
-            if let entry = node.entry(at: applied) {
-                try Self.weigh(muted, clusterTime.applied(id, entry))
-            }
-            if restored.isDue(applied) {
-                try Self.weigh(muted, restored.look(id, node.place.pointee.state))
-            }
-        }
-        try Self.weigh(
-            muted,
-            presence.stepped(
-                id, effects, timeout: node.place.pointee.configuration.limits.inactivityTimeout,
-                at: world))
+        if applied != before?.applied { try checkState(id, node, applied, at: world) }
+        let timeout = node.place.pointee.configuration.limits.inactivityTimeout
+        try muted.filter(presence.stepped(id, effects, timeout: timeout, at: world))
+        try checkResponses(id, node, effects, applied)
+        try muted.filter(told?.stepped(id, node.place, event, effects, at: world))
+        try muted.filter(unready.stepped(id, node.place, event, reading: reading))
+        try muted.filter(isolation.stepped(id, node.place, effects))
+        try muted.filter(failover.stepped(id, node.place, event, reading: reading))
+        if memory.isDue() { try muted.filter(memory.look(id, node.place)) }
+    }
+
+    /// Checks a node that has just applied entries up to `applied`.
+    private mutating func checkState(
+        _ id: NodeID, _ node: NodeInPlace, _ applied: LogIndex, at world: Instant
+    ) throws(Violation) {
+        for index in services.indices { try muted.filter(services[index].stepped(id, node.place)) }
+        let digest = node.place.pointee.state.rollingDigest
+        try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
+        try muted.filter(clusterTime.applied(id, node.place.pointee.state.stamp, at: world))
+        if let entry = node.entry(at: applied) { try muted.filter(clusterTime.applied(id, entry)) }
+        if restored.isDue(applied) { try muted.filter(restored.look(id, node.place.pointee.state)) }
+    }
+
+    /// Checks what a node sends to its clients in one step.
+    private mutating func checkResponses(
+        _ id: NodeID, _ node: NodeInPlace, _ effects: [NodeEffect], _ applied: LogIndex
+    ) throws(Violation) {
         for position in effects.indices {
             switch effects[position] {
             case .reply(let connection, let message):
-                try Self.weigh(muted, freshReads.answers(id, connection, message, from: applied))
-                try Self.weigh(
-                    muted,
+                try muted.filter(freshReads.answers(id, connection, message, from: applied))
+                try muted.filter(
                     deletionAnswers.answers(id, connection, message) {
                         node.place.pointee.state.room($0) != nil
                     })
                 guard case .answered(let answer) = message else { continue }
-                for place in services.indices {
-                    try Self.weigh(muted, services[place].answers(id, answer, node.place))
+                for index in services.indices {
+                    try muted.filter(services[index].answers(id, answer, node.place))
                 }
-            case .deliver(let askers, let message) where message.isRoomList:
-                for asker in askers {
-                    try Self.weigh(muted, freshReads.answers(id, asker, message, from: applied))
+            case .deliver(let receivers, let message) where message.isRoomList:
+                for receiver in receivers {
+                    try muted.filter(freshReads.answers(id, receiver, message, from: applied))
                 }
             case .deliver(_, .chat(.roomDeleted(let room, _))):
-                try Self.weigh(muted, deletionAnswers.deleted(id, room))
+                try muted.filter(deletionAnswers.deleted(id, room))
             default: break
             }
         }
-        try Self.weigh(muted, told?.stepped(id, node.place, event, effects, at: world))
-        try Self.weigh(muted, unready.stepped(id, node.place, event, reading: reading))
-        try Self.weigh(muted, isolation.stepped(id, node.place, effects))
-        try Self.weigh(muted, failover.stepped(id, node.place, event, reading: reading))
-        if memory.isDue() { try Self.weigh(muted, memory.look(id, node.place)) }
     }
 
     /// A leader hands over, perhaps because an operator asked for it.
     mutating func handsOver(_ node: borrowing Node) throws(Violation) {
         guard let wish = node.followedWish else { return }
         let term = node.raft.term
-        try Self.weigh(muted, calm.follows(wish, in: term))
+        try muted.filter(calm.follows(wish, in: term))
     }
 
     /// A node crashed and lost its volatile state.
@@ -218,9 +204,8 @@ public struct Checkers: Sendable {
         let applied = node.place.pointee.state.applied.index
         told?.restarted(id, applied)
         if applied > .zero {
-            try Self.weigh(
-                muted,
-                stateAgreement.applied(id, upTo: applied, node.place.pointee.state.rollingDigest))
+            let digest = node.place.pointee.state.rollingDigest
+            try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         }
     }
 
@@ -258,41 +243,38 @@ public struct Checkers: Sendable {
         switch observation {
         case .invoked, .returned, .abandoned:
             for place in services.indices {
-                try Self.weigh(muted, services[place].observed(client, observation, at: now))
+                try muted.filter(services[place].observed(client, observation, at: now))
             }
         case .submitted, .refused, .acknowledged, .joined, .received, .detached:
-            try Self.weigh(muted, chat.observed(client, observation, at: now))
+            try muted.filter(chat.observed(client, observation, at: now))
         }
     }
 
     /// The run is over and the liveness phase passed. `nodes` are the core, which has converged.
     mutating func finished(_ nodes: [Node]) throws(Violation) {
         if let first = nodes.first { try finished(first.state, of: first.configuration.id) }
-        try Self.weigh(muted, stateAgreement.finished(nodes))
+        try muted.filter(stateAgreement.finished(nodes))
         for node in nodes.prefix(1) {
             if restored.isDue(LogIndex(node.state.applied.index.rawValue * 2)) {
-                try Self.weigh(muted, restored.look(node.configuration.id, node.state))
+                try muted.filter(restored.look(node.configuration.id, node.state))
             }
-            try Self.weigh(muted, restored.beginAnew(node.configuration.id, node.state))
+            try muted.filter(restored.beginAnew(node.configuration.id, node.state))
         }
         for node in nodes.dropFirst() {
-            try Self.weigh(
-                muted, chat.compare(of: node.configuration.id, with: node.state.history(of:)))
+            try muted.filter(chat.compare(of: node.configuration.id, with: node.state.history(of:)))
         }
-        try Self.weigh(muted, told?.finished(nodes))
+        try muted.filter(told?.finished(nodes))
     }
 
     /// All clients have their answers: compares them with the final state of a node.
     public mutating func finished(_ state: ReplicatedState, of node: NodeID) throws(Violation) {
-        for place in services.indices {
-            try Self.weigh(muted, services[place].finished(state))
-        }
-        try Self.weigh(muted, chat.compare(of: node, with: state.history(of:)))
+        for place in services.indices { try muted.filter(services[place].finished(state)) }
+        try muted.filter(chat.compare(of: node, with: state.history(of:)))
     }
 
     /// Compares the members of the rooms at the end with what the clients know.
     mutating func parted(_ clients: [SimClient], _ nodes: [Node]) throws(Violation) {
-        try Self.weigh(muted, presence.finished(clients.flatMap(\.seats), nodes))
+        try muted.filter(presence.finished(clients.flatMap(\.seats), nodes))
     }
 
     /// Throws if a client received an answer that does not fit its request.
@@ -314,12 +296,12 @@ public struct Checkers: Sendable {
         for position in effects.indices {
             switch effects[position] {
             case .send(let receiver, .raft(let message)):
-                try Self.weigh(muted, termAndVote.sends(id, to: receiver, message, now))
+                try muted.filter(termAndVote.sends(id, to: receiver, message, now))
                 committedDurable.sends(id, message, now)
-                try Self.weigh(muted, leaderAppendOnly.sends(id, to: receiver, message, now))
+                try muted.filter(leaderAppendOnly.sends(id, to: receiver, message, now))
             case .persist(let write, _):
-                try Self.weigh(muted, committedDurable.writes(id, write, committed))
-                try Self.weigh(muted, logMatching.writes(id, write.entries, node))
+                try muted.filter(committedDurable.writes(id, write, committed))
+                try muted.filter(logMatching.writes(id, write.entries, node))
             case .send(_, .hello), .send(_, .images), .send(_, .takeName), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver,
                 .close, .note, .halt, .call, .abandonCall, .imageFile:
@@ -335,9 +317,9 @@ public struct Checkers: Sendable {
     /// Shows the checkers of consensus a replica that has just started.
     mutating func cameBack(_ id: NodeID, _ node: some Replica) throws(Violation) {
         let now = node.glance
-        try Self.weigh(muted, termAndVote.restarted(id, now))
-        try Self.weigh(muted, committedDurable.restarted(id, now, node, committed))
-        try Self.weigh(muted, logMatching.restarted(id, now, node))
+        try muted.filter(termAndVote.restarted(id, now))
+        try muted.filter(committedDurable.restarted(id, now, node, committed))
+        try muted.filter(logMatching.restarted(id, now, node))
         glances[id] = now
         try changed(id, from: nil, to: now, node)
     }
@@ -346,26 +328,47 @@ public struct Checkers: Sendable {
         _ id: NodeID, from before: Glance?, to now: Glance, _ node: some Replica
     ) throws(Violation) {
         if let before, before.isInRepair, !now.isInRepair {
-            try Self.weigh(muted, committedDurable.restarted(id, now, node, committed))
+            try muted.filter(committedDurable.restarted(id, now, node, committed))
         }
         if let before {
-            try Self.weigh(muted, termAndVote.changed(id, from: before, to: now))
-            try Self.weigh(muted, leaderAppendOnly.changed(id, from: before, to: now, node))
-            try Self.weigh(muted, leaderCompleteness.commits(id, from: before, to: now, node))
+            try muted.filter(termAndVote.changed(id, from: before, to: now))
+            try muted.filter(leaderAppendOnly.changed(id, from: before, to: now, node))
+            try muted.filter(leaderCompleteness.commits(id, from: before, to: now, node))
         }
         if now.role == .leader, before?.role != .leader || before?.term != now.term {
-            try Self.weigh(muted, electionSafety.changed(id, to: now))
-            try Self.weigh(muted, termAndVote.elected(id, in: now.term, by: node.voters))
-            try Self.weigh(muted, leaderCompleteness.becameLeader(id, now, node, committed))
+            try muted.filter(electionSafety.changed(id, to: now))
+            try muted.filter(termAndVote.elected(id, in: now.term, by: node.voters))
+            try muted.filter(leaderCompleteness.becameLeader(id, now, node, committed))
         }
-        try Self.weigh(muted, committedDurable.changed(id, to: now, committed))
+        try muted.filter(committedDurable.changed(id, to: now, committed))
         let known = committed.last
-        try Self.weigh(
-            muted, stateMachineSafety.changed(id, from: before, to: now, node, &committed))
+        try muted.filter(stateMachineSafety.changed(id, from: before, to: now, node, &committed))
         if committed.last > known {
-            try Self.weigh(
-                muted,
+            try muted.filter(
                 committedDurable.commits(id, upTo: committed.last, by: node.voters, committed))
         }
+    }
+}
+
+/// The checkers whose violations are ignored.
+///
+/// It is a separate value because a method of `Checkers` could not run a closure that mutates a
+/// checker without first copying all of them.
+private struct MutedCheckers: Sendable {
+    /// One bit for each position in `Checkers.names`.
+    private let bits: UInt64
+
+    init(_ names: [String]) { bits = names.reduce(0) { $0 | Self.bit(of: $1) } }
+
+    private static func bit(of name: String) -> UInt64 {
+        Checkers.names.firstIndex(of: name).map { 1 << UInt64($0) } ?? 0
+    }
+
+    func contains(_ name: String) -> Bool { bits & Self.bit(of: name) != 0 }
+
+    /// Runs a check, muted or not, and rethrows its violation unless its checker is muted.
+    @inline(__always)
+    func filter(_ check: @autoclosure () throws(Violation) -> Void?) throws(Violation) {
+        do { _ = try check() } catch { if !contains(error.checker) { throw error } }
     }
 }
