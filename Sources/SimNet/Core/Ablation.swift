@@ -1,17 +1,16 @@
-/// Kinds of faults and checkers that a run leaves out, to measure what they contribute.
+/// The fault kinds and checkers that a run disables, to measure what they contribute.
 ///
-/// Everything else stays as the seed draws it, because each kind of fault has its own random stream.
+/// The rest of the run is unaffected, because each kind of fault has its own random stream.
 public struct Ablation: Equatable, Sendable {
-    /// The faults that are switched off, in order.
+    /// The disabled faults, sorted by raw value.
     public private(set) var faults: [Fault] = []
     /// The checkers whose violations are ignored, sorted by name.
     public private(set) var checkers: [String] = []
     private var faultBits: UInt64 = 0
 
-    /// Leaves nothing out.
     public init() {}
 
-    /// Leaves out one kind of fault; it must not follow from others.
+    /// Disables one kind of fault, which must not be a consequence of other faults.
     public mutating func leaveOut(_ fault: Fault) {
         precondition(!fault.isConsequence, "\(fault) follows from other faults")
         guard !lacks(fault) else { return }
@@ -25,17 +24,16 @@ public struct Ablation: Equatable, Sendable {
         if !checkers.contains(checker) { checkers = (checkers + [checker]).sorted() }
     }
 
-    /// True when this kind of fault is left out.
     @inline(__always)
     public func lacks(_ fault: Fault) -> Bool { faultBits >> UInt64(fault.rawValue) & 1 == 1 }
 }
 
 extension Fault {
     /// True for an event that only follows from other faults, such as the restart after a crash. It
-    /// cannot be left out alone.
+    /// cannot be disabled on its own.
     public var isConsequence: Bool { self == .restart || self == .recoveryRefused }
 
-    /// Faults that can stand in for each other, so that leaving out only one of them shows little.
+    /// Faults that can substitute for each other, so that disabling only one of them shows little.
     public static let groups: [(name: String, faults: [Fault])] = [
         (
             "messages",

@@ -1,23 +1,22 @@
 /// A violated property, which fails the run.
 public struct Violation: Error, Equatable, Sendable {
-    /// The checker that saw it.
+    /// The name of the checker that detected it.
     public var checker: String
-    /// What it saw, with the values.
+    /// A description that includes the offending values.
     public var message: String
-    /// Makes a violation.
     package init(_ checker: String, _ message: String) {
         self.checker = checker
         self.message = message
     }
 }
 
-/// Reads the world and compares; it never changes anything there.
+/// Observes the world and checks a property, without ever changing the world.
 ///
-/// A checker is a value: a world's copy has its own.
+/// Checkers are values, so a copy of a world has its own.
 public protocol Checker: Sendable {
     /// The name in reports.
     static var name: String { get }
-    /// How many comparisons it made. Zero over many runs means that the checker tests nothing.
+    /// The number of comparisons made. Zero over many runs means that the checker tests nothing.
     var exercised: Int { get }
 }
 

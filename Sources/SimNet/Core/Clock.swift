@@ -1,14 +1,14 @@
-/// One host's clocks as functions of the world's time: a monotonic one with its own rate and
-/// offset, and a wall clock that jumps.
+/// One host's clocks as functions of world time: a monotonic clock with its own rate and offset,
+/// and a wall clock that can jump.
 package struct HostClock: Sendable {
-    /// How much faster than the world the host's clocks run, in parts per million.
+    /// How much faster than world time the host's clocks run, in parts per million.
     package let drift: Int64
-    /// What the monotonic clock showed at the world's start.
+    /// The monotonic clock's reading at the start of the run.
     let offset: Int64
-    /// The wall clock's time at the world's start, in nanoseconds since 1970. A jump changes it.
+    /// The wall clock's reading at the start of the run, in nanoseconds since 1970. A jump changes
+    /// it.
     package var wallOffset: Int64
 
-    /// Makes clocks with the drift in parts per million.
     package init(drift: Int64, offset: Int64, wallOffset: Int64) {
         precondition(abs(drift) < 500_000, "a clock's drift is under 50%")
         self.drift = drift
@@ -16,12 +16,12 @@ package struct HostClock: Sendable {
         self.wallOffset = wallOffset
     }
 
-    /// What the monotonic clock shows at this time of the world.
+    /// The monotonic clock's reading at this world time.
     package func monotonic(at world: Int64) -> Instant {
         Instant(nanoseconds: offset + world + world * drift / 1_000_000)
     }
 
-    /// The first time of the world at which the monotonic clock shows at least `instant`.
+    /// The earliest world time at which the monotonic clock reads at least `instant`.
     package func world(of instant: Instant) -> Int64 {
         let elapsed = instant.nanoseconds - offset
         let (product, overflow) = elapsed.multipliedReportingOverflow(by: 1_000_000)
@@ -31,7 +31,7 @@ package struct HostClock: Sendable {
         return world
     }
 
-    /// What the wall clock shows at this time of the world.
+    /// The wall clock's reading at this world time.
     package func wall(at world: Int64) -> WallTime {
         let nanoseconds = monotonic(at: world).nanoseconds - offset + wallOffset
         return WallTime(milliseconds: nanoseconds / 1_000_000)

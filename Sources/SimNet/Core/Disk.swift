@@ -1,9 +1,9 @@
-/// The files of one data directory as a disk with a volatile cache keeps them.
+/// The files of one data directory on a disk with a volatile cache.
 ///
 /// ## Overview
-/// Content counts as durable after a `sync`, names after a `syncDirectory`. What a crash does to
-/// the rest is drawn: a process that dies loses nothing that reached the kernel; a power cut
-/// loses, tears or reorders it by sectors, and undoes names.
+/// Content is durable after a `sync`, names after a `syncDirectory`. What a crash does to the rest
+/// is random. A process crash loses nothing that reached the kernel. A power loss drops, tears or
+/// reorders unsynced sectors, and reverts unsynced directory changes.
 package struct Disk: Sendable {
     /// The unit that a disk writes atomically.
     static let sectorBytes = 512
@@ -15,18 +15,18 @@ package struct Disk: Sendable {
         /// The durable content, if it is not a prefix of `bytes`: after a truncation or an
         /// overwrite without a sync.
         var durable: [UInt8]?
-        /// A fault changed durable content at a place that recovery must check.
+        /// A fault changed durable content that recovery must verify.
         var isHarmed = false
     }
 
-    /// A change of a name that is not durable, because no `syncDirectory` followed yet.
+    /// A directory change that no `syncDirectory` has made durable yet.
     private enum NameChange: Equatable, Sendable {
         case link(String, file: Int)
         case unlink(String)
         case rename(from: String, to: String, file: Int)
     }
 
-    /// One name and the number of its file.
+    /// A directory entry: a name and the index of its file.
     private struct Name: Equatable, Sendable {
         var name: String
         var file: Int
@@ -36,27 +36,26 @@ package struct Disk: Sendable {
     private var names: [Name] = []
     private var durableNames: [Name] = []
     private var changes: [NameChange] = []
-    /// Numbers of files that can be reused, because no name refers to them, not even a durable one.
+    /// Indexes of files that can be reused, because no name refers to them, not even a durable one.
     private var free: [Int] = []
 
     package init() {}
 
-    /// The names of all files, in order of their making.
+    /// The names of all files, in order of creation.
     package var listing: [String] { names.map(\.name) }
 
-    /// The content of a file.
     package func read(_ name: String) -> [UInt8]? {
         place(of: name).map { files[names[$0].file].bytes }
     }
 
-    /// True if a fault changed durable content that recovery must check.
+    /// True if a fault changed durable content that recovery must verify.
     package func isHarmed(_ name: String) -> Bool {
         place(of: name).map { files[names[$0].file].isHarmed } ?? false
     }
 
     // MARK: Operations
 
-    /// Performs one step as the kernel does it.
+    /// Performs one operation as the kernel would.
     package mutating func perform(_ operation: FileOperation) {
         switch operation {
         case .create(let name): create(name)
@@ -85,7 +84,7 @@ package struct Disk: Sendable {
         }
     }
 
-    /// Performs a part of a step: an append that a crash or a full disk cut short.
+    /// Performs part of an append, as when a crash or a full disk cuts it short.
     package mutating func performPart(_ operation: FileOperation, from prng: inout Prng) {
         guard case .append(let name, let bytes) = operation, !bytes.isEmpty else { return }
         let count = prng.int(in: 0..<bytes.count)
@@ -142,8 +141,8 @@ package struct Disk: Sendable {
 
     /// Applies a crash; see `Loss`. The remaining content then counts as durable.
     ///
-    /// Returns the faults that took effect. Faults of the ablation are drawn but not applied, so
-    /// that the others stay as they are.
+    /// Returns the faults that took effect. Faults that the ablation disables are drawn but not
+    /// applied, so that they do not change the other faults.
     package mutating func crash(
         _ loss: Loss, sparing ablation: Ablation = Ablation(), from prng: inout Prng
     ) -> [Fault] {
@@ -211,7 +210,7 @@ package struct Disk: Sendable {
         }
     }
 
-    /// Each sector after `synced` was written or not; a missing one reads as zeros.
+    /// Loses each sector after `synced` with a chance of one half. A lost sector reads as zeros.
     private mutating func loseSectors(_ number: Int, from synced: Int, _ prng: inout Prng) -> Bool {
         var harmed = false
         var start = synced
@@ -229,7 +228,7 @@ package struct Disk: Sendable {
 
     private mutating func harmNames(from prng: inout Prng, faults: inout [Fault]) {
         guard !changes.isEmpty else { return }
-        // A journal keeps the order of the changes; a file system without one may not.
+        // A journaling file system keeps the changes in order; others may not.
         let ordered = prng.chance(2, in: 3)
         let kept = prng.int(in: 0..<changes.count + 1)
         var result = durableNames

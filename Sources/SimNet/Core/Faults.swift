@@ -1,4 +1,4 @@
-/// What can go wrong in a simulated world; each is counted when it takes effect.
+/// The kinds of faults in a simulated world. Each is counted when it takes effect.
 public enum Fault: UInt8, CaseIterable, Sendable {
     // Network
     case messageLost, messageDuplicated, messageReordered, messageLate
@@ -17,10 +17,10 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case wiped, transfer
     // Wire
     case segmented
-    // A directory goes back to an older copy
+    // A directory reverts to an older copy
     case setBack
-    // Network. New kinds go to the end, because each draws from a random stream with its number.
+    // Network. Add new kinds at the end, because the raw value selects a fault's random stream.
     case messageEchoed
-    // Between a node and the threads of its clients
+    // Between a node and its client threads
     case lateBatch
 }

@@ -4,16 +4,16 @@ public struct Pool<Value: Sendable>: Sendable {
     private var free: [UInt32] = []
     private let empty: Value
 
-    /// Makes an empty pool; `empty` stands in freed slots, so that they hold on to nothing.
+    /// `empty` fills freed slots, so that they retain nothing.
     public init(empty: Value) {
         self.empty = empty
         slots = []
     }
 
-    /// How many values are in use.
+    /// The number of occupied slots.
     var count: Int { slots.count - free.count }
 
-    /// Keeps a value and returns its slot.
+    /// Stores a value and returns its slot.
     public mutating func put(_ value: Value) -> UInt32 {
         if let slot = free.popLast() {
             slots[Int(slot)] = value
@@ -23,7 +23,7 @@ public struct Pool<Value: Sendable>: Sendable {
         return UInt32(slots.count - 1)
     }
 
-    /// Takes the value out and frees its slot.
+    /// Removes a value and frees its slot.
     public mutating func take(_ slot: UInt32) -> Value {
         var value = empty
         swap(&value, &slots[Int(slot)])
@@ -31,6 +31,5 @@ public struct Pool<Value: Sendable>: Sendable {
         return value
     }
 
-    /// Reads a value and leaves it in place.
     public func peek(_ slot: UInt32) -> Value { slots[Int(slot)] }
 }

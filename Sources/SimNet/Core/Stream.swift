@@ -1,12 +1,11 @@
-/// Names the random streams of a world. Each depends only on the seed, so that random choices in
-/// one part of the world do not change another part.
+/// Identifies the random streams of a world. Each depends only on the seed, so that random choices
+/// in one part of the world do not affect another part.
 package enum Stream {
     case options, cramped, host(Int), ticks(Int), disk(Int), fate(Int)
     case path(Int), link(Int), client(Int), clientLink(Int), load
     case strike(UInt32), fault(Fault), stumbles, ending, soon, presence
     case clusters, cluster(Int), calls(Int), cuts, narrow, access
 
-    /// The random generator of this stream.
     package func prng(_ seed: UInt64) -> Prng {
         let (kind, number): (UInt64, UInt64) =
             switch self {
@@ -34,7 +33,8 @@ package enum Stream {
             case .narrow: (25, 0)
             case .access: (26, 0)
             }
-        // Seeds and numbers are small and close together. Two rounds of mixing make their streams independent.
+        // Seeds and numbers are small and close together. Two rounds of mixing make their streams
+        // independent.
         var first = Prng(seed: seed ^ kind << 56)
         var second = Prng(seed: first.next() ^ number &* 0xA24B_AED4_963E_E407)
         return second.split()

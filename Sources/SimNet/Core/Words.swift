@@ -1,8 +1,7 @@
-/// An error in a scenario's text, with what would be right.
+/// An error in a scenario's text. The message suggests a fix.
 public struct ScenarioError: Error, Equatable, CustomStringConvertible {
-    /// The line, from 1; 0 for the whole text.
+    /// The line number, from 1; 0 if the error concerns the whole text.
     public var line: Int
-    /// What is wrong.
     public var message: String
 
     package init(line: Int, message: String) {
@@ -10,21 +9,20 @@ public struct ScenarioError: Error, Equatable, CustomStringConvertible {
         self.message = message
     }
 
-    /// The line and the message.
     public var description: String { line > 0 ? "line \(line): \(message)" : message }
 }
 
-/// The words of one line.
+/// Reads the whitespace-separated words of one line of a scenario.
 package struct Words {
     private var rest: ArraySlice<Substring>
     private let line: Int
-    /// The number of nodes, as earlier lines say.
+    /// The number of nodes, as set by earlier lines.
     package let nodes: Int
 
     package init(_ text: Substring, _ line: Int, nodes: Int) {
         var words: ArraySlice<Substring> = []
         for word in text.split(whereSeparator: \.isWhitespace) {
-            // A `#` alone begins a comment; with a number after it, it is a salt.
+            // A lone `#` begins a comment; followed by a number, it is a salt.
             if word == "#" { break }
             words.append(word)
         }
@@ -46,7 +44,7 @@ package struct Words {
         ScenarioError(line: line, message: message)
     }
 
-    /// Takes the next word if it is this one.
+    /// Consumes the next word if it equals `word`.
     package mutating func skips(_ word: String) -> Bool {
         guard let first = rest.first, first == word else { return false }
         rest.removeFirst()
@@ -112,14 +110,14 @@ package struct Words {
         return number - 1
     }
 
-    /// All nodes up to the next other word.
+    /// Consumes all consecutive node names.
     package mutating func hosts() throws(ScenarioError) -> [Int] {
         var hosts: [Int] = []
         while let next = rest.first, next.hasPrefix("node") { hosts.append(try host()) }
         return hosts
     }
 
-    /// `node1->node2`. With `anyAllowed`, either side may be `any`.
+    /// Parses `node1->node2` or `node1<->node2`. With `anyAllowed`, either side may be `any`.
     package mutating func arrow(
         anyAllowed: Bool = false
     ) throws(ScenarioError) -> (from: Int?, to: Int?, bothWays: Bool) {
@@ -140,12 +138,12 @@ package struct Words {
                 + " or node1<->node2")
     }
 
-    /// `for` and a time; nil if there is no `for`.
+    /// Parses `for` and a duration; nil if the next word is not `for`.
     package mutating func lasting() throws(ScenarioError) -> Interval? {
         skips("for") ? try interval() : nil
     }
 
-    /// A time with or without `for` before it.
+    /// Parses a duration, with an optional `for` before it.
     package mutating func length() throws(ScenarioError) -> Interval {
         _ = skips("for")
         return try interval()

@@ -1,23 +1,20 @@
-/// A log as a reader of a directory has it after a number of writes.
+/// The log that recovery would read from a directory after a sequence of writes.
 package struct DurableLog: Equatable, Sendable {
-    /// Term and vote.
     package var hardState = HardState()
     /// The entry before the first one.
     package var start = SnapshotPoint.zero
-    /// The entries, consecutive.
+    /// Consecutive entries, beginning right after `start`.
     package var entries: [Entry] = []
 
-    /// An empty log.
     package init() {}
 
-    /// The log that a start found.
+    /// The log that a node recovered at startup.
     init(_ durable: DurableState) {
         hardState = durable.hardState
         start = durable.snapshot?.point ?? .zero
         entries = durable.entries
     }
 
-    /// Takes one more write.
     package mutating func take(_ write: LogWrite) {
         if let hardState = write.hardState { self.hardState = hardState }
         if let point = write.startAfter {
@@ -31,8 +28,8 @@ package struct DurableLog: Equatable, Sendable {
         entries += write.entries
     }
 
-    /// What a start makes of the log and the newest snapshot, joined as `DataDirectory.recover`
-    /// joins them; nil when entries are missing between.
+    /// Combines the log with the newest snapshot, as `DataDirectory.recover` does; nil if there is
+    /// a gap between them.
     package func joined(with snapshot: Snapshot?) -> DurableState? {
         let point = snapshot?.point ?? .zero
         guard point.index >= start.index else { return nil }

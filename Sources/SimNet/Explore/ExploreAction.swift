@@ -1,32 +1,32 @@
-/// One thing that can happen in a search, packed into 32 bits: kind, member and an argument.
+/// One action of a search, packed into 32 bits: kind, member and argument.
 struct ActionCode: Equatable, Sendable {
     enum Kind: UInt32, Sendable {
-        /// A message arrives and is gone from the network.
+        /// A message is delivered and leaves the network.
         case deliver
-        /// The same, after so long a time that the member had given up hope of its leader.
+        /// Like `deliver`, after so long a silence that the member no longer trusts its leader.
         case deliverLate
         /// A copy of a message arrives; the message stays in flight.
         case duplicate
         /// A message is lost.
         case drop
-        /// The member's time comes: an election, or, for a leader, the loss of its quorum.
+        /// The election timer fires or, on a leader, the quorum check.
         case timeout
-        /// A leader says that it is alive.
+        /// A leader's heartbeat timer fires.
         case heartbeat
-        /// The oldest write under way becomes durable.
+        /// The oldest pending write becomes durable.
         case persist
-        /// The snapshot under way becomes durable.
+        /// The pending snapshot becomes durable.
         case saveSnapshot
-        /// A client hands the leader a command.
+        /// A client submits a command to the leader.
         case propose
         /// The member snapshots its state.
         case takeSnapshot
-        /// The member stops without warning, and starts again from its disk.
+        /// The member crashes and restarts from its disk.
         case crash
-        /// The member is silent for so long that it has given up hope of its leader.
+        /// So much time passes that the member no longer trusts its leader.
         case wait
 
-        /// True for what happens to one message in flight, whose number is the argument.
+        /// True for actions on a message in flight. The argument is then the message's number.
         var hasMessage: Bool {
             switch self {
             case .deliver, .deliverLate, .duplicate, .drop: true
@@ -40,8 +40,8 @@ struct ActionCode: Equatable, Sendable {
     var bits: UInt32
 
     /// - Parameters:
-    ///   - member: the member's place, from 0.
-    ///   - argument: a message's number; how much of the disk survives; the command's number.
+    ///   - member: the member's index, from 0.
+    ///   - argument: a message's number, the writes that survive a crash, or a command's number.
     init(_ kind: Kind, _ member: Int, _ argument: UInt32 = 0) {
         bits = kind.rawValue << 28 | UInt32(member) << 24 | argument
     }
@@ -52,11 +52,10 @@ struct ActionCode: Equatable, Sendable {
     var member: Int { Int(bits >> 24 & 15) }
     var argument: UInt32 { bits & 0xFF_FFFF }
 
-    /// The greatest argument.
     static let largestArgument: UInt32 = 0xFF_FFFF
 }
 
-/// A message on its way.
+/// A message in flight.
 struct Packet: Equatable, Sendable {
     var sender: NodeID
     var recipient: NodeID

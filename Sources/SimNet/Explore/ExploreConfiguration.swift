@@ -1,68 +1,68 @@
-/// What a search must see never happen, by the names in reports.
+/// The properties that a search checks. The raw values are the names in reports.
 public enum ExploreChecker: String, CaseIterable, Sendable {
     /// At most one leader in a term (Raft section 5.2).
     case electionSafety = "election-safety"
     /// A leader has the votes of a majority (Raft section 5.2).
     case electedByMajority = "elected-by-majority"
-    /// One vote in a term, and no term back, over crashes too (Raft figure 2).
+    /// A member votes once per term and its term never decreases, even across crashes (Raft figure
+    /// 2).
     case termAndVote = "term-and-vote"
-    /// What a member says binds it is on its disk (section 5 of the design).
+    /// A member persists a vote or acknowledgement before sending it.
     case durableClaims = "durable-claims"
-    /// Logs with one equal entry are equal before it (Raft section 5.3).
+    /// Logs that share an entry are identical up to it (Raft section 5.3).
     case logMatching = "log-matching"
-    /// What a leader knows of a follower's log is true (Raft section 5.3).
+    /// A follower has all entries up to the leader's match index for it (Raft section 5.3).
     case matchIndex = "match-index"
-    /// A leader has everything that was committed (Raft section 5.4).
+    /// A leader has every committed entry (Raft section 5.4).
     case leaderCompleteness = "leader-completeness"
     /// No two members commit different entries at one index (Raft section 5.4.3).
     case stateMachineSafety = "state-machine-safety"
-    /// What is committed is on the disks of a majority (Raft section 5.4.2).
+    /// Committed entries are on the disks of a majority (Raft section 5.4.2).
     case committedDurable = "committed-durable"
-    /// From every state a healed world elects and serves.
+    /// Once the faults stop, the members elect a leader and commit a command, from any state.
     case liveness = "liveness"
 }
 
-/// How far a search goes. Each number but `term`, `depth` and `flight` is a budget of a whole path.
+/// The bounds of a search. Each number except `term`, `depth` and `inFlight` is a budget for a
+/// whole path.
 public struct ExploreBounds: Equatable, Sendable {
-    /// The greatest term; what goes beyond is cut off.
+    /// The maximum term; states beyond it are pruned.
     public var term: UInt64 = 3
-    /// Elections started by silence, and leaders that lose their quorum.
+    /// Election timeouts, and quorum checks that a leader fails.
     public var timeouts = 2
-    /// Commands that clients hand to leaders.
+    /// Commands that clients submit to leaders.
     public var proposals = 0
     /// Messages that arrive twice.
     public var duplicates = 0
-    /// Messages lost. A message that never arrives costs nothing: it need not be lost.
+    /// Dropped messages. A message that merely stays in flight forever does not count.
     public var drops = 0
     /// Crashes, each with a restart.
     public var crashes = 0
-    /// Heartbeats, beside those of a new leader.
+    /// Heartbeats, not counting those that a new leader sends.
     public var heartbeats = 0
-    /// The heartbeats of a new leader are lost: its first appends say the same.
+    /// Drops the heartbeats of a new leader, because its first appends carry the same information.
     public var losesHeartbeats = false
     /// Snapshots taken.
     public var snapshots = 0
-    /// The most messages in flight; what goes beyond is cut off.
+    /// The maximum number of messages in flight; states beyond it are pruned.
     public var flight = 24
-    /// The most actions after the start of a path.
+    /// The maximum number of actions in a path, not counting its start.
     public var depth = 200
 }
 
-/// What a path may use so and so often.
+/// The kinds of actions that a path may take only a limited number of times.
 public enum ExploreBudget: UInt32, Sendable {
     case timeouts, proposals, duplicates, drops, crashes, heartbeats, snapshots
 
-    /// What one use adds to a count of four bits for each budget.
+    /// What one use adds to the packed counters, which have four bits per budget.
     var unit: UInt32 { 1 << (4 * rawValue) }
-    /// The most that can be counted.
     public static let most = 15
 }
 
-/// How a search begins: what happens first, without a choice.
+/// A fixed sequence of steps that leads to an initial state of a search.
 public struct ExploreStart: Sendable {
-    /// What the machines really do then.
     var lines: [Steps.Line]
-    /// Paths from this start get one less of each of these budgets.
+    /// Paths from this start have one use less of each of these budgets.
     var forgone: [ExploreBudget]
 
     init(_ lines: [Steps.Line] = [], forgoing forgone: [ExploreBudget] = []) {
@@ -73,47 +73,44 @@ public struct ExploreStart: Sendable {
 
 /// A named search: members, starts, bounds.
 public struct ExploreConfiguration: Sendable {
-    /// What a member is.
+    /// What the search models.
     public enum World: Equatable, Sendable {
-        /// Consensus alone; commands are numbers.
+        /// Consensus only; commands are numbers.
         case consensus
-        /// The same, but clients are operators: a command adds a voter or removes it.
+        /// Consensus with membership changes: a command adds or removes a voter.
         case members
     }
 
-    /// The name.
     public var name: String
-    /// What a member is.
     public var world = World.consensus
-    /// How many members there are, 1 to 5.
+    /// The number of members, 1 to 5.
     public var members: Int
-    /// How far to go.
     public var bounds: ExploreBounds
-    /// The starts; a search begins at all of them.
+    /// The search begins at all of these.
     public var starts = [ExploreStart()]
-    /// Every write is durable at once: halves the work where no member crashes.
+    /// Makes every write durable immediately, which halves the work if no member crashes.
     public var writesAtOnce = false
-    /// Messages that no member will ever heed again count as gone, as far as their term shows it.
+    /// Removes messages from the network once their term shows that the recipient will always
+    /// ignore them.
     public var forgetsStale = true
-    /// How many parts a snapshot has.
+    /// The number of chunks in a snapshot.
     public var snapshotParts = 1
-    /// Members that differ in their ids alone count as equal.
+    /// Symmetry reduction: states that differ only in the members' IDs count as equal.
     public var isSymmetric = true
-    /// One state of so many is tried for liveness; 0: none.
+    /// Liveness is checked in one of this many states; 0 disables the check.
     public var livenessSample: UInt64 = 1
-    /// The checkers that are switched off.
     public var without: [ExploreChecker] = []
-    /// The checkers that take no part: who was removed hears no more, and what is committed then is on fewer
-    /// disks.
+    /// The disabled checkers, and those that do not apply with membership changes: a removed member
+    /// receives nothing more, and later commits are on fewer disks.
     var silent: [ExploreChecker] {
         world == .members ? without + [.liveness, .committedDurable] : without
     }
-    /// The most memory that the search's tables may take, in bytes.
+    /// The memory limit for the search's tables.
     public var memory = 2 << 30
-    /// Disks break their promise, for searches that must fail: a crash loses the vote.
+    /// An injected flaw, for searches that must fail: a crash loses the persisted vote.
     public var forgetsVotes = false
-    /// Times and limits of the machines: time passes in whole leaps, one entry goes in an append,
-    /// nothing is kept behind a snapshot.
+    /// Raft's timeouts and limits: the timers are far apart, an append carries one entry, and no
+    /// entries are kept behind a snapshot.
     public var raft: RaftConfiguration = {
         var raft = RaftConfiguration()
         raft.heartbeat = .microseconds(1)

@@ -1,23 +1,23 @@
 extension ExploreConfiguration {
-    /// All named searches. Each ends by itself.
+    /// All named searches. Each of them terminates.
     public static let named: [ExploreConfiguration] = [
         election3, election4, replication3, snapshot3, members4,
     ]
 
-    /// Elections among three, and a crash at any point of them.
+    /// Elections among three members, with a crash at any point.
     private static let election3 = ExploreConfiguration(
         name: "raft-election-3", members: 3,
         bounds: ExploreBounds(term: 3, timeouts: 2, crashes: 1, losesHeartbeats: true, flight: 5))
 
-    /// Elections among four, with a message that arrives twice: only where a candidate needs two
-    /// votes besides its own can a vote that counts twice be seen.
+    /// Elections among four members, with one duplicated message. A vote that is counted twice only
+    /// matters if a candidate needs two votes besides its own.
     private static let election4 = ExploreConfiguration(
         name: "raft-election-4", members: 4,
         bounds: ExploreBounds(
             term: 2, timeouts: 2, duplicates: 1, losesHeartbeats: true, flight: 5))
 
-    /// Replication among three: two elections from the founding on; a command under a fresh leader;
-    /// and figure 8 of the Raft paper from its state (b) on.
+    /// Replication among three members: two elections after bootstrap, a command under a new
+    /// leader, and figure 8 of the Raft paper from state (b).
     private static let replication3 = ExploreConfiguration(
         name: "raft-replication-3", members: 3,
         bounds: ExploreBounds(
@@ -30,18 +30,19 @@ extension ExploreConfiguration {
             ExploreStart(figure8, forgoing: [.proposals, .duplicates, .crashes]),
         ])
 
-    /// Member 1 leads term 2 by the vote of member 2, and nobody else knows of it.
+    /// Member 1 leads term 2 with the vote of member 2, and no other member knows it yet.
     private static let freshLeader: [Steps.Line] = [.elect(1, by: [2]), .settle(1, 1), .lose]
 
-    /// Member 1 led term 2 and has an entry of it, member 3 leads term 3 and has another in the same
-    /// place, member 2 has neither; all that either of them sent is lost.
+    /// Member 1 led term 2 and has an entry of that term. Member 3 leads term 3 and has another
+    /// entry at the same index. Member 2 has neither, and all messages of both leaders are lost.
     private static let figure8: [Steps.Line] = [
         .elect(1, by: [2]), .settle(1, 1), .lose,
         .elect(3, by: [2]), .settle(3, 3), .lose,
         .act(.timeout, 1), .act(.timeout, 1), .settle(1, 2), .lose,
     ]
 
-    /// Snapshots among three: member 3 missed an entry that the leader has only in a snapshot.
+    /// Snapshots among three members: member 3 missed an entry that the leader has only in a
+    /// snapshot.
     private static let snapshot3 = ExploreConfiguration(
         name: "raft-snapshot-3", members: 3,
         bounds: ExploreBounds(
@@ -53,7 +54,7 @@ extension ExploreConfiguration {
         ],
         snapshotParts: 2)
 
-    /// Members 1 and 2 committed a command, and member 1 keeps it in a snapshot alone.
+    /// Members 1 and 2 committed a command, and member 1 has compacted it into a snapshot.
     private static let compacted: [Steps.Line] = [
         .elect(1, by: [2]), .settle(1, 2), .lose, .act(.propose, 1), .settle(1, 2), .lose,
         .act(.takeSnapshot, 1), .act(.saveSnapshot, 1),
@@ -61,22 +62,22 @@ extension ExploreConfiguration {
 
     // MARK: Members
 
-    /// Four members, who are added and removed one at a time. Only among an even number do two changes of
-    /// different leaders have majorities with nobody in common: the mistake of 2015.
+    /// Four members, added and removed one at a time. Only with an even number can the changes of
+    /// two leaders have disjoint majorities: the single-server membership bug found in 2015.
     private static let members4 = ExploreConfiguration(
         name: "raft-members-4", world: .members, members: 4,
         bounds: ExploreBounds(
             term: 4, timeouts: 2, proposals: 3, losesHeartbeats: true, flight: 4),
         starts: [
             ExploreStart(founded, forgoing: [.timeouts]),
-            // Node 2 has removed node 1, which leads now and knows nothing of it.
+            // Node 2 has removed node 1, which now leads and does not know of its removal.
             ExploreStart(
                 founded + [.act(.propose, 2), .settle(2, 2), .lose, .elect(1, by: [3, 4])],
                 forgoing: [.proposals, .proposals]),
         ],
         writesAtOnce: true, isSymmetric: false, livenessSample: 0)
 
-    /// Member 2 leads, and all have heard of it.
+    /// Member 2 leads, and all members know it.
     private static let founded: [Steps.Line] = [
         .elect(2, by: [3, 4]), .settle(2, 3), .settle(2, 4), .settle(2, 1),
     ]

@@ -1,55 +1,52 @@
-/// How a search ended.
+/// Why a search stopped.
 public enum ExploreEnding: String, Sendable {
-    /// Everything within the bounds was seen.
+    /// Every state within the bounds was visited.
     case complete
-    /// The deepest level was reached and there would be more.
+    /// The depth bound was reached with states left to expand.
     case deepest = "depth bound reached"
-    /// A checker saw what must never be.
+    /// A checker found a violation.
     case violated
-    /// The tables reached their bound.
+    /// The tables reached the memory limit.
     case memory = "memory bound reached"
-    /// Whoever watches the progress wanted no more.
+    /// The progress callback returned false.
     case stopped
 }
 
-/// What a search did so far.
+/// The statistics of a search so far.
 public struct ExploreCounts: Equatable, Sendable {
-    /// Different states.
+    /// Distinct states.
     public var states = 0
     /// Actions taken, most of them to states seen before.
     public var transitions = 0
-    /// Actions that were not followed, for they led beyond the greatest term or the longest log.
+    /// Actions that were pruned because they exceeded the maximum term or log length.
     public var cutByTerm = 0
-    /// Actions that were not followed, for more messages would have been in flight than the bound.
+    /// Actions that were pruned because too many messages would have been in flight.
     public var cutByFlight = 0
     /// The deepest level entered.
     public var depth = 0
-    /// States tried for liveness.
+    /// States checked for liveness.
     public var healed = 0
-    /// The new states of each level.
+    /// The number of new states at each level.
     public var levels: [Int] = []
-    /// Different states of single members, at the end.
+    /// Distinct states of single members; set when the search ends.
     public var members = 0
-    /// Different messages, at the end.
+    /// Distinct messages; set when the search ends.
     public var messages = 0
-    /// Steps that machines took, at the end; the other transitions were looked up.
+    /// Steps that the state machines ran; other transitions were cached. Set when the search ends.
     public var steps = 0
-    /// Bytes of the tables, as last reckoned.
+    /// The latest estimate of the tables' size, in bytes.
     public var memory = 0
 }
 
-/// What a search came to.
+/// The result of a search.
 public struct ExploreResult: Sendable {
-    /// What it did.
     public var counts: ExploreCounts
-    /// How it ended.
     public var ending: ExploreEnding
-    /// What was seen that must never be.
     public var violation: Violation?
-    /// How many actions the shortest way there has, after the start.
+    /// The number of actions on the shortest path to the violation, not counting the start.
     public var length = 0
-    /// The start and that way, a line for each step with what it changes.
+    /// The start and that path, one line per step with what it changes.
     public var story: [String] = []
-    /// The same as a run that can be repeated; nil when nothing was seen.
+    /// The same path as a replayable scenario; nil without a violation.
     public var steps: Steps?
 }

@@ -1,22 +1,22 @@
-/// Tries everything that can happen to a few members, breadth first, up to stated bounds.
+/// A bounded model checker: explores every behavior of a few members, breadth first.
 ///
 /// ## Overview
-/// A state is the members with their disks, the messages in flight and what is used up of the
-/// bounds. It is a row of numbers: members and messages are kept once in a `NodeTable`. Two states
-/// with one fingerprint count as one. Fingerprints are sums over members and messages, so that a
-/// child's follows from its parent's; the least over all renamings of the members stands for all
-/// of them, which is sound because a member treats the others alike.
+/// A state consists of the members with their disks, the messages in flight and the used budgets.
+/// It is stored as a row of numbers that refer to members and messages interned in a `NodeTable`.
+/// States with equal fingerprints count as one. A fingerprint is a sum over members and messages,
+/// so a child's can be computed from its parent's. The minimum over all renamings of the members
+/// represents all of them, which is sound because a member treats all its peers alike.
 ///
 /// ## Function
-/// Time is left out: a member's clock moves when its own time comes (`timeout`, `heartbeat`), or by
-/// as much as ends its hope of a leader (`deliverLate`). A crash includes the restart, for a member
-/// that is down differs from a silent one in nothing that others see. Loss needs no action:
-/// whatever can happen after a loss can happen while the message is still on its way.
+/// Time is abstracted away: a member's clock advances only when one of its timers fires (`timeout`,
+/// `heartbeat`), or by enough to make it distrust its leader (`deliverLate`). A crash includes the
+/// restart, because others cannot distinguish a member that is down from a silent one. Loss needs
+/// no action: whatever can happen after a loss can also happen while the message is still in
+/// flight.
 ///
-/// The first violation has a path that is as short as any. Only the present level's states are
-/// kept; of all others there are fingerprint, parent and action.
+/// The first violation found has a shortest path. Only the states of the current level are kept; of
+/// the others, only fingerprint, parent and action remain.
 public struct Explorer: Sendable {
-    /// What is searched.
     public let configuration: ExploreConfiguration
     private(set) var table: NodeTable
     private let invariants: Invariants
@@ -26,34 +26,33 @@ public struct Explorer: Sendable {
     private var next: ContiguousArray<UInt32> = []
     private var counts = ExploreCounts()
     private var found: (violation: Violation, parent: UInt32, action: UInt32)?
-    /// The first healing world that was stuck, or did what must never be. The search goes on without
-    /// healing, for a way there that it takes step by step tells more; without one, this counts.
+    /// The first state that failed the liveness check, by getting stuck or violating safety. The
+    /// search continues without liveness checks, because a step-by-step path to a violation is more
+    /// informative. If it finds none, this failure is reported.
     private var inHealing: (violation: Violation, parent: UInt32, action: UInt32)?
-    /// The count of states at which it stops looking for such a way.
+    /// The number of states at which the search stops looking for such a path.
     private var enough = Int.max
     private static let statesAfterHealing = 2_000_000
-    /// What stands for the checker where a machine traps.
+    /// The checker name that is reported when a state machine traps.
     private static let trapName = "precondition"
-    /// The sums of the state under expansion, one for each renaming.
+    /// The fingerprint sums of the state being expanded, one per renaming.
     private var sums: [UInt64]
-    /// Of the action under way: the places of messages that leave the network, and those that enter.
+    /// For the current action: the indexes of messages that leave the network, and the numbers of
+    /// those that enter it.
     private var gone: ContiguousArray<Int> = []
     private var come: ContiguousArray<UInt32> = []
     private var healer: Healer
     private var trapWatch: TrapWatch?
     /// The start and the actions that lead to the violation, once there is one.
     private(set) var shortest: (start: Int, actions: [ActionCode])?
-    /// Fingerprints in order of discovery, for tests; kept only when asked for.
+    /// Whether to keep `fingerprints`, in order of discovery. For tests.
     var keepsPrints = false
     private(set) var prints: [UInt64] = []
 
-    /// Told before each step that a machine really takes: the state's number and the action.
+    /// Called before each uncached step of a state machine, with the state's number and the action.
     public typealias TrapWatch = @Sendable (_ state: UInt32, _ action: UInt32) -> Void
 
-    /// Makes a search.
-    ///
-    /// - Parameter trapWatch: told before each step that a machine really takes, so that whoever
-    ///   catches a trap can say which one it was.
+    /// - Parameter trapWatch: lets a handler that catches a trap report which step caused it.
     public init(_ configuration: ExploreConfiguration, trapWatch: TrapWatch? = nil) {
         self.configuration = configuration
         self.trapWatch = trapWatch
@@ -65,12 +64,13 @@ public struct Explorer: Sendable {
 
     // MARK: The search
 
-    /// Searches until everything within the bounds was seen, or a violation, or the memory's end.
+    /// Searches until all states within the bounds are visited, a violation is found, or memory
+    /// runs out.
     ///
     /// - Parameters:
-    ///   - trap: a state and an action at which the search ends, taken for a violation: where an
-    ///     earlier run of the same search ended in a trap.
-    ///   - progress: called every few ten thousand states; false ends the search.
+    ///   - trap: the state and action at which an earlier run of this search trapped. This run
+    ///     stops there and reports a violation.
+    ///   - progress: called after every 16,384 expanded states; returning false ends the search.
     public mutating func run(
         trap: (state: UInt32, action: UInt32)? = nil,
         progress: (ExploreCounts) -> Bool = { _ in true }
@@ -113,7 +113,7 @@ public struct Explorer: Sendable {
         return finish(ending, level.count)
     }
 
-    /// The place of an earlier run's trap is reached.
+    /// Records the violation when the search reaches the state where an earlier run trapped.
     private mutating func reach(_ trap: (state: UInt32, action: UInt32)) {
         if trap.action == .max {
             let text = "a machine traps once the faults have stopped"
@@ -145,7 +145,7 @@ public struct Explorer: Sendable {
             length: path.actions.count, story: story, steps: steps)
     }
 
-    /// The start and the actions that lead to a state and one further.
+    /// The start and the actions that lead to `state`, followed by `last`.
     private func path(to state: UInt32, _ last: UInt32) -> (start: Int, actions: [ActionCode]) {
         if state == .max { return (Int(last), []) }
         var reversed = last == .max ? [] : [ActionCode(bits: last)]
@@ -157,7 +157,7 @@ public struct Explorer: Sendable {
         return (Int(actions[Int(state)]), reversed.reversed())
     }
 
-    /// Takes a path once more, from its start on, and writes it down: to be repeated, and with what
+    /// Replays a path from its start. Returns it as a scenario, and as lines that describe what
     /// each step changes.
     private func retrace(
         _ path: (start: Int, actions: [ActionCode]), isHealed: Bool, _ violation: Violation
@@ -171,7 +171,7 @@ public struct Explorer: Sendable {
         for (place, action) in path.actions.enumerated() {
             let line = run.line(of: action, table.packets)
             steps.lines.append(line)
-            // A machine that traps would trap again.
+            // The last action would trap again.
             if traps, place == path.actions.count - 1 { return (steps, run.story + [line.text]) }
             run.take(line)
         }
@@ -179,7 +179,7 @@ public struct Explorer: Sendable {
         return (steps, run.story)
     }
 
-    /// Enters the starts; returns the rows of the first level.
+    /// Adds the initial states; returns the rows of the first level.
     private mutating func begin() -> ContiguousArray<UInt32> {
         next.removeAll()
         for (number, start) in configuration.starts.enumerated() {
@@ -219,7 +219,8 @@ public struct Explorer: Sendable {
         }
     }
 
-    /// The fingerprint of a state with these sums; the least of them stands for all renamings.
+    /// The fingerprint of the state with the current `sums`. Their minimum represents all
+    /// renamings.
     @inline(__always)
     private func fingerprint(used: UInt32) -> UInt64 {
         Explorer.mix(sums.min() ?? 0, used)
@@ -232,7 +233,7 @@ public struct Explorer: Sendable {
         return digest.value
     }
 
-    /// Counts a new state, and keeps how it was reached.
+    /// Counts a new state and records how it was reached.
     @inline(__always)
     private mutating func note(_ mark: UInt64, parent: UInt32, action: UInt32) {
         if keepsPrints { prints.append(mark) }
@@ -243,7 +244,8 @@ public struct Explorer: Sendable {
 
     // MARK: One state
 
-    /// Takes every action that is possible in the state at `place`; returns where the next begins.
+    /// Takes every action that is enabled in the state at `offset`; returns the offset of the next
+    /// state.
     private mutating func expand(
         _ level: ContiguousArray<UInt32>, _ place: Int, _ number: UInt32
     ) -> Int {
@@ -332,7 +334,7 @@ public struct Explorer: Sendable {
 
     // MARK: One action
 
-    /// Takes an action and enters the state that it leads to, if that is new and within bounds.
+    /// Takes an action and adds the resulting state, if that is new and within bounds.
     private mutating func attempt(
         _ row: RowView, _ number: UInt32, _ action: ActionCode, removing: Int? = nil,
         uses budget: ExploreBudget? = nil
@@ -367,7 +369,7 @@ public struct Explorer: Sendable {
         enter(row, number, action, step.node, used)
     }
 
-    /// Finds which messages an action takes from the network and which it adds.
+    /// Determines which messages an action removes from the network and which it adds.
     @inline(__always)
     private mutating func moveMessages(
         _ row: RowView, _ member: Int, _ old: UInt32, _ step: NodeTable.Step, _ removing: Int?
@@ -431,7 +433,7 @@ public struct Explorer: Sendable {
             next.append(row.flight[place])
         }
         for packet in come {
-            // In ascending order, so that equal messages stand together.
+            // Insertion sort, so that equal messages are adjacent.
             var place = next.count
             next.append(packet)
             while place > count + 1, next[place - 1] > packet {

@@ -1,5 +1,5 @@
-/// The place of a key in a flat table, or the empty place where it belongs: open addressing, linear
-/// probing. The table's size is a power of two, and 0 stands for an empty place.
+/// The index of a key in a flat table, or of the empty slot where it belongs (open addressing,
+/// linear probing). The table's size is a power of two, and 0 marks an empty slot.
 @inline(__always)
 private func place(of key: UInt64, in keys: ContiguousArray<UInt64>) -> Int {
     keys.withUnsafeBufferPointer { keys in
@@ -12,15 +12,14 @@ private func place(of key: UInt64, in keys: ContiguousArray<UInt64>) -> Int {
 
 /// A set of 64-bit fingerprints in one flat array.
 ///
-/// Eight bytes a place and no more than 70 in 100 of them taken.
+/// A slot takes eight bytes, and the load factor is at most 70%.
 struct FlatSet: Sendable {
     private var keys = ContiguousArray<UInt64>(repeating: 0, count: 1 << 12)
     private(set) var count = 0
 
-    /// The memory it takes.
     var bytes: Int { keys.count * 8 }
 
-    /// Adds a fingerprint; false when it was there. 0 counts as 1.
+    /// Adds a fingerprint; false if it was already present. 0 is treated as 1.
     @inline(__always)
     mutating func insert(_ fingerprint: UInt64) -> Bool {
         if count * 10 >= keys.count * 7 { grow() }
@@ -39,23 +38,21 @@ struct FlatSet: Sendable {
     }
 }
 
-/// A map from 64-bit keys to numbers in two flat arrays. A key is spread before it is placed.
+/// A map from 64-bit keys to numbers in two flat arrays. Keys are stored in hashed form.
 struct FlatMap: Sendable {
     private var keys = ContiguousArray<UInt64>(repeating: 0, count: 1 << 12)
     private var values = ContiguousArray<UInt32>(repeating: 0, count: 1 << 12)
     private var count = 0
 
-    /// The memory it takes.
     var bytes: Int { keys.count * 12 }
 
-    /// The number of a key, or nil.
     @inline(__always)
     func find(_ key: UInt64) -> UInt32? {
         let place = place(of: FlatMap.spread(key), in: keys)
         return keys[place] == 0 ? nil : values[place]
     }
 
-    /// Adds a key that is not there; its successor must not be 0.
+    /// Adds a key that is not present. It must not be `UInt64.max`.
     mutating func insert(_ key: UInt64, _ value: UInt32) {
         if count * 10 >= keys.count * 7 { grow() }
         count += 1
@@ -76,7 +73,7 @@ struct FlatMap: Sendable {
         for (key, value) in zip(oldKeys, oldValues) where key != 0 { put(key, value) }
     }
 
-    /// Two keys are never spread to the same bits, and only the one before 0 to 0.
+    /// A bijective hash. Only `UInt64.max` maps to 0.
     @inline(__always)
     private static func spread(_ key: UInt64) -> UInt64 {
         let product = (key &+ 1) &* 0x9E37_79B9_7F4A_7C15

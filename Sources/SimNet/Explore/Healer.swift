@@ -1,27 +1,28 @@
-/// Lets worlds heal: their faults have stopped, so do they elect and serve within a bound?
+/// Checks that once the faults stop, the members elect a leader and commit a command within a
+/// bound.
 ///
 /// ## Overview
-/// Every disk works, every message arrives, and time passes fairly: members' times come in turn, but
-/// only while nobody leads. What follows from a world is the same every time, so that a world that
-/// was met before, on the way of another, need not be followed again.
+/// Every disk works, every message arrives, and time is fair: the members time out in turn, but
+/// only while there is no leader. The outcome depends only on the state, so a state that an earlier
+/// check passed through is not checked again.
 struct Healer: Sendable {
-    /// The steps of members whose faults have stopped; their numbers are not those of the search.
+    /// The steps of members without faults. It numbers states differently from the search's table.
     private var table: NodeTable
-    /// The number here of a member's state that the search numbered.
+    /// Maps the search's number of a member's state to its number in `table`.
     private var numbers: ContiguousArray<UInt32> = []
     private var packetNumbers: ContiguousArray<UInt32> = []
-    /// Settled worlds, each at its attempt, that are known to serve.
+    /// Quiescent states, each combined with its attempt, that are known to make progress.
     private var known = FlatSet()
     private var nodes: [UInt32] = []
     private var flight: ContiguousArray<UInt32> = []
     private var violation: Violation?
 
-    /// The memory at which the steps that were taken are forgotten and begun anew.
+    /// The size in bytes at which the table of steps is discarded and rebuilt.
     static let tableBytes = 256 << 20
-    /// Elections that may fail before the world counts as stuck, for each member.
+    /// The number of elections per member that may fail before the state counts as stuck.
     static let attemptsPerMember = 4
 
-    /// - Parameter term: the greatest term that elections may reach; a world that needs more is stuck.
+    /// - Parameter term: the maximum term; a state that needs a higher one counts as stuck.
     init(_ configuration: ExploreConfiguration, term: UInt64 = .max) {
         var healed = configuration
         healed.bounds.term = term
@@ -32,15 +33,15 @@ struct Healer: Sendable {
         table = NodeTable(healed)
     }
 
-    /// The memory it takes, as far as it can be told.
+    /// An estimate of the memory in use.
     var bytes: Int {
         table.bytes + known.bytes + (numbers.count + packetNumbers.count) * 4
     }
 
-    /// What is wrong with the world when it does not serve, or does what must never be: with all
-    /// messages in flight lost, and with all of them late.
+    /// Returns a violation if the members get stuck or violate safety. Checks twice: with all
+    /// messages in flight lost, and with all of them delivered late.
     ///
-    /// - Parameter search: the table that members and messages are numbered in.
+    /// - Parameter search: the table that `nodes` and `inFlight` refer to.
     mutating func heal(
         nodes: some Sequence<UInt32>, flight: some Sequence<UInt32>, of search: NodeTable
     ) -> Violation? {
@@ -66,7 +67,7 @@ struct Healer: Sendable {
     ) {
         violation = nil
         if table.bytes > Healer.tableBytes {
-            // Worlds that are known go by their fingerprints, which no table numbers.
+            // `known` stays valid, because it holds fingerprints and not table numbers.
             table = NodeTable(table.configuration)
             numbers.removeAll(keepingCapacity: true)
             packetNumbers.removeAll(keepingCapacity: true)
@@ -83,9 +84,9 @@ struct Healer: Sendable {
                     table.add(search.packets[Int(packet)])
                 })
         }
-        // In an order that does not depend on how the search numbers messages.
+        // Use an order that does not depend on how the search numbers messages.
         self.flight.sort { table.packetPrints[Int($0)] < table.packetPrints[Int($1)] }
-        // One completion brings all others.
+        // Writes complete immediately in this table, so the first completion triggers all others.
         for member in self.nodes.indices {
             if facts(member).writes > 0 {
                 act(ActionCode(.persist, member))
@@ -95,7 +96,7 @@ struct Healer: Sendable {
         }
     }
 
-    /// The number here of what the search numbers so; adds it when it is new.
+    /// Translates one of the search's numbers into this table's, calling `add` on first use.
     @inline(__always)
     private static func number(
         of place: UInt32, in numbers: inout ContiguousArray<UInt32>, add: () -> UInt32
@@ -113,9 +114,9 @@ struct Healer: Sendable {
         return digest.value
     }
 
-    // MARK: What happens
+    // MARK: Actions
 
-    /// All wait until they have given up hope; then one is the first whose time comes.
+    /// Lets all members lose trust in their leader; then one of them times out first.
     private mutating func electNext(_ attempt: Int) {
         for member in nodes.indices where facts(member).role != .leader {
             act(ActionCode(.wait, member))
@@ -125,7 +126,8 @@ struct Healer: Sendable {
         settle()
     }
 
-    /// Lets leaders speak twice and hands one a command; true when all members commit it.
+    /// Submits a command to the leader, with heartbeats before and after; true if all members
+    /// commit it.
     private mutating func serves() -> Bool {
         beat()
         let leader = nodes.indices.reversed().filter { facts($0).role == .leader }
@@ -139,19 +141,19 @@ struct Healer: Sendable {
         return nodes.indices.allSatisfy { facts($0).commit >= target }
     }
 
-    /// The number of the command that a healed world must commit.
+    /// The number of the command that the members must commit.
     private static let command: UInt32 = 8
 
     private mutating func beat() {
         for member in nodes.indices where facts(member).role == .leader {
-            // A part of a snapshot whose answer was lost is overdue by now.
+            // After this wait, a snapshot chunk whose response was lost is overdue.
             act(ActionCode(.wait, member))
             act(ActionCode(.heartbeat, member))
         }
         settle()
     }
 
-    /// All messages arrive, first sent first, until nothing is left.
+    /// Delivers messages in the order in which they were sent, until none is left.
     private mutating func settle() {
         var place = 0
         while place < flight.count, violation == nil {
@@ -173,7 +175,7 @@ struct Healer: Sendable {
         flight += table.sends[first..<first + Int(step.sends)]
     }
 
-    // MARK: What is asked
+    // MARK: Checks
 
     private func facts(_ member: Int) -> NodeFacts { table.facts[Int(nodes[member])] }
 

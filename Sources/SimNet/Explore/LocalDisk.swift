@@ -1,11 +1,11 @@
-/// One member's disk as a search sees it: what is durable, and writes that are not yet.
+/// One member's disk in a search: the durable state and the pending writes.
 ///
-/// Writes complete in order. A crash keeps any prefix of those under way, and of a snapshot under
-/// way all or nothing. Bytes, sectors and their damage are `Disk`'s affair, not a search's.
+/// Writes complete in order. A crash keeps any prefix of the pending writes, and all or nothing of
+/// a pending snapshot. Bytes, sectors and corruption are modeled only by `Disk`.
 struct LocalDisk: Sendable {
     private(set) var log: DurableLog
     private(set) var snapshot: Snapshot?
-    /// On their way to the disk, oldest first.
+    /// Pending writes, oldest first.
     var writes: [(content: LogWrite, token: PersistToken)] = []
     var saves: [(snapshot: Snapshot, token: PersistToken)] = []
 
@@ -23,14 +23,14 @@ struct LocalDisk: Sendable {
         return .persisted(write.token)
     }
 
-    /// The oldest snapshot under way becomes durable.
+    /// The oldest pending snapshot becomes durable.
     mutating func completeSave() -> Raft.Event {
         let save = saves.removeFirst()
         keep(save.snapshot)
         return .snapshotSaved(save.token)
     }
 
-    /// Entries that the durable snapshot stands for go.
+    /// Removes the entries that the durable snapshot covers.
     mutating func compact(through index: LogIndex) {
         let drop = index - log.start.index
         guard drop > 0, drop <= log.entries.count else { return }
@@ -44,7 +44,7 @@ struct LocalDisk: Sendable {
 
     // MARK: Crashes
 
-    /// The member stops; the first `kept` writes under way reached the disk, the others did not.
+    /// Applies a crash in which only the first `kept` pending writes reached the disk.
     mutating func crash(keepingWrites kept: Int, keepingSave: Bool) {
         for write in writes.prefix(kept) { log.take(write.content) }
         if keepingSave, let save = saves.first { keep(save.snapshot) }
@@ -53,10 +53,10 @@ struct LocalDisk: Sendable {
         log = DurableLog(recovered)
     }
 
-    /// The disk breaks its promise and forgets the vote; a search must see what comes of it.
+    /// An injected flaw, whose consequences a search must detect.
     mutating func forgetVote() { log.hardState.vote = nil }
 
-    /// What a start finds.
+    /// The state that a restart would recover.
     var recovered: DurableState {
         guard let durable = log.joined(with: snapshot) else {
             preconditionFailure("entries after the snapshot are missing")

@@ -1,28 +1,28 @@
-/// What outsiders remember of one member over its crashes; the member itself does not know it.
+/// History variables of one member. They survive crashes, and only the checkers can see them.
 struct Ghost: Equatable, Sendable {
-    /// The newest term in which it gave its vote away, and to whom.
+    /// The latest term in which it voted, and for whom.
     var voteTerm: Term = .zero
     var votedFor: NodeID?
-    /// The newest term in which it said anything that binds it.
+    /// The latest term in which it sent a message that commits it to that term.
     var spoken: Term = .zero
     /// The terms that it led, one bit each.
     var led: UInt16 = 0
     /// As a candidate: who granted it a vote in its term, itself included, one bit each.
     var grants: UInt16 = 0
-    /// The longest log that it ever took for committed, and the term in which that last grew.
+    /// The longest log that it ever considered committed, and the term in which that last grew.
     var committed = PackedLog()
     var committedIn: Term = .zero
 }
 
-/// One member with its disk and what outsiders remember of it: all that is local in a search.
+/// The local state of one member in a search: its `Raft`, clock, disk and history variables.
 struct LocalNode: Sendable {
     private(set) var raft: Raft
-    /// The member's clock. It moves only to a deadline, or by `electionLower`.
+    /// The member's clock. It advances only to a deadline or by an election timeout.
     var now: Instant
     var disk: LocalDisk
     var ghost = Ghost()
 
-    /// A member that starts with this on its disk.
+    /// A member that starts with `durable` on its disk.
     init(_ id: NodeID, _ durable: DurableState, _ rules: borrowing ExploreConfiguration) {
         now = .zero
         disk = LocalDisk(durable)
@@ -38,15 +38,12 @@ struct LocalNode: Sendable {
             durable: durable, configuration: rules.raft, stampFloor: .zero, seed: 1, now: now)
     }
 
-    /// What one action does besides changing the member.
+    /// The results of one action, other than the member's new state.
     struct Outcome: Sendable {
         var sends: [Packet] = []
         var violation: Violation?
-        /// The action went beyond the search's bounds.
         var isBeyond = false
-        /// Heartbeats are lost on their way.
         let losesHeartbeats: Bool
-        /// The checkers that are switched off.
         private let without: [ExploreChecker]
 
         init(_ rules: borrowing ExploreConfiguration, losesHeartbeats: Bool = false) {
@@ -65,7 +62,7 @@ struct LocalNode: Sendable {
 
     // MARK: Actions
 
-    /// Performs one action; `packet` is the message that arrives, if one does.
+    /// Performs one action; `packet` is the delivered message, if any.
     mutating func perform(
         _ action: ActionCode, _ packet: Packet?, _ rules: borrowing ExploreConfiguration
     ) -> Outcome {
@@ -104,14 +101,14 @@ struct LocalNode: Sendable {
         return outcome
     }
 
-    /// Makes everything durable that is under way.
+    /// Completes all pending writes and snapshots.
     mutating func finishWrites(_ outcome: inout Outcome) {
         while !disk.writes.isEmpty || !disk.saves.isEmpty {
             step(disk.writes.isEmpty ? disk.completeSave() : disk.completeWrite(), &outcome)
         }
     }
 
-    /// The voters with this member, or without it if it is one.
+    /// The current voters, with `member` added if it is absent and removed otherwise.
     private func toggling(_ member: NodeID) -> MembershipPayload {
         var voters = raft.quorum.voters.filter { $0 != member }
         if voters.count == raft.quorum.voters.count { voters.append(member) }
@@ -130,7 +127,7 @@ struct LocalNode: Sendable {
         let before = (role: raft.role, term: raft.term, commit: raft.commitIndex)
         var out = Outbox<Raft.Effect>()
         raft.step(event, at: now, into: &out)
-        // What a leader gathers is written and sent by a tick that is due at once.
+        // A leader writes and sends its batched entries in a tick that is due immediately.
         while raft.wantsFlush { raft.step(.tick, at: now, into: &out) }
         for effect in out.effects { perform(effect, &outcome) }
         observe(before.role, before.term, before.commit, &outcome)
@@ -159,7 +156,8 @@ struct LocalNode: Sendable {
         }
     }
 
-    /// The member stops and starts again: for the others no different from a long silence between.
+    /// Crashes and restarts the member in one step. To its peers, downtime would look like a long
+    /// silence.
     private mutating func restart(
         _ survival: Int, _ rules: borrowing ExploreConfiguration, _ outcome: inout Outcome
     ) {
@@ -179,7 +177,7 @@ struct LocalNode: Sendable {
 
     // MARK: Snapshots
 
-    /// The state is the list of what was committed, two bytes an entry.
+    /// The state machine is the list of committed entries, two bytes each.
     private func currentSnapshot(parts: Int) -> Snapshot {
         let point = SnapshotPoint(
             index: raft.commitIndex, term: raft.log.term(at: raft.commitIndex) ?? .zero)
@@ -215,7 +213,7 @@ struct LocalNode: Sendable {
         }
     }
 
-    // MARK: What outsiders see
+    // MARK: History variables
 
     private mutating func note(arrival packet: Packet) {
         guard raft.role == .candidate, packet.message.term == raft.term,
@@ -224,7 +222,7 @@ struct LocalNode: Sendable {
         ghost.grants |= 1 << UInt16(packet.sender.rawValue)
     }
 
-    /// What leaves the member binds it, and must be durable on its disk.
+    /// Checks that whatever an outgoing message promises is already durable.
     private mutating func note(
         departure message: RaftMessage, to recipient: NodeID, _ outcome: inout Outcome
     ) {
@@ -233,8 +231,9 @@ struct LocalNode: Sendable {
         case .voteRequest: noteVote(for: raft.id, in: message.term, &outcome)
         case .voteResponse(granted: true): noteVote(for: recipient, in: message.term, &outcome)
         case .appendResponse(.matched(let index)), .snapshotResponse(.installed(let index)):
-            // An answer of an older term was held for a write that meanwhile may be overwritten; its
-            // leader's successors had to win against what it claims.
+            // A response of an older term waited for a write that may have been overwritten since.
+            // That is safe: later leaders had to win their elections against the log that it
+            // acknowledges.
             if message.term == raft.term { noteClaim(index, &outcome) }
         case .voteResponse, .append, .appendResponse, .heartbeat, .heartbeatResponse,
             .snapshotChunk, .snapshotResponse, .timeoutNow:
@@ -283,7 +282,7 @@ struct LocalNode: Sendable {
         }
     }
 
-    /// Compares the member after a step with what is remembered of it.
+    /// Checks the member after a step against its earlier state, and updates the history variables.
     private mutating func observe(
         _ role: Role, _ term: Term, _ commit: LogIndex, _ outcome: inout Outcome
     ) {

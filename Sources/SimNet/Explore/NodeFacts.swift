@@ -1,32 +1,31 @@
-/// What a search asks of a member again and again, read off once: plain numbers only.
+/// The values of a member that a search reads repeatedly, extracted once as plain numbers.
 struct NodeFacts: Sendable {
     var role: Role
     var term: UInt64
     var led: UInt16
     /// The log in memory.
     var log: PackedLog
-    /// The log that a start would find on the disk, and the term.
+    /// The log and the term that a restart would recover.
     var durable: PackedLog
     var durableTerm: UInt64
-    /// What was committed as far as the member ever knew, and in which term it last learned more.
+    /// The longest log that the member ever knew to be committed, and the term in which that last
+    /// grew.
     var committed: PackedLog
     var committedIn: UInt64
-    /// How far a leader takes the others' logs to match, five bits for each place.
+    /// A leader's match indexes, five bits per member.
     var matches: UInt32
-    /// Everything up to here is committed, as far as the member knows now.
+    /// The current commit index.
     var commit: Int
     var writes: Int
     var saves: Int
-    /// It hears a leader, and would answer differently after a long silence.
+    /// It has recently heard from a leader, and would respond differently after a long silence.
     var hopes: Bool
-    /// A part of a snapshot may be sent again after a long silence.
+    /// It may resend a snapshot chunk after a long silence.
     var sendsSnapshot: Bool
-    /// There is something to snapshot.
     var canTakeSnapshot: Bool
-    /// It leads, and may add or remove a member.
     var canChangeMembers: Bool
 
-    /// How far a leader takes the log of the member at this place to match.
+    /// A leader's match index for the member at `index`.
     @inline(__always)
     func match(_ place: Int) -> Int { Int(matches >> UInt32(5 * place) & 31) }
 
@@ -59,20 +58,19 @@ struct NodeFacts: Sendable {
 }
 
 extension Violation {
-    /// What a checker of a search saw.
     init(_ checker: ExploreChecker, _ message: String) { self.init(checker.rawValue, message) }
 }
 
-/// The invariants of a whole state: all of them compare members in pairs, but for one that counts.
+/// Checks the invariants of a global state. All compare pairs of members, except
+/// `committedDurable`, which counts disks.
 struct Invariants: Sendable {
-    /// The checkers that take no part.
     let without: [ExploreChecker]
 
-    /// Looks at everything that the change of one member can have broken.
+    /// Checks every invariant that a change of one member can break.
     ///
     /// - Parameters:
     ///   - nodes: the members' states, by their numbers in the table.
-    ///   - facts: the table's facts by these numbers.
+    ///   - summaries: the table's summaries, indexed by these numbers.
     @inline(__always)
     func check<Nodes: RandomAccessCollection>(
         _ changed: Int, _ nodes: Nodes, _ facts: ContiguousArray<NodeFacts>
@@ -101,14 +99,16 @@ struct Invariants: Sendable {
         return nil
     }
 
-    /// The leader's log has what the other knew committed in the leader's term or before.
+    /// True if the leader's log has every entry that `other` knew to be committed in the leader's
+    /// term or earlier.
     @inline(__always)
     private func isComplete(_ leader: NodeFacts, _ other: NodeFacts) -> Bool {
         leader.role != .leader || other.committedIn > leader.term
             || leader.log.covers(other.committed)
     }
 
-    /// The follower has what the leader knows of it, in memory and on its disk.
+    /// True if the follower has the entry at the leader's match index for it, in memory and on
+    /// disk.
     @inline(__always)
     private func isKnown(_ leader: NodeFacts, _ follower: NodeFacts, _ place: Int) -> Bool {
         guard leader.role == .leader else { return true }
@@ -119,7 +119,7 @@ struct Invariants: Sendable {
         return follower.durableTerm > leader.term || follower.durable.holds(match, term: term)
     }
 
-    /// Puts what was found in words.
+    /// Finds the broken invariant and describes it; nil if only disabled checkers would fire.
     private func explain(
         _ place: Int, _ own: NodeFacts, _ other: Int, _ peer: NodeFacts
     ) -> Violation? {

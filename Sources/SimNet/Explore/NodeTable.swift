@@ -1,37 +1,37 @@
-/// All members' states and messages of a search, each kept once, and every step taken once.
+/// Interns the member states and messages of a search, and caches their steps.
 ///
-/// A member takes the same step however the rest of the world looks. So a state of the world is a
-/// row of numbers, and most of a search's transitions are looked up here without running a machine.
+/// A member's step does not depend on the rest of the world. So a global state is a row of numbers,
+/// and most transitions are looked up here without running a state machine.
 struct NodeTable: Sendable {
-    /// What a step leads to.
+    /// The cached result of a step.
     struct Step: Sendable {
         var node: UInt32
         var firstSend: UInt32
         var sends: UInt16
-        /// The violation's place plus 1; 0: none.
+        /// The index in `violations` plus 1; 0 for none.
         var violation: UInt16
         var isBeyond: Bool
     }
 
-    /// By what a message that came too late is told.
+    /// Determines when a message becomes stale.
     struct Lifetime: Sendable {
-        /// It is heeded by a member whose durable term is at most this.
+        /// A member ignores the message once its durable term exceeds this.
         var lastTerm: UInt64
-        /// In that term it is heeded by this role alone; nil: by any.
+        /// In that term, only this role handles it; nil for any role.
         var role: Role?
     }
 
-    /// What of a message decides which actions it allows.
+    /// Determines which actions are worth trying on a message.
     enum Manner: UInt8, Sendable {
-        /// Its arrival is judged by whether a leader was heard lately.
+        /// The response depends on whether the recipient has recently heard from a leader.
         case vote
-        /// Its arrival may show that a part of a snapshot is overdue.
+        /// Its arrival may show that a snapshot chunk is overdue.
         case heartbeatAnswer
         case other
     }
 
     let configuration: ExploreConfiguration
-    /// For each renaming the names by id; the first renames nothing.
+    /// Permutations of the member IDs, each indexed by ID. The first is the identity.
     let renamings: [[UInt32]]
 
     private(set) var nodes: ContiguousArray<LocalNode> = []
@@ -57,10 +57,10 @@ struct NodeTable: Sendable {
             configuration.members, all: configuration.isSymmetric)
     }
 
-    /// The steps that machines really took.
+    /// The number of steps that the state machines actually ran.
     var stepCount: Int { steps.count }
 
-    /// The memory it takes, as far as it can be told.
+    /// An estimate of the memory in use.
     var bytes: Int {
         let perNode =
             MemoryLayout<LocalNode>.stride + MemoryLayout<NodeFacts>.stride + 1_500
@@ -69,13 +69,12 @@ struct NodeTable: Sendable {
             + nodeIndex.bytes + packetIndex.bytes + stepIndex.bytes
     }
 
-    /// Where a step led before.
     @inline(__always)
     func knownStep(_ node: UInt32, _ action: ActionCode) -> Step? {
         stepIndex.find(NodeTable.key(node, action)).map { steps[Int($0)] }
     }
 
-    /// Takes a step, or looks up where it led before.
+    /// Returns the cached result of a step, or runs the step.
     mutating func step(_ node: UInt32, _ action: ActionCode) -> Step {
         knownStep(node, action) ?? take(node, action, NodeTable.key(node, action))
     }
@@ -97,14 +96,14 @@ struct NodeTable: Sendable {
             violations.append(violation)
             step.violation = UInt16(violations.count)
         }
-        // A state beyond the bounds is not kept, for nothing is asked of it any more.
+        // A state beyond the bounds is never expanded, so it is not stored.
         step.node = outcome.isBeyond ? node : add(after)
         stepIndex.insert(key, UInt32(steps.count))
         steps.append(step)
         return step
     }
 
-    /// The number of a member's state.
+    /// Interns a member's state and returns its number.
     mutating func add(_ node: LocalNode) -> UInt32 {
         let mark = node.abstractDigest(names: renamings[0])
         if let known = nodeIndex.find(mark) { return known }
@@ -119,7 +118,7 @@ struct NodeTable: Sendable {
         return number
     }
 
-    /// The number of a message.
+    /// Interns a message and returns its number.
     mutating func add(_ packet: Packet) -> UInt32 {
         let mark = packet.abstractDigest(names: renamings[0])
         if let known = packetIndex.find(mark) { return known }
@@ -138,9 +137,9 @@ struct NodeTable: Sendable {
         return number
     }
 
-    /// True when the member with these facts will never heed the message, whatever happens, and the
-    /// search forgets such messages. The member's durable term does not go back, and in one term
-    /// nobody becomes a candidate or leader twice.
+    /// True if the search drops stale messages and this member will ignore the message in every
+    /// future. Its durable term never decreases, and no member becomes candidate or leader twice in
+    /// one term.
     @inline(__always)
     func isStale(_ packet: Int, _ facts: NodeFacts) -> Bool {
         guard configuration.forgetsStale else { return false }
@@ -158,7 +157,7 @@ struct NodeTable: Sendable {
         case .preVoteResponse(let granted):
             return (.other, Lifetime(lastTerm: granted && term > 0 ? term - 1 : term))
         case .voteResponse: return (.other, Lifetime(lastTerm: term, role: .candidate))
-        // A candidate of that term may yet lead it.
+        // A candidate of that term may still become its leader.
         case .heartbeatResponse: return (.heartbeatAnswer, Lifetime(lastTerm: term, role: .leader))
         case .appendResponse, .snapshotResponse:
             return (.other, Lifetime(lastTerm: term, role: .leader))
@@ -168,7 +167,8 @@ struct NodeTable: Sendable {
         }
     }
 
-    /// All ways to name the members, that which renames nobody first.
+    /// The permutations of the member IDs, the identity first. Unless `all` is set, only the
+    /// identity.
     private static func renamings(_ members: Int, all: Bool) -> [[UInt32]] {
         let plain = (0...members).map { UInt32($0) }
         guard all else { return [plain] }

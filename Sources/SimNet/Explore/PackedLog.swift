@@ -1,17 +1,17 @@
-/// A short log in a few words, so that logs are compared without a loop: for each index from 1 the
-/// entry's term and what it holds, four bits each.
+/// A short log packed into two words, so that logs can be compared without a loop. For each index
+/// from 1, it holds the entry's term and value in four bits each.
 struct PackedLog: Equatable, Sendable, CustomStringConvertible {
     /// Entries up to here are in a snapshot; their terms and values are not known.
     var start = 0
-    /// The last entry.
+    /// The index of the last entry.
     var last = 0
     var terms: Word = 0
     var values: Word = 0
 
-    /// Four bits for each index from 0 on.
+    /// Four bits for each index, beginning with index 0.
     typealias Word = UInt128
 
-    /// The greatest index that fits, and the greatest term.
+    /// The highest index that fits.
     static let lastIndex = 31
 
     init() {}
@@ -21,7 +21,6 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         last = start
     }
 
-    /// Packs a log.
     init(_ log: RaftLog) {
         self.init(start: Int(log.start.index.rawValue))
         for index in start..<Int(log.lastIndex.rawValue) {
@@ -30,7 +29,7 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Packs what a start would find on a disk.
+    /// Packs the log that a restart would recover.
     init(_ durable: DurableState) {
         self.init(start: Int((durable.snapshot?.point.index ?? .zero).rawValue))
         for entry in durable.entries {
@@ -38,8 +37,8 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// What an entry holds: nothing, the membership, or a command by its number; of a node's
-    /// commands, which are longer, four bits that tell most of them apart.
+    /// A four-bit value for an entry's content: 0 for a no-op, the voters of a membership entry, or
+    /// a command's number. Longer commands are hashed, which distinguishes most of them.
     static func value(of entry: Entry) -> UInt64 {
         switch entry.kind {
         case .noop: 0
@@ -50,13 +49,14 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// Four bits for the first four members; the founding names nobody.
+    /// One bit for each of the first four members. The bootstrap entry has no payload and counts as
+    /// 1.
     private static func voters(of entry: Entry) -> UInt64 {
         guard let named = try? MembershipPayload(decoding: entry.payload) else { return 1 }
         return named.members.reduce(0) { $0 | 1 << UInt64($1.id.rawValue - 1) } & 15
     }
 
-    /// Appends one entry; what does not fit is left out, for the search ends there.
+    /// Appends one entry. One that does not fit is dropped, because the search prunes such states.
     mutating func append(term: UInt64, value: UInt64) {
         guard last < PackedLog.lastIndex else { return }
         last += 1
@@ -71,7 +71,7 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         UInt64(truncatingIfNeeded: values >> Word(4 * index)) & 15
     }
 
-    /// The bits of the indexes after `lower` up to `upper`.
+    /// The bits of the indexes in `lower + 1...upper`.
     @inline(__always)
     static func mask(after lower: Int, through upper: Int) -> Word {
         guard upper > lower else { return 0 }
@@ -79,14 +79,14 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         return below & ~(1 << Word(4 * (lower + 1)) &- 1)
     }
 
-    /// True when both hold the same wherever both hold something.
+    /// True if both logs are equal at every index that both hold.
     @inline(__always)
     func agrees(with other: PackedLog) -> Bool {
         let mask = PackedLog.mask(after: max(start, other.start), through: min(last, other.last))
         return ((terms ^ other.terms) | (values ^ other.values)) & mask == 0
     }
 
-    /// True when all of `other` is in here, as far as it can be seen.
+    /// True if this log contains all of `other`, as far as entries outside snapshots show.
     @inline(__always)
     func covers(_ other: PackedLog) -> Bool { last >= other.last && agrees(with: other) }
 
@@ -102,7 +102,8 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
         return 0
     }
 
-    /// True when logs that have one equal entry are equal before it (Raft section 5.3).
+    /// The Log Matching property: logs that share an entry are identical up to it (Raft section
+    /// 5.3).
     @inline(__always)
     func matches(_ other: PackedLog) -> Bool {
         let mask = PackedLog.mask(
@@ -133,7 +134,6 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
 }
 
 extension Digest {
-    /// The digest of some bytes alone.
     fileprivate init(of bytes: [UInt8]) {
         self.init()
         combine(bytes)

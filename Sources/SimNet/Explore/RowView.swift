@@ -1,4 +1,4 @@
-/// A state of the world by the numbers of its parts in a `NodeTable`, inside a level's rows.
+/// A view of one global state in the rows of a level. Its numbers refer to a `NodeTable`.
 struct RowView {
     var nodes: UnsafeBufferPointer<UInt32>
     var used: UInt32
@@ -8,7 +8,6 @@ struct RowView {
     @inline(__always)
     func count(_ budget: ExploreBudget) -> Int { Int(used >> (4 * budget.rawValue) & 15) }
 
-    /// True when a budget is not used up.
     @inline(__always)
     func isLeft(_ budget: ExploreBudget, _ bound: Int) -> Bool {
         count(budget) < min(bound, ExploreBudget.most)

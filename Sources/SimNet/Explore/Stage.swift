@@ -1,17 +1,17 @@
-/// Plays actions one by one, for starts and for steps that were written down; not for speed. It
-/// leaves the same messages in flight as the search does.
+/// Plays actions one by one, for the starts of a search and for scenarios of steps. It is not
+/// optimized, but leaves the same messages in flight as the search does.
 struct Stage: Sendable {
     private(set) var table: NodeTable
-    /// The members and the messages in flight, by their numbers in the table; messages ascend.
+    /// The members and the messages in flight, by their numbers in the table. Messages are sorted.
     private(set) var nodes: [UInt32] = []
     private(set) var flight: [UInt32] = []
-    /// What is used up of the budgets.
+    /// The packed counters of used budgets.
     private(set) var used: UInt32 = 0
     private(set) var violation: Violation?
-    /// What the steps changed, in words.
+    /// Descriptions of what the steps changed.
     private(set) var changes: [String] = []
 
-    /// The members right after the founding: each with the membership as its first entry, durable.
+    /// Creates the members right after bootstrap, each with a durable membership entry at index 1.
     init(_ table: NodeTable) {
         self.table = table
         let rules = table.configuration
@@ -28,12 +28,12 @@ struct Stage: Sendable {
         }
     }
 
-    /// What a member shows now.
     func facts(_ member: Int) -> NodeFacts { table.facts[Int(nodes[member])] }
 
     // MARK: Actions
 
-    /// Takes an action; false when it leads beyond the bounds of term and log, and changes nothing.
+    /// Takes an action. Returns false, and changes nothing, if it exceeds the bound on terms or log
+    /// length.
     @discardableResult
     mutating func perform(_ action: ActionCode) -> Bool {
         let old = facts(action.member)
@@ -60,7 +60,7 @@ struct Stage: Sendable {
 
     // MARK: Lines
 
-    /// Plays how a search begins, up to a violation; false when one of the lines elects nobody.
+    /// Plays the start of a search, up to the first violation; false if an `elect` line fails.
     mutating func play(_ start: ExploreStart) -> Bool {
         for budget in start.forgone { used += budget.unit }
         for line in start.lines where violation == nil {
@@ -69,7 +69,7 @@ struct Stage: Sendable {
         return true
     }
 
-    /// Plays a line that names no message; false when it elects nobody.
+    /// Plays a line that names no message; false if it is an `elect` line that fails.
     mutating func play(_ line: Steps.Line) -> Bool {
         switch line {
         case .elect(let leader, let voters): return elect(([leader] + voters).map { $0 - 1 })
@@ -81,7 +81,7 @@ struct Stage: Sendable {
         return true
     }
 
-    /// Has the first of them elected by the others.
+    /// Lets the other members elect the first one.
     private mutating func elect(_ members: [Int]) -> Bool {
         let leader = members[0]
         for _ in 0..<4 where violation == nil {
@@ -92,7 +92,8 @@ struct Stage: Sendable {
         return violation != nil
     }
 
-    /// Lets members work with each other until nothing is left to do, or `isDone`.
+    /// Completes writes and delivers messages among these members until they are idle, or until
+    /// `isDone`.
     private mutating func settle(
         _ members: [Int], until isDone: (Stage) -> Bool = { _ in false }
     ) {
@@ -117,7 +118,7 @@ struct Stage: Sendable {
 }
 
 extension NodeFacts {
-    /// What a step changed, for a person.
+    /// Describes what a step changed.
     fileprivate func difference(from old: NodeFacts) -> String {
         var words: [String] = []
         if role != old.role || term != old.term { words.append("\(role) of term \(term)") }

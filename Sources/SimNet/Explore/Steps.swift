@@ -1,11 +1,12 @@
-/// A run written down step by step: which message arrives when, whose time comes, who crashes.
+/// A scenario of explicit steps: which message arrives next, whose timer fires, which member
+/// crashes.
 ///
 /// ## Overview
-/// The second form of a scenario; a search writes its shortest counterexample in it. Nothing in it
-/// is drawn and nothing takes time: what is not written does not happen. `Steps.parse` reads one,
-/// `text` prints it, and the two agree. docs/Simulation.md describes the form.
+/// A search writes its shortest counterexample in this form. Unlike a `Scenario`, it has neither
+/// randomness nor a clock: only the listed steps happen. `Steps.parse` and `text` are inverses.
+/// docs/Simulation.md describes the syntax.
 public struct Steps: Equatable, Sendable {
-    /// What should hold when all steps are taken.
+    /// The expected result after all steps.
     public enum Expectation: Equatable, Sendable {
         /// No checker fires.
         case held
@@ -13,22 +14,22 @@ public struct Steps: Equatable, Sendable {
         case violation(String)
     }
 
-    /// A message, by what a person knows of it.
+    /// A pattern that selects a message in flight.
     struct Message: Equatable, Sendable {
         /// Members, by their numbers from 1.
         var from: Int
         var to: Int
-        /// The kind, and as much of what it says as is needed to tell it from others.
+        /// The kind, and as many fields as are needed to distinguish the message from others.
         var words: [String]
-        /// Which of the different messages that these words fit, counted from 1.
+        /// Which of the distinct matching messages is meant, counted from 1.
         var pick = 1
     }
 
-    /// One line. Members go by their numbers from 1.
+    /// One line. Members are numbered from 1.
     enum Line: Equatable, Sendable {
-        /// A member gets elected by the votes of others, however many steps that takes.
+        /// A member is elected with the votes of others, however many steps that takes.
         case elect(Int, by: [Int])
-        /// Two members work with each other until nothing is left to do.
+        /// Two members exchange messages until they are idle.
         case settle(Int, Int)
         /// All messages in flight are lost.
         case lose
@@ -36,38 +37,34 @@ public struct Steps: Equatable, Sendable {
         case message(ActionCode.Kind, Message)
         /// Any other action.
         case action(ActionCode)
-        /// From here on the faults have stopped: the members must elect and serve.
+        /// The faults stop here, and the members must elect a leader and commit a command.
         case heal
 
-        /// An action of a member that no message brings.
+        /// An action that does not involve a message.
         static func act(_ kind: ActionCode.Kind, _ member: Int, _ argument: UInt32 = 0) -> Line {
             .action(ActionCode(kind, member - 1, argument))
         }
     }
 
-    /// Comments at the text's top: the name, the source.
+    /// The comments at the top of the text, such as the name and the source.
     public var comments: [String] = []
-    /// The search in whose world it happens, with that search's members and settings.
+    /// The search whose members and settings this scenario uses.
     public var world: ExploreConfiguration
-    /// What happens, in order.
     var lines: [Line] = []
-    /// How it should end.
     public var expectation = Expectation.held
 
-    /// Makes a run in which nothing happens.
     init(world: ExploreConfiguration) {
         self.world = world
-        // A run that is written down has no bounds but those of the packed logs.
+        // Only the capacity of `PackedLog` limits a scenario.
         self.world.bounds.term = Steps.greatestTerm
     }
 
-    /// The greatest term that a run may reach: terms are packed into four bits.
+    /// Terms are packed into four bits.
     static let greatestTerm: UInt64 = 14
 
-    /// How many steps there are.
     public var count: Int { lines.count }
 
-    /// True when both say the same; worlds go by their names.
+    /// Compares configurations only by what the text states: name, flaw and disabled checkers.
     public static func == (a: Steps, b: Steps) -> Bool {
         a.comments == b.comments && a.world.name == b.world.name
             && a.world.forgetsVotes == b.world.forgetsVotes
@@ -79,7 +76,7 @@ public struct Steps: Equatable, Sendable {
 // MARK: - Text
 
 extension Steps {
-    /// The run as text, one line each, the newline at the end included.
+    /// The scenario as text, with a trailing newline.
     public var text: String {
         var result = comments.map { "# \($0)\n" }.joined()
         result += "steps \(world.name)\n"
@@ -123,7 +120,7 @@ extension Steps.Line {
 }
 
 extension Steps {
-    /// The kinds of action by their words.
+    /// The keywords of the actions.
     static let kinds: [(name: String, kind: ActionCode.Kind)] = [
         ("deliver", .deliver), ("deliver-late", .deliverLate), ("deliver-copy", .duplicate),
         ("drop", .drop), ("timeout", .timeout), ("heartbeat", .heartbeat), ("persist", .persist),
@@ -137,7 +134,7 @@ extension Steps {
 }
 
 extension Packet {
-    /// The message in the words of the steps form: its kind, its term, then what it says.
+    /// The message in the syntax of steps: its kind, its term, then its fields.
     var stepWords: [String] {
         let kind = MessageKind.kind(of: message).rawValue
         let words: [String] =

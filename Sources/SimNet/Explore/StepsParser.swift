@@ -1,5 +1,5 @@
 extension Steps {
-    /// True for a text in the steps form: its first word says so.
+    /// True if the first word outside comments is `steps`.
     public static func isSteps(_ text: String) -> Bool {
         for line in SavedText.plain(text).split(separator: "\n") {
             guard let word = line.split(whereSeparator: \.isWhitespace).first, !word.hasPrefix("#")
@@ -11,7 +11,7 @@ extension Steps {
         return false
     }
 
-    /// Reads a run; docs/Simulation.md describes the form.
+    /// Parses a scenario of steps; docs/Simulation.md describes the syntax.
     public static func parse(_ text: String) throws(ScenarioError) -> Steps {
         var steps: Steps?
         var comments: [String] = []
@@ -38,7 +38,7 @@ extension Steps {
         return steps
     }
 
-    /// Takes a line that begins with this word.
+    /// Parses the rest of a line that begins with `first`.
     private mutating func take(_ first: Substring, _ words: inout Words) throws(ScenarioError) {
         switch first {
         case "flaw":
@@ -76,7 +76,7 @@ extension Words {
         return checker
     }
 
-    /// The step that begins with this name.
+    /// Parses the rest of a step that begins with `name`.
     fileprivate mutating func step(_ name: Substring) throws(ScenarioError) -> Steps.Line {
         switch name {
         case "heal": return .heal

@@ -1,15 +1,13 @@
-/// Takes the steps of a run that was written down, and looks at every state as a search does.
+/// Runs a scenario of steps, and checks every state as a search does.
 ///
-/// A step that cannot happen is passed over and told: where a bug is mended, the message that it
-/// sent is not there, and the rest of the run must hold all the same.
+/// An impossible step is skipped and reported. Once a bug is fixed, a message that it caused no
+/// longer exists, and the rest of the scenario must still pass.
 public struct StepsRun: Sendable {
-    /// What is run.
     public let steps: Steps
     /// What happened, one line for each step.
     public private(set) var story: [String] = []
-    /// What was seen that must never be.
     public private(set) var violation: Violation?
-    /// How many steps could not happen.
+    /// The number of steps that were impossible.
     public private(set) var passedOver = 0
     private(set) var stage: Stage
     private let invariants: Invariants
@@ -25,7 +23,7 @@ public struct StepsRun: Sendable {
         for line in steps.lines where violation == nil { take(line) }
     }
 
-    /// What is not as expected; nil when all is.
+    /// Describes how the result differs from the expectation; nil if it does not.
     public var disappointment: String? {
         switch (steps.expectation, violation) {
         case (.held, nil): nil
@@ -37,7 +35,7 @@ public struct StepsRun: Sendable {
         }
     }
 
-    /// A number that stands for all members and messages as they are now.
+    /// A fingerprint of the current members and messages.
     public var digest: UInt64 {
         var digest = Digest()
         for node in stage.nodes { digest.combine(stage.table.nodePrints[Int(node)]) }
@@ -58,7 +56,7 @@ public struct StepsRun: Sendable {
         }
     }
 
-    /// Takes a step and looks at what it changed; returns why it cannot happen, if it cannot.
+    /// Takes a step and checks the result. If the step is impossible, returns the reason.
     private mutating func attempt(_ line: Steps.Line) -> String? {
         switch line {
         case .elect, .settle, .lose:
@@ -82,7 +80,7 @@ public struct StepsRun: Sendable {
         return nil
     }
 
-    /// Looks at all that a change of these members can have broken.
+    /// Checks every invariant that a change of these members can break.
     private mutating func look(at members: some Sequence<Int>) {
         violation = stage.violation
         for member in members where violation == nil {
@@ -115,7 +113,7 @@ public struct StepsRun: Sendable {
 
     // MARK: Messages
 
-    /// The different messages in flight that these words fit.
+    /// The distinct messages in flight that match the pattern.
     private func candidates(_ message: Steps.Message) -> [UInt32] {
         var result: [UInt32] = []
         for number in stage.flight where number != result.last {
@@ -134,7 +132,8 @@ public struct StepsRun: Sendable {
         return message.pick <= found.count ? found[message.pick - 1] : nil
     }
 
-    /// The line for an action whose messages a search numbered.
+    /// Converts an action of a search into a line. `packets` are the messages as that search
+    /// numbered them.
     func line(of action: ActionCode, _ packets: ContiguousArray<Packet>) -> Steps.Line {
         guard action.kind.hasMessage else { return .action(action) }
         let (table, packet) = (stage.table, packets[Int(action.argument)])

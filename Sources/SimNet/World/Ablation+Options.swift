@@ -1,5 +1,5 @@
 extension Ablation {
-    /// Leaves out one checker; false if there is none of that name.
+    /// Disables one checker; false if there is none of that name.
     public mutating func leaveOut(checker name: String) -> Bool {
         guard Checkers.names.contains(name) else { return false }
         mute(name)
@@ -8,7 +8,7 @@ extension Ablation {
 }
 
 extension Options {
-    /// Switches off the drawn faults that the ablation leaves out.
+    /// Disables the ablation's faults in these options.
     public mutating func leaveOut(_ ablation: Ablation) {
         self.ablation = ablation
         for fault in ablation.faults {

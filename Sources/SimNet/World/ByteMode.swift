@@ -1,26 +1,22 @@
-/// Turns chat's requests and messages into bytes and back; given by the program, for the codec
-/// uses a library that `SimNet` does not import.
+/// Encodes and decodes the requests and messages of chat clients. The program supplies it, because
+/// the codec uses a library that `SimNet` does not import.
 public struct ByteCodecs: Sendable {
-    /// A request as a client sends it.
     var encodeRequest: @Sendable (ClientRequest) -> [UInt8]
-    /// A request as a node reads it, or the answer to what is none.
     var decodeRequest: @Sendable ([UInt8]) -> Reading
-    /// A message as a node sends it.
     var encodeMessage: @Sendable (ServerMessage) -> [UInt8]
-    /// A message as a client reads it; nil when it makes no sense.
+    /// Returns nil for bytes that are not a valid message.
     var decodeMessage: @Sendable ([UInt8]) -> ServerMessage?
     /// For clients that speak HTTP; nil if none do.
     public var http: HTTPCodecs?
 
-    /// What a node makes of a client's text.
+    /// The result of decoding a client's text message.
     public enum Reading: Sendable {
-        /// A request.
         case request(ClientRequest)
-        /// No request; the client is told so with these bytes.
+        /// The text is not a valid request; these bytes are the error reply.
         case refused([UInt8])
     }
 
-    /// Makes codecs of four functions, which must be pure.
+    /// All four functions must be pure.
     public init(
         encodeRequest: @escaping @Sendable (ClientRequest) -> [UInt8],
         decodeRequest: @escaping @Sendable ([UInt8]) -> Reading,
@@ -34,36 +30,37 @@ public struct ByteCodecs: Sendable {
     }
 }
 
-/// Both ends of one client's conversation in byte mode.
+/// Both ends of one client's WebSocket connection in byte mode.
 struct ClientWire: Sendable {
     /// The host's end.
     var edge: ClientEdge
     /// The client's end.
     var parser = WebSocketParser(role: .client, maximumMessageBytes: 1 << 24)
-    /// The key of the handshake; nil once that is over.
+    /// The handshake key; nil once the handshake is complete.
     var key: String?
-    /// What came of the handshake's answer.
+    /// The bytes of the handshake response received so far.
     var answer: [UInt8] = []
-    /// What the client has not taken from the network.
+    /// Bytes that arrived while the client was not reading.
     var held: [UInt8] = []
-    /// When the host's end is ticked.
+    /// The deadline for which a tick of the host's end is scheduled.
     var tickFor = Instant.distantFuture
-    /// What the node said and the client has not read, oldest first.
+    /// Messages that the node sent and the client has not read yet, oldest first.
     var said: [ServerMessage] = []
-    /// The client sent junk; nothing that it could send after it would make sense.
+    /// The client sent junk, so nothing that it sends afterward can be parsed.
     var isGarbled = false
     /// How many bytes the client sent, and how many of them reached the host's end.
     var sent = 0
     var arrived = 0
-    /// When so many bytes have arrived the host must have refused them; nil: as ever.
+    /// The host must have rejected the connection once this many bytes have arrived; nil if no
+    /// rejection is due.
     var refusedBy: Int?
 }
 
-// Peers and clients through the real codecs, the streams cut anywhere.
+// Byte mode: peers and clients use the real codecs, and streams are split at arbitrary points.
 extension World {
     // MARK: Peers
 
-    /// Puts a message into the stream to a peer.
+    /// Appends a message to the stream to a peer.
     mutating func sendBytes(_ message: PeerMessage, _ from: Int, _ to: Int) {
         let content = message.encoded()
         var frame = ByteWriter(capacity: content.count + 4)
@@ -98,7 +95,7 @@ extension World {
             other: to, epoch: network.between(from, to).epoch)
     }
 
-    /// Sends what gathered in a stream, in pieces.
+    /// Sends the buffered bytes of a stream, in random segments.
     mutating func flushPeer(_ from: Int, _ to: Int, _ epoch: UInt32) {
         guard network.between(from, to).epoch == epoch else { return }
         var bytes: [UInt8] = []
@@ -125,7 +122,7 @@ extension World {
         }
     }
 
-    /// Takes a piece of a peer's stream; every whole frame in it is a message.
+    /// Receives a segment of a peer's stream, and delivers every complete frame as a message.
     mutating func receive(_ bytes: [UInt8], from sender: Int, at host: Int) {
         network.update(sender, host) { $0.incoming.append(contentsOf: bytes) }
         let life = hosts[host].life
@@ -143,7 +140,7 @@ extension World {
         }
     }
 
-    /// Takes the content of the first frame out of a stream, once it is whole.
+    /// Removes the first frame from a stream and returns its payload; nil if it is incomplete.
     private static func nextFrame(in stream: inout [UInt8]) -> [UInt8]? {
         guard stream.count >= 4 else { return nil }
         let length = (0..<4).reduce(0) { $0 | Int(stream[$1]) << (8 * $1) }
@@ -153,7 +150,7 @@ extension World {
         return content
     }
 
-    /// Cuts bytes into pieces of any size.
+    /// Splits bytes into segments of random sizes.
     static func cut(
         _ bytes: [UInt8], _ prng: inout Prng, _ statistics: inout Statistics
     ) -> [[UInt8]] {
@@ -173,7 +170,7 @@ extension World {
 
     // MARK: Clients
 
-    /// The two ends of a new connection; nil outside of byte mode.
+    /// Creates both ends of a new connection; nil outside byte mode.
     mutating func newWire(_ client: Int) -> ClientWire? {
         guard options.bytes, codecs != nil else { return nil }
         var limits = EdgeLimits()
@@ -185,14 +182,13 @@ extension World {
         return wire
     }
 
-    /// The connection stands: the client asks for the WebSocket.
+    /// The connection is established, and the client requests the WebSocket upgrade.
     mutating func beginHandshake(_ client: Int) {
         guard let key = clientLinks[client].wire?.key else { return }
         guard !spoil(client, isHandshake: true) else { return }
         sendToHost(client, WebSocketHandshake.request(host: "node:8080", target: "/", key: key))
     }
 
-    /// Sends bytes of a client.
     mutating func sendToHost(_ client: Int, _ bytes: [UInt8]) {
         clientLinks[client].wire?.sent += bytes.count
         for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
@@ -229,20 +225,18 @@ extension World {
         sendToClient(client, WebSocketFrame.encoded(.text, codecs.encodeMessage(message)))
     }
 
-    /// Sends a close frame.
     mutating func closeBytes(_ client: Int, _ reason: CloseReason) {
         stepEdge(client, .close(WebSocketCloseCode(reason.code), reason: ""), nil)
     }
 
-    /// Bytes of a client reach the host's end.
     mutating func receiveAtHost(_ bytes: [UInt8], _ client: Int, _ host: Int) {
         let epoch = clientLinks[client].epoch
         stepEdge(client, .received(bytes), host)
         checkRefused(bytes.count, client, epoch)
     }
 
-    /// Schedules the tick that the host's end wants; one that has become later is found when the
-    /// earlier time comes.
+    /// Schedules a tick for the deadline of the host's end. If the deadline moves later, the
+    /// earlier tick reschedules itself.
     mutating func armEdge(_ client: Int, _ host: Int) {
         guard let wire = clientLinks[client].wire, let deadline = wire.edge.deadline,
             deadline < wire.tickFor
@@ -253,7 +247,7 @@ extension World {
             payload: hosts[host].life, epoch: clientLinks[client].epoch)
     }
 
-    /// The time has come that the host's end asked for, or once asked for.
+    /// Handles a scheduled tick. The deadline may have moved since it was scheduled.
     mutating func tickEdge(_ client: Int, _ host: Int) {
         guard let deadline = clientLinks[client].wire?.edge.deadline else { return }
         clientLinks[client].wire?.tickFor = .distantFuture
@@ -279,7 +273,7 @@ extension World {
                 guard hosts[host].status == .up else { return }
                 perform(effect, client, host)
             } else if case .write(let bytes) = effect {
-                // The node ended the conversation; what else there is it knows.
+                // The node closed the connection itself, so it needs none of the other effects.
                 sendToClient(client, bytes)
             }
         }
@@ -304,7 +298,7 @@ extension World {
             hosts[host].connected[client] = 0
             tell(host, .disconnected(connection))
         case .disconnect:
-            // Of a conversation that was never opened the node knows nothing.
+            // The node never learned of a connection whose handshake did not complete.
             if isConnected { hosts[host].connected[client] = 0 }
             push(.clientClosed, at: arrivalAtClient(client), other: client, epoch: epoch)
         case .endOutput: break
@@ -315,7 +309,6 @@ extension World {
         }
     }
 
-    /// Bytes of the host reach the client's end.
     mutating func receiveAtClient(_ bytes: [UInt8], _ client: Int) {
         guard clientLinks[client].wire != nil else { return }
         let isOpening = clientLinks[client].state == .opening
@@ -326,7 +319,7 @@ extension World {
             return
         }
         if isOpening {
-            // What answers junk is no answer to a handshake.
+            // The response to junk is not a handshake response.
             guard clientLinks[client].wire?.isGarbled == false else { return }
             readAnswer(bytes, client)
         } else {
@@ -335,7 +328,7 @@ extension World {
         readMessages(client)
     }
 
-    /// The client takes what the network held for it.
+    /// The client reads the bytes that arrived while it was not reading.
     mutating func drainHeld(_ client: Int) {
         guard let held = clientLinks[client].wire?.held, !held.isEmpty else { return }
         clientLinks[client].wire?.held = []
@@ -345,7 +338,8 @@ extension World {
         readMessages(client)
     }
 
-    /// What a client reads is what the node said, and in that order; junk has answers of its own.
+    /// Checks that a client reads exactly what the node sent, in order. Skipped after junk, which
+    /// gets other replies.
     private mutating func isAsSaid(_ message: ServerMessage, _ client: Int) -> Bool {
         guard clientLinks[client].wire?.isGarbled == false else { return true }
         let said = clientLinks[client].wire?.said.first
@@ -416,8 +410,9 @@ extension World {
 }
 
 extension ServerMessage {
-    /// Without what the chat protocol has no place for, or adds by itself: a room's creator and
-    /// description, who answered a list, and why a deletion failed.
+    /// The message without the fields that the chat protocol omits or fills in itself: a room's
+    /// creator and description, the clusters that answered a room list, and the reason for a failed
+    /// deletion.
     fileprivate var asWritten: ServerMessage {
         switch self {
         case .chat(.roomCreated(var room, let at, let members)):

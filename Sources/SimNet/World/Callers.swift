@@ -1,6 +1,6 @@
-// The clients that only a cluster with tokens has.
+// The clients that exist only when the cluster requires tokens.
 extension Workload {
-    /// An operator who revokes tokens and, if the load says so, a greedy and a modest caller.
+    /// An operator who revokes tokens and, with `hasGreedyCaller`, a greedy and a modest caller.
     static func callers(
         from first: Int, _ load: Load, _ nodes: [NodeID], _ seed: UInt64
     ) -> [SimClient] {
@@ -35,7 +35,7 @@ extension Workload {
     }
 }
 
-/// Sends large messages that nobody takes, and purges them when the faults have stopped.
+/// Sends large queue messages that nobody receives, and purges them when the faults have stopped.
 struct HoardUse: ServiceUse {
     private let habits: ServiceHabits
     private(set) var isSatisfied = false
@@ -64,9 +64,9 @@ struct HoardUse: ServiceUse {
     }
 }
 
-/// Revokes the tokens of clients of services for a while, and lifts all revocations in the end.
+/// Temporarily revokes the tokens of service clients, and lifts all revocations at the end.
 struct RevocationUse: ServiceUse {
-    /// The callers who may be revoked.
+    /// The callers that may currently be revoked.
     private var revoked: [String] = []
     private var hasBegunClosing = false
 
@@ -96,10 +96,10 @@ struct RevocationUse: ServiceUse {
 }
 
 extension Options {
-    /// The limit of the state if there is a greedy caller, who reaches it within seconds.
+    /// The state limit in runs with a greedy caller, who reaches it within seconds.
     static let greedyStateBytes = 3 << 20
 
-    /// Sometimes adds a greedy caller, and lifts the limits that its large messages would not pass.
+    /// Sometimes adds a greedy caller, and resets the limits that would reject its large messages.
     mutating func drawGreedyCaller(from prng: inout Prng) {
         guard load.tokens, !bytes, !upgrades, load.stretch == 1, prng.chance(1, in: 4) else {
             return

@@ -1,6 +1,5 @@
 // Stable fingerprints of events and effects: kinds, ids, indexes, counts and the bytes that matter.
 extension Digest {
-    /// Adds an event of a node.
     mutating func combine(_ event: NodeEvent) {
         switch event {
         case .tick: combine(1)
@@ -40,7 +39,6 @@ extension Digest {
         }
     }
 
-    /// Adds an effect of a node.
     mutating func combine(_ effect: NodeEffect) {
         switch effect {
         case .send(let peer, let message):

@@ -13,10 +13,11 @@ enum Junk: UInt8, CaseIterable, Sendable {
     /// A part of a frame, and then silence.
     case half
 
-    /// True if the node must refuse it on arrival. A part of a frame only ends with the connection.
+    /// True if the node must reject it on arrival. It cannot reject a partial frame, which may
+    /// still be completed.
     var isRefused: Bool { self != .half }
 
-    /// The bytes on an open WebSocket.
+    /// The bytes sent on an open WebSocket.
     func frames(_ prng: inout Prng) -> [UInt8] {
         let mask = WebSocketMask(UInt32(truncatingIfNeeded: prng.next()))
         switch self {
@@ -52,7 +53,7 @@ enum Junk: UInt8, CaseIterable, Sendable {
     }
 }
 
-// Input that nodes must refuse: junk from clients, and messages that no correct member sends.
+// Input that nodes must reject: junk from clients, and messages that no correct member sends.
 extension World {
     // MARK: Clients
 
@@ -76,7 +77,8 @@ extension World {
         return true
     }
 
-    /// Counts arrived bytes. When all the junk has arrived, the host must have refused it.
+    /// Counts the bytes that arrived. Once all the junk has arrived, the host must have rejected
+    /// it.
     mutating func checkRefused(_ count: Int, _ client: Int, _ epoch: UInt32) {
         guard verdict == nil, clientLinks[client].epoch == epoch,
             var wire = clientLinks[client].wire

@@ -1,6 +1,6 @@
 /// The simulated machine of one node: its process, clocks, disks and connections.
 package struct Host: Sendable {
-    /// Whether the node runs, and whether it can be started.
+    /// Whether the node is running, and whether it can be started.
     package enum Status: Equatable, Sendable {
         /// The node runs; it may be paused.
         case up
@@ -10,13 +10,11 @@ package struct Host: Sendable {
         case lost
     }
 
-    /// The node's name; changes with the data directory.
+    /// The node's ID, which changes when the data directory is replaced.
     package var id: NodeID
-    /// The host's clocks.
     package var clock: HostClock
-    /// What is on the disk.
     package var disk = Disk()
-    /// The present boot of the machine; a power loss begins the next one.
+    /// The current boot of the machine; a power loss begins the next one.
     var machine = MachineBoot(0)
     /// The identity of the data directory.
     package var incarnation: Incarnation
@@ -24,55 +22,54 @@ package struct Host: Sendable {
     package var boot = Boot(0)
 
     package var status = Status.down
-    /// Counts starts and stops; events of an earlier life are dropped.
+    /// Counts starts and stops. Events of an earlier epoch are dropped.
     package var life: UInt32 = 0
     /// Events that arrived while the node was paused or busy, oldest first.
     var inbox: [Scheduled] = []
-    /// How many events at the start of `inbox` are handled.
+    /// The number of events at the start of `inbox` that were already handled.
     var inboxDone = 0
     /// The node handles no event before this time.
     var busyUntil: Int64 = 0
     /// How long each step takes, in nanoseconds; 0 unless a fault slows the node down.
     var stepCost: Int64 = 0
-    /// The strike that set `stepCost`, by its number in the plan.
+    /// The index in the plan of the fault that set `stepCost`.
     var slowedBy = 0
-    /// A `wake` is scheduled.
     var wakes = false
     /// A crash that waits for a certain step.
     var ambush: Ambush?
-    /// When the node wants a tick.
+    /// The node's next deadline.
     package var deadline: Instant?
     /// The deadline for which a tick is scheduled, on the host's clock.
     var tickFor = Instant.distantFuture
     /// Distinguishes the scheduled tick from outdated ones.
     var tickEpoch: UInt32 = 0
-    /// The value of `tickEpoch` when the search for leftovers began.
+    /// The value of `tickEpoch` when the leftover check began.
     var restingTicks: UInt32 = 0
-    /// The search found this node without leftovers.
+    /// The leftover check found this node clean.
     var isTidy = false
     /// The last reading of the monotonic clock, which never goes back.
     package var lastNow = Instant.zero
-    /// The wall clock's time that the node received last.
+    /// The wall-clock time that the node received last.
     var lastWall = WallTime(milliseconds: .min)
-    /// The effects of a step are being performed, and what they cause waits.
+    /// True while the effects of a step are being performed. Events that they cause wait in
+    /// `deferredEvents`.
     var isStepping = false
     var caused: [NodeEvent] = []
-    /// The server's ends of connections over HTTP.
+    /// The host's ends of HTTP connections.
     var http: [ConnectionID: HTTPServerEnd] = [:]
-    /// The letters between these and the node while a batch is late; else nil.
+    /// The messages between these and the node while a batch is late; otherwise nil.
     var mail: [Letter]?
     /// The epoch of each client's open connection, 0 where there is none.
     var connected: [UInt32]
     /// Connections whose clients vanished without closing them. The node still considers them open.
     var vanishedConnections: [ConnectionID] = []
 
-    /// The files of images.
     var images = ImageFiles()
-    /// Writes of the log and of snapshots that are under way or wait.
+    /// Log and snapshot writes that are in progress or queued.
     package var storage = HostStorage()
     /// How many times longer than usual writes take.
     var diskFactor: Int64 = 1
-    /// The strike that set `diskFactor`, by its number in the plan.
+    /// The index in the plan of the fault that set `diskFactor`.
     var diskSlowedBy = 0
     /// No write completes before this time.
     var diskStalled: Int64 = 0
@@ -83,9 +80,9 @@ package struct Host: Sendable {
     var tailRots = false
     /// A fault damaged the data directory, so the node may refuse to start.
     var isDamaged = false
-    /// Only the end of the log was damaged, and the node is fetching it from the other members.
+    /// Only the tail of the log was damaged, and the node is fetching it from the other members.
     var isTailRotten = false
-    /// The directory was once set back to an older copy.
+    /// The directory was once restored from an older copy.
     var wasSetBack = false
     /// The last backup of the directory.
     var copy: DiskCopy?
@@ -93,15 +90,16 @@ package struct Host: Sendable {
     var isWiped = false
     /// The host belongs to the majority that must serve in the liveness phase.
     var isCore = true
-    /// The node is configured with limits that are too low, such as `crampedBytes`.
+    /// The node is configured with limits that are too low, such as `undersizedStateBytes`.
     var isCramped = false
-    /// The newest version that the node's program speaks.
+    /// The newest cluster version that the node's binary supports.
     package var version = NodeConfiguration.newestVersion
     /// The node is not started again.
     var staysDown = false
     /// Clients cannot reach it before this time.
     var unreachableUntil: Int64 = 0
-    /// How long the node stays down after the next crash; nil if only a strike starts it again.
+    /// How long the node stays down after the next crash; nil if only a planned `restart` starts it
+    /// again.
     var downtime: Interval?
     /// The next start crashes during recovery.
     var stumble: Stumble?
@@ -110,7 +108,7 @@ package struct Host: Sendable {
     var ticks: Prng
     /// Random stream for the duration of writes.
     var writes: Prng
-    /// Random stream for the details of faults. Each strike restarts it.
+    /// Random stream for the details of faults. Planned faults reseed it from their salt.
     var fate: Prng
 }
 
@@ -133,7 +131,8 @@ struct Stumble: Sendable {
     var downtime: Interval
 }
 
-/// A crash that waits for a step of a certain kind, because crashes do most harm around a few rare kinds.
+/// A crash that waits for a step of a certain kind, because crashes do the most harm around a few
+/// rare kinds of steps.
 struct Ambush: Sendable {
     var kind: StepKind
     /// How many such steps to skip first.
@@ -164,19 +163,19 @@ struct Ambush: Sendable {
     }
 }
 
-/// The writes of one node that are under way or wait.
+/// The writes of one node that are in progress or queued.
 package struct HostStorage: Sendable {
-    /// Writes the log's bytes; nil while the node is down.
+    /// Encodes the log's file operations; nil while the node is down.
     package var writer: LogWriter?
-    /// A batch was begun and accepts writes until `turnEnds`.
+    /// A batch has begun and accepts writes until `iterationEnd`.
     var isBatchOpen = false
-    /// When the turn of the event loop that began the batch ends.
+    /// The end of the event loop iteration that began the batch.
     var turnEnds: Int64 = 0
-    /// The file operations of the log write under way. They take effect when it completes.
+    /// The file operations of the log write in progress. They take effect when it completes.
     var logSteps: [FileOperation] = []
     /// The end of the log after these operations.
     var logEnd: LogPosition?
-    /// The token of the newest write under way.
+    /// The token of the newest write in progress.
     var logToken: UInt64 = 0
     var isLogBusy = false
     /// Writes that wait for the next batch.
@@ -184,10 +183,10 @@ package struct HostStorage: Sendable {
     /// The token of the newest of them.
     var gatheredToken: UInt64 = 0
 
-    /// The file operations of the side job under way.
+    /// The file operations of the background job in progress.
     var sideSteps: [FileOperation] = []
     var isSideBusy = false
-    /// Jobs besides writing the log, in order. The first one is under way if `isSideBusy`.
+    /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
     var side: [SideJob] = []
 
     /// True while a write is not synced.
@@ -198,10 +197,10 @@ package struct HostStorage: Sendable {
         if case .save? = side.first { isSideBusy } else { false }
     }
 
-    /// The directory was closed properly, so recovery notices damage to any byte of the log.
+    /// The directory was closed cleanly, so recovery detects damage to any byte of the log.
     var isClosed = false
 
-    /// Makes one batch of the gathered writes, unless the node is down.
+    /// Turns the queued writes into one batch, unless the node is down.
     ///
     /// Changes the writer in place: a copy of it would copy all of its data with each batch.
     mutating func closeBatch() {
@@ -215,7 +214,7 @@ package struct HostStorage: Sendable {
     }
 }
 
-/// A job of the disk besides writing the log.
+/// Disk work other than writing the log.
 enum SideJob: Sendable {
     /// Save a snapshot, and report it with the token.
     case save(Snapshot, token: UInt64)

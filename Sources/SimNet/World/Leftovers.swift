@@ -1,9 +1,9 @@
-// The last phase of some runs: all clients leave, and the nodes must free everything that belonged to them.
+// The last phase of some runs: all clients leave, and the nodes must free everything that belonged
+// to them.
 extension World {
     /// The name in reports.
     static let leftovers = "leftovers"
 
-    /// All clients leave.
     mutating func beginLeaving() {
         phase = .leaving
         note { _ in "all clients leave" }
@@ -16,7 +16,8 @@ extension World {
         push(.checkConverged, after: life + .seconds(2))
     }
 
-    /// Checks each node of the core until it was once without leftovers, or until `restingSpan` is over.
+    /// Polls each node of the core until it has no leftovers. Fails if it still has some after
+    /// `leftoverCheckSpan`, or ticks too often.
     mutating func checkLeft() {
         if restingSince == 0 {
             restingSince = now
@@ -45,16 +46,16 @@ extension World {
         if verdict == nil { verdict = .held }
     }
 
-    /// How long the nodes are checked.
     private static var restingSpan: Interval { .seconds(2) }
-    /// The most ticks in that time, for heartbeats, upkeep and the renewal of sessions.
+    /// The maximum number of ticks in that span. It allows for heartbeats, upkeep and session
+    /// renewals.
     private static let mostTicks = 200
 
     /// Everything that a node still holds in memory or on disk although nothing needs it.
     private func leftovers(_ host: Int) -> [(name: String, count: Int)] {
         var left = nodes[host].holdings.filter { $0.count > 0 }.map { ("\($0.name)", $0.count) }
-        // Each renewal of a node's session forgets the outcome of the one before. A node outside
-        // the core may not receive that.
+        // Each renewal of a node's session discards the outcome of the previous one. A node outside
+        // the core may never receive that outcome.
         let state = nodes[host].state
         let disturbed = hosts.filter { !$0.isCore }.compactMap { state.nodeSession(of: $0.id) }
         for (id, session) in state.sessions.table

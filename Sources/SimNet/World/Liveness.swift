@@ -1,6 +1,6 @@
 // The end of a run: the faults stop for a majority, which must then serve and converge.
 extension World {
-    /// The faults stop for the core and stay for the rest.
+    /// Begins the liveness phase: the faults stop for the core and continue for the other hosts.
     mutating func settle() {
         phase = .settling
         chooseCore()
@@ -40,7 +40,7 @@ extension World {
         push(.checkConverged, after: .milliseconds(100))
     }
 
-    /// The core is what the plan says, without damaged hosts but with at least a majority.
+    /// Chooses the core: the undamaged hosts that the plan names, extended to at least a majority.
     ///
     /// Until every node has the first membership on disk, the core is all undamaged hosts, because
     /// the first start needs all members.
@@ -50,7 +50,7 @@ extension World {
         }
         // After removals, fewer hosts may be left.
         let majority = min(hosts.count / 2 + 1, whole.count)
-        // A log with a damaged end is soon repaired if all other members are there.
+        // A log with a damaged tail is soon repaired if all other members are available.
         let healing = hosts.indices.filter {
             hosts[$0].isTailRotten && hosts[$0].status == .up && nodes[$0].raft.isInRepair
         }
@@ -64,7 +64,7 @@ extension World {
             let others = whole.filter { !wanted.contains($0) }
             core += others.prefix(max(0, majority - core.count))
         }
-        // During a change of the members, a majority may need other voters.
+        // During a membership change, a majority may need other voters.
         if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) { core = whole }
         for host in hosts.indices { hosts[host].isCore = core.contains(host) }
     }
@@ -107,7 +107,8 @@ extension World {
         let waitsForOthers = nodes[host].raft.isInRepair && !hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion
         if hosts[host].isCramped || waitsForOthers || isOld {
-            // The operator restarts the node with higher limits, with `--accept-loss`, or with the new program.
+            // The operator restarts the node with higher limits, with `--accept-loss`, or with the
+            // new binary.
             hosts[host].isCramped = false
             crash(host, .nothing)
         }
@@ -149,7 +150,7 @@ extension World {
             && overdueLeavers(core).isEmpty ? core : nil
     }
 
-    /// Members that are to leave and could, but are still there.
+    /// Members that are marked for removal and could be removed, but are still present.
     private func overdueLeavers(_ core: [Int]) -> [String] {
         guard !checkers.isMuted(Standings.name),
             let leader = core.first(where: { nodes[$0].raft.role == .leader })
@@ -174,7 +175,7 @@ extension World {
         }
     }
 
-    /// True for a client whose service needs an update of members that never return.
+    /// True for a client whose service needs an upgrade of members that never return.
     private func isAheadOfCluster(_ client: Int) -> Bool {
         guard !hosts.allSatisfy(\.isCore),
             let host = hosts.indices.first(where: { hosts[$0].isCore })
@@ -207,7 +208,7 @@ extension World {
             try checkImages(on: core)
             try checkers.answered(clients)
             try checkers.finished(core.map { nodes[$0] })
-            // Members from other clusters are judged by `federation`.
+            // The `federation` checker verifies room members from other clusters.
             if abroad == nil { try checkers.parted(clients, core.map { nodes[$0] }) }
             if options.leaves, abroad == nil { beginLeaving() } else { verdict = .held }
         } catch {

@@ -1,4 +1,4 @@
-/// Counts the rare moments that a single node cannot mark; see `BranchPoint`.
+/// Counts the rare moments that a node cannot detect by itself; see `BranchPoint`.
 package struct Moments: Equatable, Sendable {
     package var leaderChanges: UInt64 = 0
     package var leadersBeside: UInt64 = 0

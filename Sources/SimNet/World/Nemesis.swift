@@ -1,6 +1,5 @@
-// The nemesis performs the plan's strikes, each at its time.
+// The nemesis injects the plan's faults, each at its time.
 extension World {
-    /// Schedules the plan's next strike.
     package mutating func armStrike() {
         guard strikesDone < plan.strikes.count else { return }
         push(
@@ -8,7 +7,8 @@ extension World {
             payload: UInt32(strikesDone), epoch: planEpoch)
     }
 
-    /// The next strike is due; in the liveness phase it hits only what is outside the core.
+    /// Injects the fault that is due. In the liveness phase, faults hit only hosts outside the
+    /// core.
     mutating func onStrike(_ event: Scheduled) {
         guard event.epoch == planEpoch, phase != .finished else { return }
         let number = Int(event.payload)
@@ -40,7 +40,7 @@ extension World {
         hosts.indices.contains(host) && (phase == .chaos || !hosts[host].isCore)
     }
 
-    /// The details of the host's next faults come from this strike's random stream.
+    /// Reseeds the stream that decides the details of the host's next faults.
     private mutating func salt(_ host: Int, _ salt: UInt32) {
         hosts[host].fate = Stream.strike(salt).prng(streams)
     }
@@ -184,7 +184,8 @@ extension World {
         }
     }
 
-    /// Asks every node that considers itself the leader to hand over, as an operator would.
+    /// Asks every node that considers itself the leader to transfer leadership, as an operator
+    /// would.
     private mutating func transfer(_ target: Int?) {
         if let target, !hosts.indices.contains(target) { return }
         for host in hosts.indices
@@ -227,8 +228,8 @@ extension World {
 
     /// Empties the data directory and starts the node again.
     private mutating func wipe(_ host: Int, _ downtime: Interval?) {
-        // An acknowledgement under way may still commit an entry. All that this disk holds must be
-        // committed already.
+        // An acknowledgement in flight may still commit an entry, so everything on this disk must
+        // already be committed.
         guard mayDamage(host), nodes[host].raft.durableIndex <= checkers.lastCommitted else {
             return
         }
@@ -242,7 +243,7 @@ extension World {
         note { "\($0.hosts[host].id)'s directory is emptied" }
         hosts[host].isWiped = true
         hosts[host].disk = Disk()
-        // The copy belongs to the old directory, which had another node id.
+        // The backup belongs to the old directory, which had another node ID.
         hosts[host].copy = nil
         let lost = hosts[host].images
         hosts[host].images = ImageFiles()
@@ -251,8 +252,8 @@ extension World {
         if let downtime { push(.restart, after: downtime, host: host) }
     }
 
-    /// Copies the data directory while no write is under way, so that the copy has everything that
-    /// the node promised.
+    /// Copies the data directory if no write is in progress, so that the copy has everything that
+    /// the node acknowledged.
     private mutating func backUp(_ host: Int) {
         guard hosts[host].status == .up, !hosts[host].storage.isWriting, !hosts[host].isDamaged
         else { return }
@@ -263,8 +264,8 @@ extension World {
 
     /// Replaces data directories by their older copies.
     ///
-    /// One host can forget without harm. If several do, no protocol can keep its promises; then
-    /// only nodes that contradict each other count as a failure.
+    /// Restoring one host is harmless. If several hosts lose data, no protocol can keep its
+    /// guarantees, so only the `contradiction` check stays enabled.
     private mutating func restore(_ restored: [Int], _ downtime: Interval?) {
         let hit = restored.filter { mayStrike($0) && hosts[$0].copy != nil }
         guard !hit.isEmpty, hit.count > 1 || mayForget(hit[0]) else { return }
@@ -288,8 +289,8 @@ extension World {
         }
     }
 
-    /// True if the node's disk may go back to its copy: a majority of other nodes has its whole log
-    /// on disk, and it has not voted or changed its term since the copy.
+    /// True if the node's disk can safely be restored from its backup: a majority of other nodes
+    /// has its whole log on disk, and it has not voted or changed its term since the backup.
     private func mayForget(_ host: Int) -> Bool {
         guard let copy = hosts[host].copy, hosts[host].status == .up, !hosts[host].isDamaged,
             !hosts[host].isWiped
@@ -306,7 +307,7 @@ extension World {
 
     // MARK: Healing
 
-    /// Ends a strike whose time is over.
+    /// Ends a fault whose duration has elapsed.
     mutating func heal(_ event: Scheduled) {
         let number = Int(event.payload)
         switch plan.strikes[number].act {
@@ -358,13 +359,13 @@ extension World {
     }
 }
 
-/// A rule in force.
+/// A message rule that is in effect.
 struct ActiveRule: Sendable {
     let rule: MessageRule
-    /// The strike that made it.
+    /// The index in the plan of the fault that created it.
     let number: Int
     let until: Int64
-    /// How many messages pass before it begins.
+    /// The number of matching messages to skip before it applies.
     var skips: Int
     /// How many more messages it applies to.
     var left: Int
@@ -384,7 +385,7 @@ struct ActiveRule: Sendable {
 }
 
 extension Act {
-    /// The directions between hosts that this act cuts.
+    /// The directed paths between hosts that this action cuts.
     func paths(among count: Int) -> [(from: Int, to: Int)] {
         var paths: [(from: Int, to: Int)] = []
         func add(_ from: Int, _ to: Int) {

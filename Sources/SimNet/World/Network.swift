@@ -1,12 +1,11 @@
-/// The links between the hosts: which are open, how messages travel on them, what cuts them.
+/// The links between the hosts: which are open, how long messages take, and which paths are cut.
 ///
-/// Knows nothing of nodes; the world asks it when a message arrives, if at all.
+/// It knows nothing about nodes. The world asks it when a message arrives, if at all.
 struct Network: Sendable {
     /// One direction between two hosts.
     struct Path: Sendable {
         /// How many faults cut it; nothing gets through while there are any.
         var cuts = 0
-        /// Nothing gets through.
         var isCut: Bool {
             get { cuts > 0 }
             set { cuts = newValue ? max(cuts, 1) : 0 }
@@ -15,17 +14,17 @@ struct Network: Sendable {
         var clogged: Int64 = 0
         /// No message arrives before this time, so that messages keep their order.
         var floor: Int64 = 0
-        /// When the present link was opened. Not even a reordered message arrives earlier.
+        /// When the current link was opened. Not even a reordered message arrives earlier.
         var opened: Int64 = 0
         /// Random faults are off.
         var isQuiet = false
-        /// Bytes on their way into the stream, in byte mode.
+        /// In byte mode, bytes that wait for the next flush.
         var outgoing: [UInt8] = []
-        /// Bytes that arrived and are no whole frame yet, in byte mode.
+        /// In byte mode, received bytes that do not form a complete frame yet.
         var incoming: [UInt8] = []
         /// An event that sends `outgoing` is scheduled.
         var flushes = false
-        /// `outgoing` contains a message that is sent only once per link (`isSaidOnce`).
+        /// `outgoing` contains a message that is sent only once per link (`isSentOncePerLink`).
         var saysOnce = false
         /// The epoch of the link that the sending host considers open; 0 if none.
         var known: UInt32 = 0
@@ -45,7 +44,6 @@ struct Network: Sendable {
     /// The longest delay of an echo, which is a duplicate that arrives long after the original.
     static let oldestEcho = Interval.seconds(10)
 
-    /// What becomes of a message.
     enum Fate {
         case lost
         case arrives(Int64)
@@ -59,7 +57,7 @@ struct Network: Sendable {
     private let base: Int64
     private let spread: UInt64
 
-    /// Makes a network of closed links between `options.nodes` hosts.
+    /// Creates a network of closed links between `options.nodes` hosts.
     init(_ options: Options) {
         count = options.nodes
         self.options = options
@@ -77,11 +75,9 @@ struct Network: Sendable {
     @inline(__always)
     func link(_ a: Int, _ b: Int) -> Int { min(a, b) * count + max(a, b) }
 
-    /// The link of a pair.
     @inline(__always)
     func between(_ a: Int, _ b: Int) -> Link { links[link(a, b)] }
 
-    /// Changes a direction in place.
     mutating func update<Result>(
         _ from: Int, _ to: Int, _ body: (inout Path) -> Result
     ) -> Result {
@@ -101,7 +97,7 @@ struct Network: Sendable {
         reset(path(b, a), floor: learnsA)
     }
 
-    /// Closes a link. Messages under way are lost, unless the path lingers.
+    /// Closes a link. Messages in flight are lost, unless the path lingers.
     mutating func close(_ a: Int, _ b: Int) {
         links[link(a, b)].isUp = false
         links[link(a, b)].epoch &+= 1
@@ -120,7 +116,7 @@ struct Network: Sendable {
         return link.isUp && paths[path(host, other)].known == link.epoch
     }
 
-    /// A process is gone: forgets its links and the messages that waited for it.
+    /// Forgets the links of a crashed process and the messages that waited for it.
     mutating func forget(_ host: Int) {
         for other in 0..<count where other != host {
             paths[path(host, other)].known = 0
@@ -191,7 +187,8 @@ struct Network: Sendable {
         isRare ? max(chance, min(chance * 16, 1 << 14)) : chance
     }
 
-    /// Decides when bytes sent now arrive, in order, in byte mode; nil when they are lost.
+    /// In byte mode, decides when bytes sent now arrive, preserving their order; nil if they are
+    /// lost.
     mutating func carry(
         _ from: Int, _ to: Int, at now: Int64, from prng: inout Prng, counts: inout Statistics
     ) -> Int64? {

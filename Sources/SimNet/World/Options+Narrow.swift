@@ -1,9 +1,9 @@
-// Limits and lifetimes so small that they are hit, alone and together.
+// Limits and lifetimes that are small enough to be reached, alone and in combination.
 extension Options {
     /// Makes some limits very small in every fourth run.
     ///
-    /// Small limits of consensus, histories, sessions and rates are drawn elsewhere, more often.
-    /// Worlds of clusters are left out, because some of their seeds still fail with such limits
+    /// Small limits for consensus, histories, sessions and rates are drawn elsewhere, and more
+    /// often. The `clusters` mix is excluded, because some of its seeds still fail with such limits
     /// (docs/Simulation.md).
     mutating func drawNarrow(from prng: inout Prng) {
         guard mix != .clusters, prng.chance(1, in: 4) else { return }
@@ -27,9 +27,10 @@ extension Options {
 }
 
 extension Load {
-    /// Sometimes draws more rooms than clients, and sometimes shared user names or shared message ids.
+    /// Sometimes draws more rooms than clients, and sometimes shared user names or shared message
+    /// IDs.
     ///
-    /// Never both kinds of sharing: two messages of one user with the same id are one message.
+    /// Never both kinds of sharing: two messages of one user with the same ID count as one message.
     fileprivate mutating func drawNames(from prng: inout Prng) {
         if prng.chance(1, in: 8) { moreRooms = prng.int(in: 4..<12) }
         switch prng.int(in: 0..<3) {

@@ -1,25 +1,26 @@
 /// A named set of faults and workloads, from which the options of a run are drawn.
 public enum Mix: String, CaseIterable, Sendable {
-    /// Every fault may be on; each seed draws its own.
+    /// Any fault may be enabled; each seed draws its own subset.
     case swarm
     /// No faults at all.
     case calm
-    /// Faults of the network alone.
+    /// Only network faults.
     case network
-    /// Faults of the disks, with the crashes that expose them.
+    /// Disk faults, with the crashes that expose them.
     case disk
-    /// Crashes, pauses and restarts alone.
+    /// Only crashes, pauses and restarts.
     case crash
-    /// As swarm, always through the real codecs.
+    /// Like `swarm`, but always with the real codecs.
     case bytes
-    /// Disks are lost, and members removed, replaced and chosen to lead, while nodes crash and are cut off.
+    /// Lost disks, removed and replaced members, and leadership transfers, during crashes and
+    /// partitions.
     case members
-    /// Three nodes and 200 clients that only chat; nodes crash, are paused and are cut off.
+    /// Three nodes and 200 clients that only chat, with crashes, pauses and partitions.
     case hour
     /// Few requests, and half an hour of virtual time for each minute, so that leases, sessions and
     /// delays expire.
     case rare
-    /// Several clusters that are federated, each with faults of its own and cuts between them.
+    /// Several federated clusters, each with its own faults, and partitions between them.
     case clusters
 }
 
@@ -27,19 +28,19 @@ public enum Mix: String, CaseIterable, Sendable {
 public struct Load: Equatable, Sendable {
     /// How many clients are scripted; they have the lowest numbers.
     public var scripted = 0
-    /// The drawn clients that take part, counted from 0 among the drawn; nil for all.
+    /// The drawn clients that take part, numbered from 0 without the scripted ones; nil for all.
     public var only: [Int]?
-    /// The most acts of each drawn client before the faults stop.
+    /// The maximum number of operations of each drawn client before the faults stop.
     public var operations = Int.max
     /// How many clients only chat, each in one room of twenty; 0 draws clients of all kinds.
     public var crowd = 0
-    /// The beginning of the rooms' names.
+    /// The prefix of room names.
     public var rooms = "room"
     /// How many rooms there are besides the few that are drawn.
     var moreRooms = 0
     /// Pairs of clients share a user name.
     var sharesUsers = false
-    /// All clients use the same sequence of message ids.
+    /// All clients use the same sequence of message IDs.
     public var sharesMessageIDs = false
 
     /// Some clients vanish without closing their connection, as a phone does when it changes
@@ -49,67 +50,64 @@ public struct Load: Equatable, Sendable {
     var stretch: Int64 = 1
     /// Some clients use services over HTTP, and images are uploaded over it. Only with `bytes`.
     public var speaksHTTP = false
-    /// The nodes want tokens, and all clients have one.
+    /// The nodes require tokens, and all clients have one.
     public var tokens = false
     /// One caller fills the state, and another needs little. Only with `tokens`.
     public var hasGreedyCaller = false
-    /// Half of the clients of services change the members, as operators do.
+    /// Half of the service clients change the cluster's membership, as operators do.
     public var changesMembers = false
 }
 
-/// What one seed drew: the size of the cluster, its times and limits, which faults and how often.
+/// The parameters of one run: the cluster's size, timeouts and limits, and the faults with their
+/// frequencies.
 ///
 /// Chances are out of 65,536. An interval of zero between faults means that the fault is off.
 public struct Options: Equatable, Sendable {
-    /// What the options were drawn from.
     public var mix: Mix
     /// Virtual time of the whole run. The liveness phase may exceed it.
     public var duration = Interval.seconds(60)
-    /// How long before the duration's end the faults stop.
+    /// How long before the end of `duration` the faults stop.
     public var settling = Interval.seconds(10)
     /// How long the core may take to serve and converge once the faults have stopped.
     package var livenessBound = Interval.seconds(60)
 
-    /// How many nodes there are.
     public var nodes = 3
-    /// Consensus: times and limits, equal on all nodes.
+    /// Raft's timeouts and limits, equal on all nodes.
     public var raft = RaftConfiguration()
-    /// What shapes the replicated state, equal on all nodes.
+    /// The limits of the replicated state, equal on all nodes.
     public var state = StateLimits()
-    /// What bounds a node's own work, equal on all nodes.
+    /// The limits of a node's local work, equal on all nodes.
     public var limits = NodeLimits()
-    /// A limit for the state in bytes that one node has by mistake and that is too low; 0 if no node has it.
+    /// A state limit that is too low, with which one node is misconfigured; 0 for none.
     public var crampedBytes = 0
-    /// How many rooms that node allows; 0 for any number.
+    /// The room limit of that node; 0 for no limit.
     public var crampedRooms = 0
-    /// How many members of a room that node allows; 0 for any number.
+    /// That node's limit on the members of a room; 0 for no limit.
     public var crampedMembers = 0
     /// How many messages per room every second node keeps; 0 if all nodes have the same limits.
     public var shortHistory = 0
-    /// How long these nodes keep a message; zero for ever.
+    /// How long these nodes keep a message; zero means forever.
     public var shortHistoryAge = Interval.zero
-    /// The nodes begin with an older program, the same on all, and are updated one by one.
+    /// All nodes begin with the same older version and are upgraded one by one.
     public var upgrades = false
-    /// Peers and clients speak through the real codecs.
+    /// Byte mode: peers and clients use the real codecs.
     public var bytes = false
-    /// The size of a log file in bytes at which the next one begins.
+    /// The size at which the log starts a new segment file.
     public var segmentBytes = 1 << 20
     /// At the end all clients leave, and the nodes must free everything that belonged to them.
     public var leaves = false
-    /// The clients and what they do.
     public var load = Load()
-    /// Faults and checkers that are left out.
     public var ablation = Ablation()
 
     /// The shortest time that a message takes from one node to another.
     public var latency = Interval.microseconds(200)
-    /// The most by which an ordinary message exceeds `latency`.
+    /// The maximum delay of an ordinary message beyond `latency`.
     public var jitter = Interval.microseconds(400)
-    /// The most by which a late message is delayed.
+    /// The maximum extra delay of a late message.
     public var lateness = Interval.seconds(1)
     /// The chance that a message is lost.
     public var lossChance: UInt64 = 0
-    /// The chance that a message comes twice.
+    /// The chance that a message is duplicated.
     public var duplicateChance: UInt64 = 0
     /// The chance that a message overtakes those before it.
     public var reorderChance: UInt64 = 0
@@ -118,16 +116,17 @@ public struct Options: Equatable, Sendable {
     /// The chance that a duplicate arrives up to ten seconds later.
     var echoChance: UInt64 = 0
 
-    /// The chance, for each message, that a leader also receives one that no correct member would send.
+    /// The chance, for each message, that a leader also receives one that no correct member would
+    /// send.
     public var forgeChance: UInt64 = 0
     /// The chance that a client sends junk in place of a request or a handshake. Only with `bytes`.
     var garbageChance: UInt64 = 0
-    /// The silence after which a client is pinged. Only with `bytes`.
+    /// The idle time after which a client is pinged. Only with `bytes`.
     var pingInterval = EdgeLimits().pingInterval
 
     /// The shortest time of a write with its sync.
     public var diskLatency = Interval.microseconds(300)
-    /// The most by which an ordinary write exceeds `diskLatency`.
+    /// The maximum duration of an ordinary write beyond `diskLatency`.
     var diskJitter = Interval.milliseconds(2)
     /// The longest stall of a disk.
     public var diskStall = Interval.seconds(4)
@@ -135,9 +134,9 @@ public struct Options: Equatable, Sendable {
     /// How many times slower the disk for images is on the first node.
     var imageDiskFactor: Int64 = 1
 
-    /// The most by which a clock runs fast or slow, in parts per million.
+    /// The maximum drift of a clock in either direction, in parts per million.
     public var clockDrift: Int64 = 0
-    /// The most by which a tick comes late.
+    /// The maximum delay of a tick after its deadline.
     public var tickLateness = Interval.microseconds(500)
     /// The longest pause of a process.
     public var pause = Interval.seconds(3)
@@ -146,19 +145,19 @@ public struct Options: Equatable, Sendable {
     /// The longest time that a cut or a clog lasts.
     public var cut = Interval.seconds(6)
 
-    /// The mean time between two faults of a kind, by the fault's number; zero when it is off.
+    /// The mean time between two faults of each kind, indexed by raw value; zero if the kind is
+    /// disabled.
     package var meanIntervals = [Interval](repeating: .zero, count: Fault.allCases.count)
 
-    /// The mean time between two faults of this kind; zero when it is off.
+    /// The mean time between two faults of this kind; zero if it is disabled.
     public subscript(fault: Fault) -> Interval {
         get { meanIntervals[Int(fault.rawValue)] }
         set { meanIntervals[Int(fault.rawValue)] = newValue }
     }
 
-    /// Makes options without faults; `draw` makes those of a seed.
+    /// Creates options without faults. Use `draw` for the options of a seed.
     public init(mix: Mix = .calm) { self.mix = mix }
 
-    /// Draws the options of a seed.
     public static func draw(mix: Mix, seed: UInt64, duration: Interval) -> Options {
         var prng = Stream.options.prng(seed)
         var options = draw(mix: mix, from: &prng)
@@ -178,7 +177,6 @@ public struct Options: Equatable, Sendable {
         return options
     }
 
-    /// Draws options.
     public static func draw(mix: Mix, from prng: inout Prng) -> Options {
         var options = Options(mix: mix)
         if mix == .hour {
@@ -231,7 +229,7 @@ public struct Options: Equatable, Sendable {
         return options
     }
 
-    /// Many clients and frequent crashes, pauses and partitions; everything else is as usual.
+    /// Many clients and frequent crashes, pauses and partitions; everything else keeps its default.
     private mutating func drawHour(from prng: inout Prng) {
         nodes = 3
         load.crowd = 200
@@ -340,8 +338,8 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 2) { segmentBytes = 1 << prng.int(in: 10..<17) }
     }
 
-    /// Draws how long members may be idle, which is sometimes shorter than the pauses of clients,
-    /// and the rate limit.
+    /// Draws the inactivity timeout of room members, which is sometimes shorter than the pauses of
+    /// clients, and the rate limit.
     private mutating func drawPresence(from prng: inout Prng) {
         guard prng.chance(1, in: 4) else { return }
         limits.inactivityTimeout = .milliseconds(Int64(prng.int(in: 500..<4_000)))
@@ -349,23 +347,25 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 3) {
             limits.rateLimit = prng.int(in: 3..<20)
             limits.rateBurst = prng.int(in: 2..<20)
-            // A client that the rate limit holds back is not idle yet.
+            // A client that is throttled by the rate limit must not count as idle.
             limits.inactivityTimeout = limits.inactivityTimeout + .seconds(2)
         }
     }
 
-    /// Gives some members other limits for histories, as while an operator changes the setting node by node.
+    /// Gives some nodes different history limits, as while an operator changes the setting node by
+    /// node.
     private mutating func drawHistories(from prng: inout Prng) {
         guard prng.chance(1, in: 5) else { return }
         shortHistory = 1 << prng.int(in: 2..<8)
         if prng.chance(1, in: 2) {
-            // Another cluster never receives messages that the host of a room removed before it joined.
+            // Another cluster never receives messages that a room's host trimmed before that
+            // cluster joined.
             let least = mix == .clusters ? 15_000 : 1_000
             shortHistoryAge = .milliseconds(Int64(prng.int(in: least..<20_000)))
         }
     }
 
-    /// The limits for histories on this host; every second host has shorter ones.
+    /// The history limits configured on this host; every second host has shorter ones.
     func toldHistory(_ host: Int) -> HistoryLimits? {
         guard shortHistory > 0 else { return nil }
         var told = state.history
@@ -485,7 +485,7 @@ extension Options: CustomStringConvertible {
         return parts.joined(separator: " ")
     }
 
-    /// The name of an option in one word: `clientSessions` for `client-sessions`.
+    /// Converts an option's name to camel case: `clientSessions` for `client-sessions`.
     private static func joined(_ name: String) -> String {
         let words = name.split(separator: "-")
         return words[0]

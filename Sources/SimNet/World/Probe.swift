@@ -1,15 +1,16 @@
-/// Stands in a world in the place of its nodes: it decides nothing and keeps what they would hear.
+/// Replaces the nodes of a world: it makes no decisions, and records the events that they would
+/// receive.
 ///
-/// So a script can drive the very disks and links that the nodes of a run have.
+/// This lets a test drive the same simulated disks and links that the nodes of a run use.
 struct Probe: Sendable {
-    /// Something that a node would have heard.
+    /// An input that a node would have received.
     enum Sight: Equatable, Sendable {
-        /// The process of a host began with what its disk held.
+        /// A host's process started with this state on its disk.
         case started(Int, Boot, DurableState)
         /// An event for the node of a host.
         case told(Int, NodeEvent)
     }
 
-    /// What was heard and not taken yet, oldest first.
+    /// The inputs that the test has not consumed yet, oldest first.
     var sights: [Sight] = []
 }

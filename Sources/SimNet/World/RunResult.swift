@@ -1,20 +1,18 @@
 /// How a run ended.
 public enum Verdict: Equatable, Sendable {
-    /// Nothing forbidden was seen, and the core served and converged.
+    /// No checker fired, and the core served its clients and converged.
     case held
-    /// A checker saw what must never be.
+    /// A checker found a violation.
     case violated(Violation)
-    /// The faults had stopped, a majority was whole and connected, and still it did not serve.
+    /// The faults had stopped and a majority was healthy and connected, but it did not serve in
+    /// time.
     case stuck(String)
 }
 
 /// The input and the outcome of one run.
 public struct RunResult: Equatable, Sendable {
-    /// The seed.
     public var seed: UInt64
-    /// What the seed drew.
     public var options: Options
-    /// How it ended.
     public var verdict: Verdict
     /// Virtual time at the end.
     public var simulated: Interval
@@ -40,9 +38,9 @@ public struct RunResult: Equatable, Sendable {
 public struct Statistics: Equatable, Sendable {
     /// Steps of nodes.
     public var events: UInt64 = 0
-    /// Faults that took effect, by the fault's number.
+    /// Faults that took effect, indexed by the fault's raw value.
     public var faults = [UInt64](repeating: 0, count: Fault.allCases.count)
-    /// Steps that took a rare path, by the mark's number.
+    /// Steps that took a rare path, indexed by the mark's raw value.
     public var marks = [UInt64](repeating: 0, count: Mark.allCases.count)
     /// Comparisons that each checker made, in the order of the checkers.
     public var checkers: [Count] = []
@@ -51,9 +49,7 @@ public struct Statistics: Equatable, Sendable {
 
     /// A checker's name and how many comparisons it made.
     public struct Count: Equatable, Sendable {
-        /// The name.
         public var name: String
-        /// How often.
         public var count: UInt64
 
         package init(name: String, count: UInt64) {
@@ -62,10 +58,9 @@ public struct Statistics: Equatable, Sendable {
         }
     }
 
-    /// Counts one fault.
     mutating func count(_ fault: Fault) { faults[Int(fault.rawValue)] += 1 }
 
-    /// Counts one rare path that the world itself saw.
+    /// Counts a rare path that the world itself detected.
     mutating func count(mark: Mark) { marks[Int(mark.rawValue)] += 1 }
 
     /// Counts the rare paths of one step.
@@ -82,7 +77,6 @@ public struct Statistics: Equatable, Sendable {
         ]
     }
 
-    /// Adds another run's counts.
     public mutating func add(_ other: Statistics) {
         events += other.events
         for index in faults.indices { faults[index] += other.faults[index] }
@@ -107,10 +101,9 @@ public struct BatchResult: Sendable {
     public var simulatedNanoseconds: Int64 = 0
     /// The fingerprints of all runs, combined in order of seed.
     public var digest = Digest()
-    /// All counts together.
+    /// The sum of all runs' statistics.
     public var statistics = Statistics()
 
-    /// Makes an empty result.
     public init() {}
 
     /// Adds one run; runs must be added in order of seed.

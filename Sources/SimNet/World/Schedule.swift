@@ -16,40 +16,40 @@ package enum ScheduledKind: UInt8, Sendable {
     var isForHost: Bool { rawValue <= ScheduledKind.transfer.rawValue }
 }
 
-/// One event to come: 24 bytes, ordered by time and then by the order of scheduling.
+/// A future event: 24 bytes, ordered by time and then by the order of scheduling.
 struct Scheduled: Sendable {
     /// Virtual nanoseconds since the run's start.
     var time: Int64
-    /// Breaks ties: earlier scheduled goes first.
+    /// Breaks ties: the event that was scheduled first goes first.
     var sequence: UInt32 = 0
     var kind: ScheduledKind
-    /// The host it is about.
+    /// The host that it concerns.
     var host: UInt8 = 0
     /// The other host, or the client.
     var other: UInt16 = 0
     /// A slot of a pool, or a small number; depends on the kind.
     var payload: UInt32 = 0
-    /// The epoch of the host, link or connection that it belongs to. Events of an earlier epoch are dropped.
+    /// The epoch of the host, link or connection that it belongs to. Events of an earlier epoch are
+    /// dropped.
     var epoch: UInt32 = 0
 
-    /// True when `self` comes before `other`.
     @inline(__always)
     func precedes(_ other: Scheduled) -> Bool {
         time != other.time ? time < other.time : sequence < other.sequence
     }
 }
 
-/// Detects that virtual time hardly advances, because an event schedules itself again and again.
+/// Detects that virtual time hardly advances, because an event keeps rescheduling itself.
 struct Pace: Sendable {
-    /// How many events are counted together.
+    /// The number of events per measurement.
     static let span: UInt32 = 1 << 16
-    /// The shortest virtual time that `span` events may take.
+    /// The shortest virtual time that `windowSize` events may take.
     static let least = Interval.milliseconds(500)
 
     private var events: UInt32 = 0
     private var begun: Int64 = 0
 
-    /// Counts an event; true if the last `span` events came in less than `least`.
+    /// Counts an event; true if it completes a window that took less than `minDuration`.
     @inline(__always)
     mutating func isLost(at now: Int64) -> Bool {
         events += 1
@@ -59,23 +59,21 @@ struct Pace: Sendable {
     }
 }
 
-/// The events to come: a binary heap ordered by time, then by the order of scheduling.
+/// The event queue: a binary heap ordered by time, then by the order of scheduling.
 ///
 /// Events are plain values in one array; pushing allocates only when the array grows.
 package struct Schedule: Sendable {
     private var heap: [Scheduled] = []
     private var nextSequence: UInt32 = 0
 
-    /// Makes an empty schedule.
     package init() { heap.reserveCapacity(512) }
 
-    /// The time of the next event.
     package var nextTime: Int64? { heap.first?.time }
 
     /// True if an event is scheduled for exactly this time.
     package func isDue(at time: Int64) -> Bool { heap.contains { $0.time == time } }
 
-    /// Adds an event; its sequence is set here.
+    /// Adds an event and assigns its sequence number.
     mutating func push(_ event: Scheduled) {
         var event = event
         event.sequence = nextSequence
@@ -93,7 +91,6 @@ package struct Schedule: Sendable {
         }
     }
 
-    /// Takes the next event.
     mutating func pop() -> Scheduled? {
         guard let last = heap.popLast() else { return nil }
         guard !heap.isEmpty else { return last }

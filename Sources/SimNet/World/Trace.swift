@@ -1,6 +1,6 @@
-/// The readable form of what happens in a world; lines are made only while a trace is written.
+/// Formats the events of a world. Lines are built only while tracing is enabled.
 package enum Trace {
-    /// Virtual time in seconds, down to the microsecond.
+    /// Virtual time in seconds, with microsecond precision.
     package static func time(_ now: Int64) -> String {
         let digits = String(now / 1_000 % 1_000_000)
         let zeros = String(repeating: "0", count: 6 - digits.utf8.count)

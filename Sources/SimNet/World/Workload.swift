@@ -1,7 +1,7 @@
 /// Draws the clients of a world.
 public enum Workload {
-    /// The clients of a seed: 2 to 6 that chat in 1 to 3 rooms, 1 to 4 that use the services, and
-    /// up to 3 guests, whose rooms come and go.
+    /// The clients of a seed: 2 to 6 that chat in 1 to 3 rooms, 2 to 6 that use the services, and
+    /// up to 3 guests, who create and delete rooms.
     ///
     /// Together they send 6 to 18 requests per second, so that a minute takes about ten thousand
     /// steps of three nodes.
@@ -33,7 +33,8 @@ public enum Workload {
         return clients
     }
 
-    /// A client that only follows orders. It chats in these rooms or, without any, uses a service.
+    /// A client that only follows orders. It chats in these rooms or, if there are none, uses a
+    /// service.
     private static func scripted(
         _ number: Int, _ rooms: [String], _ nodes: [NodeID], _ seed: UInt64
     ) -> SimClient {
@@ -102,10 +103,9 @@ public enum Workload {
         return clients
     }
 
-    /// The most clients in a crowd.
     static let largestCrowd = 1_000
 
-    /// The most drawn clients, not counting a crowd.
+    /// The maximum number of drawn clients, not counting a crowd.
     public static let mostClients = 16
 
     /// The clients of a seed, for these nodes.
@@ -147,7 +147,7 @@ public enum Workload {
         if load.changesMembers {
             other = serviceProofs.firstIndex { $0.service == Members.number } ?? other
         }
-        // Or only that service, because more clients of one service find more conflicts between them.
+        // Or only that service, because more clients of one service produce more conflicts.
         let kinds = prng.chance(1, in: 2) && !load.changesMembers ? [other] : [0, other]
         for number in chats..<chats + users {
             var prng = own(number)
@@ -177,7 +177,7 @@ public enum Workload {
         return clients
     }
 
-    /// A client of rooms that come and go: the client that created a room deletes it again.
+    /// A client of short-lived rooms: whoever creates a room also deletes it.
     package static func guest(
         _ number: Int, _ tag: String, in rooms: [String], _ nodes: [NodeID], _ load: Load = Load(),
         pauses: Bool = true, own: Prng

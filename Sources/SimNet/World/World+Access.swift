@@ -1,25 +1,26 @@
-// Clients with tokens, in a cluster that wants them, and strangers without the right one.
+// Access control: clients with tokens, and unauthorized callers that the nodes must reject.
 extension World {
-    /// What the world itself reports about rights.
+    /// The checker name under which the world reports access violations.
     static let accessCheck = "access"
 
-    /// A host hears of a client, and of its token.
+    /// Notifies a node of a new connection and of the client's token.
     mutating func welcome(_ connection: ConnectionID, _ host: Int) {
         step(host, .connected(connection))
         let client = Int(connection.slot)
         guard options.load.tokens, client < clients.count else { return }
         let access = drawAccess(client, host)
-        // A node that was paused may hear of a connection that its client has long replaced.
+        // A node that was paused may learn of a connection that its client replaced long ago.
         if clientLinks[client].epoch == connection.generation {
             clientLinks[client].access = access
         }
-        // Half of the connections to services are like those of HTTP, which outlast their tokens.
+        // Half of the service connections behave like HTTP connections, which outlive their tokens.
         var lasts = true
         if case .service = clients[client] { lasts = clientLinks[client].prng.chance(1, in: 2) }
         tell(host, .access(connection, access, lasts: lasts))
     }
 
-    /// A token that allows all that the client does, in one of many ways.
+    /// Draws a token that allows everything that the client does, with a random lifetime and
+    /// scopes.
     mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
         let now = hosts[host].clock.wall(at: now).milliseconds
         var life: Int64 = 3_600_000
@@ -38,8 +39,8 @@ extension World {
             write: scopes.compactMap { Scope($0) })
     }
 
-    /// Deliveries must end with the token. A node knows only the time that it has read: one that was paused is
-    /// late, and has not seen that its clock was set.
+    /// Checks that deliveries stop when the token expires. A node knows only the last wall-clock
+    /// time that it read, so after a pause it may be late, and may have missed a clock jump.
     mutating func checkDelivery(_ message: ServerMessage, to client: Int, _ host: Int) {
         guard case .chat(.newMessage) = message, let access = clientLinks[client].access else {
             return
@@ -53,13 +54,13 @@ extension World {
         }
     }
 
-    // MARK: Strangers
+    // MARK: Unauthorized callers
 
-    /// Sometimes a stranger asks the same as a client. This happens to a copy of the node, so that the run does not
-    /// depend on it.
+    /// Sometimes repeats a client's request as an unauthorized caller. It uses a copy of the node,
+    /// so that the run is unaffected.
     mutating func intrude(_ request: ClientRequest, of client: Int, _ host: Int) {
         if case .images(let step) = request {
-            // The others go on with what was judged.
+            // The other steps continue a transfer that was already authorized.
             guard case .append = step else { return }
         }
         guard options.load.tokens, hosts[host].status == .up,
@@ -73,7 +74,7 @@ extension World {
         let reading = max(hosts[host].clock.monotonic(at: now), hosts[host].lastNow)
         let id = ConnectionID(slot: 1 << 20, generation: 1)
         var copy = nodes[host]
-        // A future of recorded nodes has their settings.
+        // Nodes that continue from a recording keep their own access setting.
         guard copy.configuration.access == .closed else { return }
         var out = Outbox<NodeEffect>()
         copy.step(.wallClock(wall), at: reading, into: &out)
@@ -96,22 +97,23 @@ extension World {
     }
 }
 
-/// A caller whose token does not allow what a client asks.
+/// A caller whose token does not allow a client's request.
 private enum Stranger: CaseIterable {
     /// It has no token.
     case bare
-    /// Its token is over.
+    /// Its token has expired.
     case late
     /// Its token is for other names.
     case elsewhere
-    /// Its token only reads.
+    /// Its token is read-only.
     case reader
-    /// Its token allows the first command of a batch alone.
+    /// Its token allows only the first command of a batch.
     case first
     /// Its token allows only its own images.
     case uploader
 
-    /// The token in an array, which is empty if there is none; nil if this stranger may ask that.
+    /// The caller's token as an array, which is empty if it has none; nil if this caller may make
+    /// the request.
     func access(for request: ClientRequest, _ images: Images, at time: WallTime) -> [Access]? {
         func token(
             _ life: Int64, write: [String] = [], read: [String] = []
@@ -153,7 +155,7 @@ private enum Stranger: CaseIterable {
 }
 
 extension ClientRequest {
-    /// It names something, so that a token may be for other names.
+    /// True if the request names a resource, so that a token can be scoped to other names.
     fileprivate var isAboutNames: Bool {
         switch self {
         case .service, .watch, .images(.append): true
@@ -163,7 +165,6 @@ extension ClientRequest {
         }
     }
 
-    /// It changes something.
     fileprivate var isChange: Bool {
         switch self {
         case .service(let message, _): !message.isQuery

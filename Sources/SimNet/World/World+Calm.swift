@@ -1,4 +1,5 @@
-// Tells the checker `calm` when the cluster is disturbed, and how long requests may take when it is not.
+// Tells the `calm` checker when the cluster is disturbed, and how long requests may take when it is
+// not.
 extension World {
     /// Begins a disturbance of this length. Its effects may show for a while after that.
     mutating func disturb(lasting: Interval = .zero) {
@@ -6,7 +7,7 @@ extension World {
         checkers.calm.disturbed(until: Instant(nanoseconds: end), isHopeless: !canBeCalm)
     }
 
-    /// The faults stop for the core. Messages and writes that they delayed may still be under way.
+    /// The faults stop for the core. Messages and writes that they delayed may still be in flight.
     mutating func beginRecovery(stalledUntil: Int64) {
         checkers.calm.recovers(by: Instant(nanoseconds: now))
         let latest = max(stalledUntil, network.paths.map(\.floor).max() ?? 0)
@@ -14,9 +15,10 @@ extension World {
         disturb(lasting: options.echoChance > 0 ? max(late, Network.oldestEcho) : late)
     }
 
-    /// True if a majority runs and no fault hits single messages.
+    /// True if a majority is running and no faults hit individual messages.
     ///
-    /// Other clusters and running nodes outside the core can behave like a fault; with them it is always false.
+    /// Always false if there are other clusters or running nodes outside the core, because they can
+    /// act like a fault.
     private var canBeCalm: Bool {
         guard abroad == nil, hosts.count(where: { $0.status == .up }) > hosts.count / 2 else {
             return false
@@ -34,8 +36,8 @@ extension World {
 }
 
 extension Act {
-    /// How long this act disturbs the cluster; nil if it does not, or if the code that performs it
-    /// calls `disturb`, as `crash` does.
+    /// How long this action disturbs the cluster; nil if it does not, or if the code that performs
+    /// it calls `disturb`, as `crash` does.
     ///
     /// A jump of a wall clock or a lost connection of a client disturbs nothing.
     var disturbance: Interval? {
@@ -58,12 +60,13 @@ extension Act {
 }
 
 extension Options {
-    /// True when faults may strike any message at any time.
+    /// True if faults may hit any message at any time.
     fileprivate var isRestless: Bool {
         lossChance | duplicateChance | reorderChance | lateChance | echoChance | forgeChance > 0
     }
 
-    /// How long the effects of a disturbance may show: an election, retries, and nodes that catch up.
+    /// How long the effects of a disturbance may show: an election, retries, and nodes that catch
+    /// up.
     fileprivate var recovery: Interval { raft.electionUpper * 4 + .seconds(1) }
 
     /// The bounds for a cluster without disturbances.

@@ -5,44 +5,41 @@ package struct ClientLink: Sendable {
     }
 
     var state = State.closed
-    /// The host it leads to.
     var host = 0
-    /// Counts connections; the generation of the connection's id on the host.
+    /// Counts connections. The host uses it as the generation of the `ConnectionID`.
     package var epoch: UInt32 = 0
-    /// Nothing reaches the host before this: first in, first out.
+    /// Nothing reaches the host before this time, which keeps the stream in order.
     var toHost: Int64 = 0
-    /// Nothing reaches the client before this.
+    /// Nothing reaches the client before this time.
     var toClient: Int64 = 0
-    /// The client takes what comes.
     var reads = true
-    /// Replies that the client has not taken.
+    /// The pool slots of replies that the client has not read.
     var waiting: [UInt32] = []
-    /// Their bytes.
     var waitingBytes = 0
-    /// The host will be told of the bytes that wait.
+    /// A `backlog` event for the host is scheduled.
     var reports = false
-    /// When the client is to be woken.
+    /// The deadline for which a `clientWake` event is scheduled.
     package var wakeFor = Instant.distantFuture
     var wakeEpoch: UInt32 = 0
-    /// Both ends of a conversation over WebSocket in byte mode.
+    /// Both ends of a WebSocket connection in byte mode.
     var wire: ClientWire?
-    /// The client's end of a conversation over HTTP.
+    /// The client's end of an HTTP connection.
     var http: HTTPClientEnd?
-    /// What came over HTTP while the client did not read.
+    /// HTTP bytes that arrived while the client was not reading.
     var unread: [UInt8] = []
-    /// What the client's token allows; nil if the cluster wants none.
+    /// What the client's token allows; nil if the cluster requires no tokens.
     var access: Access?
     /// The client takes no part in the run.
     package var isMuted = false
-    /// Where the delays of this connection are drawn from.
+    /// The random stream of this connection.
     var prng: Prng
 }
 
 // Clients and their connections.
 extension World {
-    // MARK: From the host
+    // MARK: At the host
 
-    /// A client's event is due at a host.
+    /// Handles a client's event at a host.
     mutating func handleClient(_ event: Scheduled, _ host: Int, _ client: Int) {
         let isConnected = hosts[host].connected[client] == event.epoch
         let connection = ConnectionID(slot: UInt32(client), generation: event.epoch)
@@ -53,7 +50,7 @@ extension World {
                 refuseClient(event)
                 return
             }
-            // It may be back before the node hears that it had gone.
+            // The client may reconnect before the node learns that its old connection is gone.
             if hosts[host].connected[client] != 0 {
                 hosts[host].vanishedConnections.append(
                     ConnectionID(
@@ -64,7 +61,7 @@ extension World {
                 let time = arrivalAtClient(client)
                 push(.clientOpened, at: time, other: client, epoch: event.epoch)
                 guard clientLinks[client].http == nil else { return acceptHTTP(connection, host) }
-                // In byte mode the node hears of the client once the handshake is done.
+                // In byte mode, the node learns of the client only after the handshake.
                 guard clientLinks[client].wire == nil else {
                     armEdge(client, host)
                     return
@@ -97,13 +94,13 @@ extension World {
         }
     }
 
-    /// Hands an event to a node, and before it the time on its wall clock.
+    /// Delivers an event to a node, preceded by the current wall-clock time.
     mutating func tell(_ host: Int, _ event: NodeEvent) {
         tellWallClock(host)
         if hosts[host].status == .up { step(host, event) }
     }
 
-    /// Sends one message to a client, if its connection is still there.
+    /// Sends one message to a client, if its connection is still open.
     mutating func tell(_ connection: ConnectionID, _ message: ServerMessage, _ host: Int) {
         guard connection.generation > strangers else { return }
         let client = Int(connection.slot)
@@ -127,7 +124,7 @@ extension World {
             payload: replies.put(message), epoch: connection.generation)
     }
 
-    /// The node ends a connection, after what it sent before.
+    /// The node closes a connection. Messages that it sent before still arrive.
     mutating func close(_ connection: ConnectionID, _ reason: CloseReason, _ host: Int) {
         let client = Int(connection.slot)
         if hosts[host].http[connection] != nil {
@@ -192,14 +189,14 @@ extension World {
         }
     }
 
-    /// The client does not take a message now; the host is told how much waits.
+    /// Queues a message that the client is not reading now, and reports the backlog to the host.
     mutating func keepWaiting(_ reply: UInt32, _ client: Int) {
         clientLinks[client].waiting.append(reply)
         clientLinks[client].waitingBytes += replies.peek(reply).estimatedSize
         reportWaiting(client)
     }
 
-    /// Schedules to tell the host how much waits.
+    /// Schedules a report of the client's backlog to the host.
     mutating func reportWaiting(_ client: Int) {
         guard !clientLinks[client].reports else { return }
         clientLinks[client].reports = true
@@ -208,7 +205,7 @@ extension World {
             host: clientLinks[client].host, other: client, epoch: clientLinks[client].epoch)
     }
 
-    /// The client reads again: it takes what waits, as long as it goes on reading.
+    /// The client resumes reading, and receives queued messages until it pauses again.
     private mutating func drainWaiting(_ client: Int) {
         guard clientLinks[client].wire == nil else {
             if clientLinks[client].reads { drainHeld(client) }
@@ -224,7 +221,7 @@ extension World {
         reportWaiting(client)
     }
 
-    /// Hands one event to a client and performs the effects.
+    /// Steps a client and performs its effects.
     mutating func stepClient(_ client: Int, _ event: ClientEvent) {
         digest.combine(UInt64(bitPattern: now) << 8 | 0x80 | UInt64(client))
         var box = Outbox<ClientEffect>()
@@ -236,13 +233,13 @@ extension World {
         box.removeAll()
         swap(&box, &clientOutbox)
         armClient(client, deadline)
-        // Asked first, for the pattern copies the client.
+        // Test the flag first, because the pattern match copies the client.
         if clients[client].isToldWhole, case .images(let user) = clients[client] {
             checkWhole(user)
         }
     }
 
-    /// Schedules the client's next waking.
+    /// Schedules the client's next wake-up.
     package mutating func armClient(_ client: Int, _ deadline: Instant?) {
         guard let deadline, deadline < clientLinks[client].wakeFor, takesPart(client)
         else { return }
@@ -256,7 +253,7 @@ extension World {
     private mutating func perform(_ effect: ClientEffect, _ client: Int) {
         switch effect {
         case .connect(let node):
-            // Who was never satisfied would come back.
+            // Otherwise a client that was never satisfied would reconnect.
             if phase != .leaving { connect(client, Int(node.rawValue) - 1) }
         case .disconnect: disconnect(client)
         case .request(let request): send(request, client)
@@ -283,7 +280,6 @@ extension World {
         }
     }
 
-    /// The client does anything at all.
     func takesPart(_ client: Int) -> Bool { !clientLinks[client].isMuted }
 
     // MARK: Connections
@@ -323,7 +319,7 @@ extension World {
         endConnection(client)
     }
 
-    /// The client is out of reach before it can say that it leaves.
+    /// Decides whether the client becomes unreachable before it can close its connection.
     private mutating func vanishes(_ client: Int) -> Bool {
         options.load.vanishes && phase == .chaos && client >= options.load.scripted
             && clientLinks[client].wire == nil && clientLinks[client].prng.chance(1, in: 2)
@@ -338,7 +334,7 @@ extension World {
             other: client, payload: requests.put(request), epoch: clientLinks[client].epoch)
     }
 
-    /// The client's end is closed; nothing of this connection reaches it any more.
+    /// Closes the client's end. Nothing from this connection reaches it afterward.
     mutating func endConnection(_ client: Int) {
         clientLinks[client].state = .closed
         clientLinks[client].epoch &+= 1
@@ -353,7 +349,7 @@ extension World {
         clientLinks[client].reads = true
     }
 
-    /// A connection cannot be had: the client hears of it.
+    /// Tells a client that its connection attempt failed.
     mutating func refuseClient(_ event: Scheduled) {
         let client = Int(event.other)
         guard clientLinks[client].epoch == event.epoch else { return }
@@ -362,7 +358,8 @@ extension World {
             other: client, epoch: event.epoch)
     }
 
-    /// The connection of a client to a host is lost; each end learns of it on its own.
+    /// Drops a client's connection to a host. Both ends learn of it after a random delay of up to
+    /// `within`.
     mutating func dropClient(_ client: Int, _ host: Int, code: UInt16, within: Interval) {
         let epoch = hosts[host].connected[client]
         guard epoch != 0 else { return }
@@ -377,14 +374,14 @@ extension World {
             other: client, epoch: epoch)
     }
 
-    /// When what is sent now reaches the host.
+    /// The time at which data sent now reaches the host.
     mutating func arrivalAtHost(_ client: Int) -> Int64 {
         let time = now + clientDelay(client)
         clientLinks[client].toHost = max(clientLinks[client].toHost, time)
         return clientLinks[client].toHost
     }
 
-    /// When what is sent now reaches the client.
+    /// The time at which data sent now reaches the client.
     mutating func arrivalAtClient(_ client: Int) -> Int64 {
         let time = now + clientDelay(client)
         clientLinks[client].toClient = max(clientLinks[client].toClient, time)

@@ -1,8 +1,8 @@
-// A host's life: it starts, takes events, is busy or paused, and goes down.
+// The life cycle of a host: it starts, handles events, is busy or paused, and goes down.
 extension World {
     // MARK: Start and stop
 
-    /// Starts a node from what its disk holds.
+    /// Starts a node from the contents of its disk.
     mutating func start(_ host: Int) {
         guard hosts[host].status == .down, !hosts[host].staysDown else { return }
         guard let recovered = recover(host) else { return }
@@ -51,7 +51,7 @@ extension World {
         }
     }
 
-    /// Makes the node of a host that has just started.
+    /// Creates the node of a host that has just started.
     private mutating func makeNode(_ host: Int, _ recovered: Recovered, _ reading: Instant) {
         do throws(StartRefusal) {
             nodes[host] = try Node(
@@ -61,7 +61,8 @@ extension World {
             return
         }
         hosts[host].deadline = nodes[host].deadline
-        // The node started, so at most the end of the log was damaged, and recovery has cut it off.
+        // The node started, so at most the tail of the log was damaged, and recovery has truncated
+        // it.
         hosts[host].isDamaged = hosts[host].isDamaged && nodes[host].raft.isInRepair
         hosts[host].isTailRotten = hosts[host].isDamaged
         if nodes[host].raft.isInRepair {
@@ -104,7 +105,7 @@ extension World {
         return configuration
     }
 
-    /// Recovers the data directory; nil if the node refuses it, which it must not do without a reason.
+    /// Recovers the data directory; nil if the node refuses it.
     private mutating func recover(_ host: Int) -> Recovered? {
         do throws(RecoveryError) {
             if let found = try open(host) { return found }
@@ -118,7 +119,7 @@ extension World {
         }
     }
 
-    /// The node refuses its directory. Without a fault that damaged it, the run fails.
+    /// The node refuses its directory. The run fails unless a fault damaged it.
     private mutating func refuse(_ host: Int, _ reason: String) {
         note { "\($0.hosts[host].id) refuses to start: \(reason)" }
         hosts[host].status = .lost
@@ -140,14 +141,14 @@ extension World {
             if disk.isHarmed(name) { harmed = name }
             return disk.read(name)
         }
-        // Faults only damage content that recovery must check.
+        // Faults damage only content that recovery must verify.
         if let harmed {
             fail("recovery", "\(hosts[host].id) starts, and \(harmed) is damaged")
         }
         return recovered
     }
 
-    /// How the operator lets a node start whose log has a damaged end.
+    /// The operator's policy for starting a node whose log has a damaged tail.
     ///
     /// In the liveness phase, the members that could return the lost entries may be gone, so the
     /// operator accepts the loss. That is safe after a mere crash, which loses nothing
@@ -187,8 +188,8 @@ extension World {
         network.forget(host)
         for peer in hosts.indices where peer != host {
             recorder?.close(peer, host, at: now)
-            // The kernel resets the connections of a dead process at once. A machine without power
-            // is only missed after a while.
+            // The kernel resets the connections of a dead process immediately. Peers detect a power
+            // loss only after a while.
             let silence: Interval = powerLoss ? .milliseconds(1_500) : .milliseconds(5)
             closeLink(host, peer, learned: draw(link: host, peer, .zero, silence))
         }
@@ -202,7 +203,7 @@ extension World {
         checkers.crashed(hosts[host].id)
     }
 
-    /// Decides what a crash leaves of data that was not durable.
+    /// Applies a crash to the data that was not durable.
     private mutating func loseCache(_ host: Int, _ loss: Loss) {
         var fate = hosts[host].fate
         for fault in hosts[host].disk.crash(loss, sparing: options.ablation, from: &fate) {
@@ -230,7 +231,8 @@ extension World {
         )
     }
 
-    /// Delivers an event that is due. The host handles it, puts it into its inbox, or loses it when it is down.
+    /// Delivers an event that is due. The host handles it, queues it in its inbox, or drops it if
+    /// it is down.
     mutating func arrive(_ event: Scheduled) {
         let host = Int(event.host)
         guard hosts[host].status == .up else {
@@ -349,7 +351,7 @@ extension World {
 
     // MARK: Clocks
 
-    /// Schedules the tick for the node's deadline, unless one comes early enough.
+    /// Schedules a tick for the node's deadline, unless an early enough one is already scheduled.
     package mutating func armTick(_ host: Int) {
         guard let deadline = hosts[host].deadline, deadline < hosts[host].tickFor else { return }
         hosts[host].tickFor = deadline
@@ -370,7 +372,7 @@ extension World {
         arrive(.wallClock, host)
     }
 
-    /// Tells the node the time of its wall clock, if it has changed.
+    /// Sends the node the wall-clock time, if it has changed.
     mutating func tellWallClock(_ host: Int) {
         let wall = hosts[host].clock.wall(at: now)
         guard wall != hosts[host].lastWall else { return }

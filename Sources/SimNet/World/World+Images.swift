@@ -1,8 +1,8 @@
-/// The image files on one host, and the file operations that wait.
+/// The image files on one host, and the pending operations on them.
 struct ImageFiles: Sendable {
-    /// The content by the image's id.
+    /// The contents, by image ID.
     var files = OrderedMap<TextKey, [UInt8]>()
-    /// The operations that are not complete. The first one is under way.
+    /// The pending operations. The first one is in progress.
     var steps: [(number: UInt64, step: ImageFileStep)] = []
     /// The disk is full until this time.
     var fullUntil: Int64 = 0
@@ -61,7 +61,7 @@ extension World {
         push(.imageFile, at: now + delay, host: host, epoch: hosts[host].life)
     }
 
-    /// The operation under way is complete.
+    /// Completes the operation in progress.
     mutating func onImageFile(_ host: Int) {
         guard !hosts[host].images.steps.isEmpty else { return }
         let (number, step) = hosts[host].images.steps.removeFirst()
@@ -71,7 +71,7 @@ extension World {
         self.step(host, .imageFile(number, result))
     }
 
-    /// The node crashed. The operation under way was done partly or not at all.
+    /// The node crashed. The operation in progress took effect partly or not at all.
     mutating func loseImageSteps(_ host: Int) {
         if case .write(let id, let offset, let bytes)? = hosts[host].images.steps.first?.step {
             let count = hosts[host].fate.int(in: 0..<bytes.count + 1)
@@ -81,10 +81,11 @@ extension World {
         hosts[host].images.steps.removeAll()
     }
 
-    /// A client was told that its image is complete. Then a majority of the members must have all of its bytes.
+    /// Checks that a majority of the members has all bytes of an image that was just reported to a
+    /// client as complete.
     ///
-    /// Copies that a fault has damaged or destroyed since then count. While members change, the
-    /// smallest number of members that a node knows decides.
+    /// Copies that a fault has since damaged or destroyed still count. During a membership change,
+    /// the smallest membership that any node knows applies.
     mutating func checkWhole(_ client: ImageClient) {
         guard let image = client.whole.last, !checkers.isMuted(Uploads.name) else { return }
         let holders = hosts.filter { $0.hasHad(image) }

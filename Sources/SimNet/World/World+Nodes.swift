@@ -4,13 +4,14 @@ extension World {
     /// `.all`, only the first `count` of them, in the order of the outbox.
     private typealias LastWords = (which: LastEffects, count: Int)
 
-    /// Hands one event to a node and performs the effects.
+    /// Steps a node and performs its effects.
     mutating func step(_ host: Int, _ event: NodeEvent) {
         if probe != nil {
             probe?.sights.append(.told(host, event))
             return
         }
-        // What an effect causes waits until all effects are performed, as in `LiveNode`.
+        // Events that an effect causes are deferred until all effects are performed, as in
+        // `LiveNode`.
         guard !hosts[host].isStepping else { return hosts[host].caused.append(event) }
         hosts[host].isStepping = true
         let reading = max(hosts[host].clock.monotonic(at: now), hosts[host].lastNow)
@@ -93,7 +94,7 @@ extension World {
     }
 
     /// Decides whether the ambush crashes the host in the middle of this step. If not, the crash
-    /// may follow soon, while the step's writes and messages are under way.
+    /// may follow soon, while the step's writes and messages are in flight.
     private mutating func triggersAmbush(_ host: Int, _ effects: [NodeEffect]) -> Bool {
         guard let ambush = hosts[host].ambush, ambush.matches(effects) else { return false }
         guard ambush.left == 0 else {
@@ -194,18 +195,18 @@ extension World {
         return nil
     }
 
-    /// True for a host whose directory was replaced while the nodes were being updated.
+    /// True for a host whose directory was replaced in a run with a rolling upgrade.
     private func isNew(_ host: Int) -> Bool {
         options.upgrades && (hosts[host].isWiped || hosts[host].id.formerDirectory != nil)
     }
 
-    /// Stops a node that asked for it.
+    /// Stops a node that has requested a halt.
     private mutating func stop(_ host: Int, _ reason: HaltReason) {
         note { "\($0.hosts[host].id) halts: \(reason)" }
         switch reason {
         case .drained:
-            // Normally the directory is closed properly. Sometimes the process is killed before or
-            // while it closes, because it takes too long.
+            // Normally the directory is closed cleanly. Sometimes the process is killed before or
+            // during the close, because it takes too long.
             switch hosts[host].fate.int(in: 0..<4) {
             case 0: break
             case 1: beginClosing(host)
@@ -236,7 +237,7 @@ extension World {
                 fail("halt", "\(hosts[host].id) takes itself for wiped and never was")
             }
         case .outdated where isNew(host), .snapshotUnreadable where isNew(host):
-            // The new directory was started with the old program during the update.
+            // The new directory was started with the old binary during the upgrade.
             hosts[host].version = NodeConfiguration.newestVersion
             crashAndRestart(host, .nothing)
         case .hasImages: fail("halt", "\(hosts[host].id) begins a second cluster")
@@ -316,7 +317,7 @@ extension World {
         push(.linkTry, after: delay, host: min(a, b), other: max(a, b))
     }
 
-    /// Opens a link if both hosts run and nothing cuts them off from each other.
+    /// Opens a link if both hosts are running and neither direction is cut.
     mutating func tryLink(_ a: Int, _ b: Int) {
         let link = network.link(a, b)
         network.links[link].tries = false
@@ -340,12 +341,12 @@ extension World {
         push(.peerUp, at: learnsB, host: b, other: a, payload: hosts[b].life, epoch: epoch)
     }
 
-    /// Closes a link; each end that runs learns of it within `learned`.
+    /// Closes a link. Each running end learns of it within `detectedWithin`.
     ///
     /// Until then, an end may receive what the other sent before: the kernel still delivers data
     /// from a dead process, but a reset loses it. The end with the lower number opens links. It
-    /// tries again once it has learned of the loss, and the other end may learn of it only through
-    /// the new link.
+    /// retries once it has learned of the loss, and the other end may learn of it only through the
+    /// new link.
     mutating func closeLink(_ a: Int, _ b: Int, learned: Interval, lingers: Bool = true) {
         let link = network.link(a, b)
         guard network.links[link].isUp else { return }
@@ -411,7 +412,6 @@ extension PeerMessage {
         }
     }
 
-    /// True for messages that are sent only once per link.
     var isSaidOnce: Bool {
         switch self {
         case .hello, .takeName, .removed: true

@@ -1,11 +1,12 @@
-// How the writes of a node reach its disk: group commit, snapshots, and faults of the disk.
+// How the writes of a node reach its disk: group commit, snapshots and disk faults.
 extension World {
     // MARK: The log
 
-    /// Queues a write of the log. One batch is written and synced at a time; later writes gather.
+    /// Queues a log write. One batch is written and synced at a time, while later writes
+    /// accumulate.
     ///
-    /// A batch has the writes of one turn of the node's event loop. It takes writes until the turn
-    /// ends, and none of them reaches the disk before.
+    /// A batch holds the writes of one iteration of the node's event loop. It accepts writes until
+    /// the iteration ends, and none of them reaches the disk before that.
     package mutating func persist(_ write: LogWrite, _ token: PersistToken, _ host: Int) {
         closeBatch(host, ifTurnEndsBefore: now)
         hosts[host].storage.gathered.append(write)
@@ -17,7 +18,7 @@ extension World {
         let delay = diskDelay(host)
         hosts[host].storage.isLogBusy = true
         hosts[host].storage.isBatchOpen = true
-        // The last bits of the delay are random, too.
+        // The low bits of the delay serve as another random number.
         switch delay & 3 {
         case 0: hosts[host].storage.turnEnds = now - 1
         case 1: hosts[host].storage.turnEnds = now
@@ -26,10 +27,11 @@ extension World {
         push(.logWritten, at: now + delay, host: host, epoch: hosts[host].life)
     }
 
-    /// The longest turn of an event loop in which writes gather, in nanoseconds.
+    /// The longest event loop iteration in which writes accumulate, in nanoseconds.
     private static var longestTurn: Int64 { 200_000 }
 
-    /// Closes the open batch if its turn is over. Its file operations are then under way.
+    /// Closes the open batch if its loop iteration is over. Its file operations are then in
+    /// progress.
     private mutating func closeBatch(_ host: Int, ifTurnEndsBefore time: Int64 = .max) {
         guard hosts[host].storage.isBatchOpen, hosts[host].storage.turnEnds < time,
             !hosts[host].storage.gathered.isEmpty
@@ -44,7 +46,7 @@ extension World {
         return max(delay.nanoseconds * hosts[host].diskFactor, hosts[host].diskStalled - now)
     }
 
-    /// The write under way is complete, or fails.
+    /// The log write in progress completes or fails.
     mutating func onLogWritten(_ host: Int, _ event: Scheduled) {
         guard event.epoch == hosts[host].life, hosts[host].status == .up else { return }
         if hosts[host].diskStalled > now {
@@ -104,9 +106,9 @@ extension World {
             name, [UInt8](repeating: 0, count: bytes.count))
     }
 
-    // MARK: Beside the log
+    // MARK: Background jobs
 
-    /// Saves a snapshot. Snapshots are written beside the log, one at a time.
+    /// Saves a snapshot. Snapshots are written concurrently with the log, one at a time.
     package mutating func save(_ snapshot: Snapshot, _ token: PersistToken, _ host: Int) {
         let raft = nodes[host].raft
         if snapshot.point.index > raft.commitIndex, raft.log.lastIndex >= snapshot.point.index {
@@ -117,8 +119,8 @@ extension World {
         if !hosts[host].storage.isSideBusy { beginSideJob(host) }
     }
 
-    /// Removes the log's files up to an index. This waits in line with the snapshots while the log
-    /// is written, so a crash may leave any of the files.
+    /// Removes the log's files up to an index. The removal queues behind snapshots and runs
+    /// concurrently with log writes, so a crash may leave any of the files.
     mutating func compact(_ index: LogIndex, _ host: Int) {
         guard var writer = hosts[host].storage.writer else { return }
         let steps = writer.compact(through: index)
@@ -130,7 +132,7 @@ extension World {
 
     private mutating func beginSideJob(_ host: Int) {
         guard let job = hosts[host].storage.side.first else { return }
-        // The log write under way may replace a file that this job removes, and must complete
+        // The log write in progress may replace a file that this job removes, so it must complete
         // first. Later writes need not.
         if case .removal = job, !hosts[host].storage.logSteps.isEmpty { return }
         hosts[host].storage.isSideBusy = true
@@ -161,7 +163,7 @@ extension World {
         beginSideJob(host)
     }
 
-    /// Completes the side job under way; returns the token of a saved snapshot.
+    /// Completes the background job in progress; returns the token of a saved snapshot.
     private mutating func finishSideJob(_ host: Int) -> UInt64? {
         let steps = hosts[host].storage.sideSteps
         hosts[host].storage.sideSteps = []
@@ -175,8 +177,8 @@ extension World {
         }
     }
 
-    /// Closes the directory properly: all writes complete, though they are not reported any more,
-    /// and the log is sealed.
+    /// Closes the directory cleanly: all writes complete, without being reported to the node, and
+    /// the log is sealed.
     mutating func closeStorage(_ host: Int) {
         beginClosing(host)
         finishLog(host)
@@ -197,8 +199,8 @@ extension World {
         }
     }
 
-    /// Begins to close the directory: the log write under way completes, and the next one takes all
-    /// waiting writes.
+    /// Begins to close the directory: the log write in progress completes, and all queued writes
+    /// form the next batch.
     mutating func beginClosing(_ host: Int) {
         closeBatch(host)
         finishLog(host)
@@ -206,7 +208,7 @@ extension World {
         closeBatch(host)
     }
 
-    /// Completes the log write under way.
+    /// Completes the log write in progress.
     private mutating func finishLog(_ host: Int) {
         let steps = hosts[host].storage.logSteps
         hosts[host].storage.logSteps = []
@@ -216,9 +218,9 @@ extension World {
 
     // MARK: Damage
 
-    /// Performs some of the steps that were under way when the process died.
+    /// Performs some of the file operations that were in progress when the process died.
     mutating func landPartOfWrites(_ host: Int, _ loss: Loss) {
-        // Only a write that is under way can be torn.
+        // Only a write in progress can be torn.
         closeBatch(host, ifTurnEndsBefore: loss == .torn ? .max : now)
         var fate = hosts[host].fate
         let lanes = [hosts[host].storage.logSteps, hosts[host].storage.sideSteps]
@@ -235,7 +237,7 @@ extension World {
         hosts[host].fate = fate
     }
 
-    /// Performs the steps up to the first append, and half of that.
+    /// Performs the operations before the first append, and half of that append.
     private mutating func tear(_ host: Int, _ steps: [FileOperation]) {
         for step in steps {
             guard case .append(let name, let bytes) = step else {
@@ -250,8 +252,8 @@ extension World {
 
     /// Flips a bit in the last synced part of the log, while the node is down.
     ///
-    /// After a crash this looks like a torn write, because no later batch confirms the sync. A
-    /// properly closed log confirms it itself, so recovery must notice the damage.
+    /// After a crash this looks like a torn write, because no later batch confirms the sync. In a
+    /// cleanly closed log the seal confirms it, so recovery must detect the damage.
     mutating func rotTail(_ host: Int, _ writer: LogWriter) {
         guard mayDamage(host) else { return }
         let (synced, guarded) = (writer.durable, writer.guarded)
@@ -298,7 +300,7 @@ extension World {
         }
     }
 
-    /// True if a majority of these voters has undamaged data without the host.
+    /// True if a majority of these voters, not counting `host`, has undamaged data.
     private func isSpared(_ host: Int, by voters: [NodeID]) -> Bool {
         let whole = voters.count { voter in
             let other = Int(voter.number) - 1
@@ -313,7 +315,7 @@ extension World {
         nodes.allSatisfy { $0.raft.durableIndex > .zero }
     }
 
-    /// A file, and the length up to which recovery must notice damage to it.
+    /// Picks a random file, with the length up to which recovery must detect damage to it.
     mutating func guardedFile(_ host: Int, logOnly: Bool) -> (name: String, limit: Int)? {
         guard let writer = hosts[host].storage.writer else { return nil }
         var files: [(String, Int)] = []

@@ -1,20 +1,20 @@
 /// A whole cluster with its network, disks, clocks and clients, driven by one seed.
 ///
 /// ## Overview
-/// A value: a copy is a branch with the same past. The world takes one event at a time from the
-/// schedule and hands it to a node or a client, whose effects become new events. The plan says
-/// which faults strike when. Every other choice, such as the delay or loss of a message, is drawn
-/// from the random stream of one host, link, disk or client. So a run can be repeated exactly, and
-/// changed in one place.
+/// A world is a value, so a copy is a branch with the same past. It takes one event at a time from
+/// the schedule and hands it to a node or a client, whose effects become new events. The plan says
+/// which faults are injected when. Every other choice, such as the delay or loss of a message, is
+/// drawn from the random stream of one host, link, disk or client. So a run can be repeated
+/// exactly, and a change to one part leaves the others alone.
 ///
 /// ## Function
-/// First comes chaos, in which safety is checked after each step. Then the faults stop for a
-/// majority, the core, and stay for the rest. The core must elect a leader, serve every client and
-/// reach one state within bounded time.
+/// A run begins with the chaos phase, in which safety is checked after each step. Then the faults
+/// stop for a majority, the core, and continue for the other nodes. The core must elect a leader,
+/// serve every client and converge within a bounded time.
 public struct World: Sendable {
     /// The phase of a run.
     public enum Phase: Equatable, Sendable {
-        /// Faults strike everywhere.
+        /// Faults can hit any host.
         case chaos
         /// The faults have stopped for a majority.
         case settling
@@ -26,13 +26,11 @@ public struct World: Sendable {
 
     /// The seed of all random choices.
     public let seed: UInt64
-    /// What the seed drew.
     public let options: Options
     /// The faults, each with its time.
     public package(set) var plan: Plan
     /// Virtual nanoseconds since the start.
     public internal(set) var now: Int64 = 0
-    /// The phase of the run.
     package var phase = Phase.chaos
     /// How the run ended; nil before it has.
     public internal(set) var verdict: Verdict?
@@ -40,18 +38,18 @@ public struct World: Sendable {
     public internal(set) var statistics = Statistics()
     /// The rolling fingerprint of all events and effects.
     public internal(set) var digest = Digest()
-    /// The nodes, in order of id. The node of a host that is down keeps its last state.
+    /// The nodes, in order of ID. The node of a host that is down keeps its last state.
     public package(set) var nodes: [Node]
 
     /// The seed of the random streams; differs from `seed` after a branch.
     var streams: UInt64
-    /// How many of the plan's strikes have struck.
+    /// The number of planned faults that have been injected.
     package var strikesDone = 0
-    /// Distinguishes the strikes of this plan from those of the plan before a branch.
+    /// Distinguishes the faults of this plan from those of the plan before a branch.
     package var planEpoch: UInt32 = 0
     /// Counts how often all cuts were ended at once.
     var cutEpoch: UInt32 = 0
-    /// The plan's rules for messages that are in force.
+    /// The plan's message rules that are in effect.
     var rules: [ActiveRule] = []
     /// The hosts whose vote requests arrive; nil for all.
     var candidates: [Int]?
@@ -64,7 +62,7 @@ public struct World: Sendable {
     var pathStreams: [Prng]
     /// The random stream of each pair of hosts, by `network.link`.
     var linkStreams: [Prng]
-    /// The random stream for batches of letters that are late.
+    /// The random stream for late batches of `ConversationMessage`s.
     var lateMail: Prng
     package var schedule = Schedule()
     package var hosts: [Host]
@@ -84,29 +82,30 @@ public struct World: Sendable {
     var trace: [String]?
     /// What scripted clients saw since the last `takeObservations`; nil before the first call.
     var observations: [(client: Int, what: Observation)]?
-    /// How many messages matched each rule, with the skipped ones, by the number of its strike.
+    /// The number of messages that matched each rule, including skipped ones, by the rule's index
+    /// in the plan.
     var ruled: [Int] = []
     /// Records the run for a report; nil without one.
     var recorder: Recorder?
-    /// Connections up to this generation existed before the world began, and no simulated client has them.
+    /// Connections up to this generation existed before the world began, and belong to no simulated
+    /// client.
     package var strangers: UInt32 = 0
-    /// Translates connection ids between the world and its nodes.
+    /// Translates connection IDs between the world and its nodes.
     package var names: ConnectionNames
-    /// Takes the place of the nodes when a test drives disks and links; nil in a run.
+    /// Replaces the nodes when a test drives disks and links; nil in a normal run.
     var probe: Probe?
-    /// Detects that time does not advance.
     var pace = Pace()
     /// Calls to and from other clusters; nil in a world of one cluster.
     package var abroad: Abroad?
     /// Events that come from other clusters.
     var foreign = Pool<NodeEvent>(empty: .tick)
 
-    /// When the search for leftovers began, after all clients had gone; 0 before.
+    /// When the leftover check began, after all clients had left; 0 before that.
     var restingSince: Int64 = 0
-    /// How many of these searches found nothing.
+    /// The number of leftover checks that passed.
     var leftoversCompared = 0
 
-    /// Makes the world of a seed, with drawn options.
+    /// Creates the world of a seed, with drawn options.
     public init(
         seed: UInt64, mix: Mix = .swarm, duration: Interval = .seconds(60),
         codecs: ByteCodecs? = nil
@@ -116,14 +115,14 @@ public struct World: Sendable {
             codecs: codecs)
     }
 
-    /// Makes the world of a seed with the given options, and draws its plan from them.
+    /// Creates the world of a seed with the given options, and draws its plan from them.
     public init(seed: UInt64, options: Options, codecs: ByteCodecs? = nil) {
         self.init(
             seed: seed, options: options, plan: Plan.draw(options, seed: seed), codecs: codecs)
     }
 
-    /// Makes the world of a seed with the given plan. `guests` are further clients, in a world of
-    /// several clusters.
+    /// Creates the world of a seed with the given plan. `guests` are additional clients, in a world
+    /// of several clusters.
     package init(
         seed: UInt64, options: Options, plan: Plan, codecs: ByteCodecs? = nil,
         guests: [SimClient] = [], abroad: Abroad? = nil
@@ -200,7 +199,7 @@ public struct World: Sendable {
         }
     }
 
-    /// The version that all members speak before the first update: any but the newest.
+    /// The version of all members before the first upgrade: any but the newest.
     private var firstVersion: UInt32 {
         let older = NodeConfiguration.newestVersion - NodeConfiguration.oldestVersion
         return NodeConfiguration.oldestVersion + UInt32(seed % UInt64(older))
@@ -245,7 +244,7 @@ public struct World: Sendable {
             simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)
     }
 
-    /// Takes one event; false when the run is over.
+    /// Processes one event; false when the run is over.
     public mutating func advance() -> Bool {
         guard verdict == nil, let event = schedule.pop() else { return false }
         now = event.time
@@ -259,7 +258,7 @@ public struct World: Sendable {
         return verdict == nil
     }
 
-    /// Starts to write a trace; `takeTrace` hands over its lines.
+    /// Enables tracing; `takeTrace` returns the lines.
     public mutating func beginTrace() {
         trace = ["seed \(seed): \(options)"]
     }
@@ -368,17 +367,16 @@ public struct World: Sendable {
         clientLinks[client].prng.interval(from: lower, to: upper)
     }
 
-    /// Ends the run: a checker found a violation.
     mutating func fail(_ checker: String, _ message: String) { fail(Violation(checker, message)) }
 
-    /// Ends the run: a checker found a violation.
+    /// Ends the run with a violation, unless its checker is muted.
     mutating func fail(_ violation: Violation) {
         guard !checkers.isMuted(violation.checker) else { return }
         if verdict == nil { verdict = .violated(violation) }
         note { _ in "VIOLATION \(violation.checker): \(violation.message)" }
     }
 
-    /// Adds a line to the trace, if there is one.
+    /// Adds a line to the trace and to the report, if they are enabled.
     mutating func note(_ line: (World) -> String) {
         guard trace != nil || recorder != nil else { return }
         let text = line(self)

@@ -1,10 +1,10 @@
 /// A rare moment at which it is worth trying several futures of a run.
 public enum BranchPoint: Equatable, Sendable {
-    /// A later leader is elected, and has entries that it does not know as committed.
+    /// A leader after the first is elected, and has entries that it does not know to be committed.
     case leaderChange
     /// A leader is elected while an old one has not noticed it yet.
     case twoLeaders
-    /// A leader steps down with entries that it does not know as committed.
+    /// A leader steps down with entries that it does not know to be committed.
     case suffixLeft
     /// A leader begins to send a snapshot.
     case snapshotInFlight
@@ -19,7 +19,7 @@ public enum BranchPoint: Equatable, Sendable {
     /// A fixed time, to measure what branching gains without a rare moment.
     case time(Interval)
 
-    /// The moments with names of their own.
+    /// The moments that have a name on the command line.
     public static let named: [(name: String, point: BranchPoint)] = [
         ("leader-change", .leaderChange), ("two-leaders", .twoLeaders),
         ("suffix-left", .suffixLeft), ("snapshot-in-flight", .snapshotInFlight),
@@ -27,7 +27,7 @@ public enum BranchPoint: Equatable, Sendable {
         ("crash-before-sync", .crashBeforeSync), ("crash-over-snapshot", .crashOverSnapshot),
     ]
 
-    /// The moment of this name, the mark of this name, or this time.
+    /// Parses the name of a moment, the name of a mark, or a time.
     public init?(_ name: String) {
         if let named = BranchPoint.named.first(where: { $0.name == name }) {
             self = named.point
@@ -40,7 +40,7 @@ public enum BranchPoint: Equatable, Sendable {
         }
     }
 
-    /// How often the run has reached this moment. It is reached when the number grows.
+    /// How often the run has reached this moment. Callers detect it by an increase.
     func count(in world: World) -> UInt64 {
         switch self {
         case .leaderChange: world.moments.leaderChanges

@@ -1,24 +1,24 @@
 /// Runs worlds up to a rare moment, copies them there, and tries many futures of each copy.
 ///
 /// ## Overview
-/// To reach two rare events in a row, plain seeds need the product of their rarities. Here the way
-/// to the first event is run only once, and each future costs only the rest of the run. With
-/// several moments in a row, the costs add up (multilevel splitting: Villen-Altamirano, "RESTART",
-/// 1991).
+/// With plain seeds, the cost of reaching two rare events in a row is the product of their costs.
+/// Here the path to the first event is run only once, and each future costs only the rest of the
+/// run, so the costs add up instead (multilevel splitting: Villen-Altamirano, "RESTART", 1991).
 ///
 /// ## Function
-/// A future has its own random streams and its own mixture of faults, as if another seed had drawn
-/// them. The cluster, its times and its limits stay those of the seed. Up to three faults come soon
-/// after the moment, half of them at the node where it was. Rare moments are short, so their delay
-/// is drawn evenly over all scales from 50 microseconds to 6 seconds.
+/// A future has its own random streams and its own mix of faults, as if another seed had drawn
+/// them. The cluster, its timeouts and its limits stay those of the seed. Up to three faults come
+/// soon after the moment, half of them at the node where it occurred. Rare moments are short, so
+/// the delay is log-uniform from 50 microseconds to 6 seconds.
 ///
-/// Each future is a plan with a `reseed` at the moment, so a failure can be written as an ordinary scenario.
+/// Each future is a plan with a `reseed` at the moment, so a failure can be written as an ordinary
+/// scenario.
 public struct Brancher: Sendable {
     /// The moments, in order.
     public let points: [BranchPoint]
     /// How many futures to try at a moment of each level.
     public let futures: [Int]
-    /// The most moments of a level at which one run is branched.
+    /// The maximum number of moments per level at which one run is branched.
     public let perRun: Int
     /// The time in which a future must reach the next moment; nil to run each future to its end.
     public let within: Interval?
@@ -38,12 +38,11 @@ public struct Brancher: Sendable {
         /// The first failure.
         public var failure: (scenario: Scenario, result: RunResult)?
 
-        /// Makes an empty outcome.
         public init(levels: Int) { moments = Array(repeating: 0, count: levels) }
     }
 
-    /// Makes a brancher with at least one moment and one future. The last number of futures also
-    /// applies to all further levels.
+    /// Requires at least one moment and one future. The last number in `futures` also applies to
+    /// all further levels.
     public init(
         points: [BranchPoint], futures: [Int], perRun: Int = 1, within: Interval? = nil
     ) {
@@ -57,8 +56,8 @@ public struct Brancher: Sendable {
 
     /// Runs one world with its branches; stops at the first failure.
     ///
-    /// `about` receives each scenario before it runs, and the outcome so far, so that a future that
-    /// crashes the program is known. It costs time; pass nil if you do not need it.
+    /// `about` receives each scenario before it runs, with the outcome so far, so that the caller
+    /// can identify a future that crashes the program. It is slow; pass nil if you do not need it.
     public func run(
         _ world: World, about: ((Scenario, Outcome) -> Void)? = nil
     ) -> Outcome {
@@ -122,7 +121,7 @@ public struct Brancher: Sendable {
 extension World {
     /// Switches to another future, with other random streams and other faults from now on.
     public mutating func branch(into future: UInt64) {
-        // At a moment without other events, the order of events is clear.
+        // Pick a time without other events, so that the order of events is unambiguous.
         var at = Interval(nanoseconds: (now / 1_000 + 1) * 1_000)
         while schedule.isDue(at: at.nanoseconds) { at = at + .microseconds(1) }
         let fresh = Plan.future(

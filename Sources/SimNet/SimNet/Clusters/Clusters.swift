@@ -3,7 +3,7 @@
 /// ## Overview
 /// Each cluster is a `World` of its own, with its hosts, disks, faults, clients and checkers. The
 /// cluster with the earliest event runs next. `ClusterCalls` carries calls between clusters; it
-/// loses, delays and doubles some of them, and cuts clusters off from each other for a while.
+/// loses, delays and duplicates some of them, and cuts clusters off from each other for a while.
 ///
 /// ## Function
 /// Each cluster has its own checkers, and `ClusterCheckers` compares the clusters. When the faults
@@ -13,11 +13,10 @@ public struct Clusters: Sendable {
     public let seed: UInt64
     /// The clusters, in order of name.
     private(set) var worlds: [World]
-    /// The clusters' names.
     public let names: [ClusterName]
     /// How the run ended; nil before it has.
     public private(set) var verdict: Verdict?
-    /// The calls between clusters that are under way.
+    /// The calls in flight between clusters.
     var calls: ClusterCalls
     private var checkers: ClusterCheckers
     private var now: Int64 = 0
@@ -26,7 +25,7 @@ public struct Clusters: Sendable {
     /// When to check next whether all clusters agree.
     private var lookAt: Int64
 
-    /// Makes two or three clusters from a seed.
+    /// Creates two or three clusters from a seed.
     public init(
         seed: UInt64, duration: Interval = .seconds(60), ablation: Ablation = Ablation()
     ) {
@@ -43,14 +42,15 @@ public struct Clusters: Sendable {
             var options = Options.draw(mix: .clusters, seed: seed, duration: duration)
             options.leaveOut(ablation)
             options.load.only = []
-            // The checker `presence` does not see what members do in other clusters.
+            // The `presence` checker does not see what room members do in other clusters.
             options.limits.inactivityTimeout = .zero
             settling = options.settling
             var federation = times
             federation.name = names[place]
             federation.peers = names.filter { $0 != names[place] }
             let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
-            // Rooms have the same names in all clusters, so a client that looks for one may find any of them.
+            // Rooms have the same names in all clusters, so a client that looks for one may find
+            // any of them.
             let guests = (0..<own.int(in: 2..<4)).map { number in
                 Workload.guest(
                     number, "\(names[place].text)\(number)", in: ["garden", "harbour", "market"],
@@ -67,7 +67,7 @@ public struct Clusters: Sendable {
         lookAt = duration.nanoseconds
     }
 
-    /// Short times, so that clusters fail and come back within a run.
+    /// Draws short timeouts, so that clusters fail and recover within a run.
     private static func times(_ prng: inout Prng) -> FederationConfiguration {
         func draw(_ lower: Int, _ upper: Int) -> Interval {
             .milliseconds(Int64(prng.int(in: lower..<upper)))
@@ -111,7 +111,7 @@ public struct Clusters: Sendable {
             simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)
     }
 
-    /// Takes the earliest event of all clusters; false when the run is over.
+    /// Processes the earliest event of all clusters; false when the run is over.
     public mutating func advance() -> Bool {
         guard verdict == nil else { return false }
         var place: Int?
@@ -149,7 +149,7 @@ public struct Clusters: Sendable {
         trace?.append("VIOLATION \(violation.checker): \(violation.message)")
     }
 
-    /// Shows the checkers what an event in a cluster caused, and passes its calls on.
+    /// Passes the output of one cluster's event to the checkers, and forwards its calls.
     private mutating func take(from place: Int) {
         guard let abroad = worlds[place].abroad, !abroad.isEmpty else { return note(place) }
         worlds[place].abroad = Abroad(abroad.configuration)
@@ -188,7 +188,7 @@ public struct Clusters: Sendable {
         }
     }
 
-    /// Handles the next event of the calls.
+    /// Handles the next event of `calls`.
     private mutating func carry() {
         switch calls.next(at: now, worlds) {
         case .ask(let letter, let caller, let host):
@@ -231,7 +231,7 @@ public struct Clusters: Sendable {
 
     // MARK: Trace
 
-    /// Starts to write a trace; `takeTrace` hands over its lines.
+    /// Enables tracing; `takeTrace` returns the lines.
     public mutating func beginTrace() {
         trace = []
         for place in worlds.indices { worlds[place].beginTrace() }
@@ -252,7 +252,7 @@ public struct Clusters: Sendable {
 }
 
 extension Statistics {
-    /// Adds the comparisons of `chat` over all clusters to those within each.
+    /// Adds the `chat` checker's comparisons across clusters to those within each cluster.
     fileprivate mutating func add(chat count: UInt64) {
         guard let place = checkers.firstIndex(where: { $0.name == ChatChecker.name }) else {
             return

@@ -2,12 +2,12 @@
 ///
 /// ## Overview
 /// A recording has all events of a node. The replay shows which writes it requested, and the
-/// recorded events show which of them completed. The others were under way at that moment, and may
-/// or may not survive a crash that follows.
+/// recorded events show which of them completed. The others were in progress at that moment, and
+/// may or may not survive a crash that follows.
 public struct FlightNode: Sendable {
     /// The replay up to that moment.
     public private(set) var replay = Replay()
-    /// The log that is surely durable.
+    /// The part of the log that is known to be durable.
     private(set) var log = DurableLog()
     /// The newest durable snapshot.
     private(set) var snapshot: Snapshot?
@@ -24,7 +24,6 @@ public struct FlightNode: Sendable {
     /// The last reading of the wall clock, and when it was taken.
     private(set) var wall: (time: WallTime, at: Instant)?
 
-    /// Makes a node before the first record.
     public init() {}
 
     /// The highest cluster time that the node may show. A leader's time continues from the newest
@@ -40,7 +39,7 @@ public struct FlightNode: Sendable {
     /// The time of the latest event.
     public var now: Instant { replay.now }
 
-    /// Takes the next record.
+    /// Replays the next record.
     public mutating func take(_ item: RecordedItem) throws(ReplayError) {
         try replay.take(item)
         switch item {

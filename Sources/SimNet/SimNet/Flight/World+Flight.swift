@@ -1,12 +1,12 @@
 // A world that continues from live nodes.
 extension World {
-    /// Makes a world that continues from recorded nodes, all at one moment. From there on, the
+    /// Creates a world that continues from recorded nodes, all at one moment. From there on, the
     /// network, disks and clients are simulated, with the faults that the seed draws.
     ///
     /// This is a possible future of the live cluster: at that moment, all connections break,
-    /// messages under way are lost, and other clients come. The nodes must be all members of one
-    /// cluster, numbered from 1. Their moments must agree: no node may have received a message that
-    /// another has not sent yet. Throws if the nodes contradict each other.
+    /// messages in flight are lost, and new clients connect. The nodes must be all the members of
+    /// one cluster, numbered from 1. They must form a consistent cut: no node may have received a
+    /// message that another has not sent yet. Throws if the nodes contradict each other.
     public static func continuing(
         _ flights: [FlightNode], seed: UInt64, mix: Mix, duration: Interval,
         codecs: ByteCodecs? = nil
@@ -60,10 +60,11 @@ extension World {
         nodes[host] = node
         for (write, token) in flight.writes { persist(write, token, host) }
         for (snapshot, token) in flight.snapshots { save(snapshot, token, host) }
-        // All connections break. Replies of the nodes to that are lost.
+        // All connections break. Whatever the nodes send in response is lost.
         for connection in flight.connections { tellQuietly(host, .disconnected(connection)) }
         for peer in flight.peers { tellQuietly(host, .peerDown(peer)) }
-        // Simulated clients of services cannot judge data that real clients have stored, so they stay away.
+        // Simulated service clients cannot verify data that real clients have stored, so they are
+        // disabled.
         guard node.state.services.otherByteCount > 0 else { return }
         for client in clients.indices {
             if case .service = clients[client] { clientLinks[client].isMuted = true }

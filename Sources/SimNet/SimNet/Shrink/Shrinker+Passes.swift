@@ -1,4 +1,4 @@
-// The passes of the shrinker. Each removes one kind of thing.
+// The passes of the shrinker. Each reduces one aspect of a scenario.
 extension Shrinker {
     // MARK: Time
 
@@ -29,7 +29,7 @@ extension Shrinker {
         }
     }
 
-    /// Moves strikes closer to the previous ones, and the end of the run with them.
+    /// Moves faults closer to the previous ones, and the end of the run with them.
     mutating func closeGaps() {
         pass = "gaps"
         for position in best.plan.strikes.indices {
@@ -57,7 +57,7 @@ extension Shrinker {
 
     // MARK: Faults
 
-    /// Removes strikes, and then what the nodes outside the core suffer at the end.
+    /// Removes planned faults, and then the conditions of the nodes outside the core.
     mutating func shrinkStrikes() {
         pass = "faults"
         takeOut {
@@ -75,7 +75,7 @@ extension Shrinker {
         }
     }
 
-    /// Delta debugging: removes ever smaller parts.
+    /// Delta debugging: tries to remove smaller and smaller ranges.
     private mutating func takeOut(
         count: (Scenario) -> Int, removing: (inout Scenario, Range<Int>) -> Void
     ) {
@@ -88,7 +88,8 @@ extension Shrinker {
             while start < count(best), runs < limit {
                 var candidate = best
                 removing(&candidate, start..<min(start + size, count(best)))
-                // A kept candidate may still have as many parts, because options can depend on each other.
+                // A kept candidate may still have as many parts, because options can depend on each
+                // other.
                 if keeps(candidate), count(best) < whole { isSmaller = true } else { start += size }
             }
             if size == 1, !isSmaller { break }
@@ -96,7 +97,7 @@ extension Shrinker {
         }
     }
 
-    /// Simplifies the remaining strikes, one at a time.
+    /// Simplifies the remaining faults, one at a time.
     mutating func simplifyStrikes() {
         pass = "details"
         for position in best.plan.strikes.indices {
@@ -109,7 +110,8 @@ extension Shrinker {
             var candidate = best
             candidate.plan.strikes[position] = simpler
             let times = candidate.plan.strikes.map(\.at)
-            // A rounded time must not pass its neighbours: their order is part of the schedule.
+            // A rounded time must not pass its neighbors, because their order is part of the
+            // schedule.
             guard times == times.sorted() else { continue }
             if keeps(candidate) { return true }
         }
@@ -118,12 +120,13 @@ extension Shrinker {
 
     // MARK: Options
 
-    /// Resets options to calm: all at once, then ever smaller groups of those that differ.
+    /// Resets options to their defaults: in halves first, then in smaller and smaller groups.
     mutating func resetOptions() {
         pass = "options"
         let calm = Scenario().options
         let fields = Shrinker.resettable
-        // Neighbours often belong together, such as the bounds of one time, so they are reset together.
+        // Adjacent options often belong together, such as the bounds of one timeout, so they are
+        // reset together.
         takeOut {
             $0.differing(fields, from: calm).count
         } removing: { candidate, range in
@@ -138,7 +141,7 @@ extension Shrinker {
         !["settling", "liveness-bound", "operations"].contains($0.name)
     }
 
-    // MARK: Leaps
+    // MARK: Large reductions
 
     /// Variants of the best scenario with much removed at once.
     var leaps: [Scenario] {
@@ -225,7 +228,7 @@ extension Shrinker {
 }
 
 extension Scenario {
-    /// The options that differ from others.
+    /// The fields whose values differ from those in `other`.
     fileprivate func differing(_ fields: [OptionField], from other: Options) -> [OptionField] {
         fields.filter { !$0.isEqual(options, other) }
     }

@@ -2,10 +2,10 @@
 /// run is stuck, the program crashes, or the scenario's other expectations come true.
 ///
 /// ## Overview
-/// The shrinker removes strikes by delta debugging (Zeller, Hildebrandt, "Simplifying and isolating
-/// failure-inducing input", 2002). Then it resets options to calm, removes nodes and clients, and
-/// cuts operations and time. One pass may make room for another, so they repeat until none finds
-/// anything.
+/// The shrinker removes faults by delta debugging (Zeller, Hildebrandt, "Simplifying and isolating
+/// failure-inducing input", 2002). Then it resets options to their defaults, removes nodes and
+/// clients, and cuts operations and time. One pass may enable another, so they repeat until none
+/// makes progress.
 ///
 /// Each candidate runs with a few seeds, because every removal shifts the timing a little, and a
 /// bug that needs a certain moment could be missed with one seed. If the result is still long and
@@ -18,11 +18,11 @@
 public struct Shrinker {
     /// The progress so far.
     public struct Progress: Equatable, Sendable {
-        /// The present pass.
+        /// The name of the current pass.
         public var pass: String
         /// Runs made so far.
         public var runs: Int
-        /// The strikes of the smallest scenario so far.
+        /// The number of planned faults in the smallest scenario so far.
         public var strikes: Int
         /// The lines of the smallest scenario so far, without comments.
         public var lines: Int
@@ -38,7 +38,7 @@ public struct Shrinker {
     public let property: String
     /// Runs made so far.
     public internal(set) var runs = 0
-    /// The events that these runs took.
+    /// The total number of node steps in these runs.
     public internal(set) var events: UInt64 = 0
     /// The maximum number of runs.
     public let limit: Int
@@ -49,18 +49,18 @@ public struct Shrinker {
     let report: (Progress) -> Void
     let keepsTrap: Bool
     var pass = ""
-    /// When the best scenario has shown the property.
+    /// The virtual time at which the best scenario shows the property.
     var failsAt: Interval
 
     /// A result of at most this many lines is not shrunk with more seeds.
     static let shortEnough = 10
-    /// How many seeds to try for each leap, in the first and in the second round.
+    /// How many seeds to try for each large reduction, in the first and in the second round.
     static let patience = [12, 48]
-    /// The most seeds to try for each small step.
+    /// The maximum number of seeds to try for each small step.
     static let mostTries = 12
 
-    /// Makes a shrinker; nil if there is nothing to keep, because the run holds and no other
-    /// expectation comes true.
+    /// Returns nil if there is no property to keep, because the run holds and no other expectation
+    /// comes true.
     public init?(
         _ scenario: Scenario, limit: Int = 5_000, tries: Int = 4, trying tryAll: @escaping Tries,
         report: @escaping (Progress) -> Void = { _ in }
@@ -75,7 +75,7 @@ public struct Shrinker {
         keepsTrap = trial.ending == .trapped
         switch trial.ending {
         case .trapped:
-            // A process that crashed cannot say when.
+            // A process that crashed cannot report when it failed.
             best.expectations = []
             failsAt = best.options.duration + best.options.livenessBound
             property = "trap"
@@ -121,7 +121,7 @@ public struct Shrinker {
         } while best != before && runs < limit
     }
 
-    /// Tries to remove much at once, with many seeds; true if a candidate was kept.
+    /// Tries large reductions, with many seeds; true if a candidate was kept.
     private mutating func makesLeap(_ seeds: Int) -> Bool {
         pass = "leaps"
         let usual = tries

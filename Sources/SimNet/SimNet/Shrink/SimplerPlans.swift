@@ -1,6 +1,6 @@
-// Smaller plans, and simpler strikes.
+// Smaller plans and simpler faults.
 extension Plan {
-    /// The plan for a smaller cluster, without strikes on hosts that are gone.
+    /// The plan for a smaller cluster, without faults on the removed hosts.
     func limited(to nodes: Int) -> Plan {
         var plan = self
         plan.strikes = strikes.compactMap { strike in
@@ -29,7 +29,7 @@ extension Plan {
 }
 
 extension Strike {
-    /// Simpler variants of this strike, each to be tried alone.
+    /// Simpler variants of this fault, each to be tried alone.
     var simpler: [Strike] {
         var others: [Strike] = []
         func add(_ act: Act) { others.append(Strike(at: at, act, salt: salt)) }
@@ -65,7 +65,8 @@ extension Strike {
 }
 
 extension Act {
-    /// The same act with a rounder time; nil if the time is round or there is none.
+    /// The same action with its duration rounded to `step`; nil if that is round already or there
+    /// is none.
     fileprivate func rounded(to step: Int64) -> Act? {
         func round(_ lasting: Interval?, _ act: (Interval) -> Act) -> Act? {
             guard let lasting, lasting.nanoseconds % step != 0 else { return nil }

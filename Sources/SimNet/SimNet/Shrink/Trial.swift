@@ -1,6 +1,6 @@
-/// The outcome of one try of a scenario, as far as the shrinker needs it.
+/// The outcome of one run of a scenario, as far as the shrinker needs it.
 public struct Trial: Equatable, Sendable {
-    /// How a try ended.
+    /// How a trial ended.
     public enum Ending: Equatable, Sendable {
         /// No checker fired, and the core served.
         case held
@@ -8,11 +8,10 @@ public struct Trial: Equatable, Sendable {
         case violated(String)
         /// The core did not serve in time.
         case stuck
-        /// The program crashed. Only a try in another process can show that.
+        /// The program crashed. Only a trial in another process can show that.
         case trapped
     }
 
-    /// How it ended.
     public var ending: Ending
     /// True if all expectations of the scenario came true.
     public var isAsExpected: Bool
@@ -22,7 +21,6 @@ public struct Trial: Equatable, Sendable {
     /// Steps of nodes.
     public var events: UInt64
 
-    /// Makes a trial from its parts.
     public init(ending: Ending, isAsExpected: Bool, at: Interval, events: UInt64) {
         self.ending = ending
         self.isAsExpected = isAsExpected
@@ -33,7 +31,7 @@ public struct Trial: Equatable, Sendable {
     /// The trial of a process that crashed.
     public static let trap = Trial(ending: .trapped, isAsExpected: false, at: .zero, events: 0)
 
-    /// Tries a scenario in this process. A crash would end it.
+    /// Runs a scenario in this process, which a trap would terminate.
     public init(of scenario: Scenario, codecs: ByteCodecs? = nil) {
         var marks: [Mark] = []
         var needsStory = false

@@ -1,7 +1,7 @@
 /// Carries calls between clusters. Any node of the called cluster may receive a call, late, twice
 /// or not at all, and its answer may be lost.
 package struct ClusterCalls: Sendable {
-    /// The calling node, from one start to the next crash.
+    /// The calling node. It is valid only until that node crashes.
     package struct Caller: Equatable, Sendable {
         package var cluster: Int
         package var host: Int
@@ -16,16 +16,16 @@ package struct ClusterCalls: Sendable {
         }
     }
 
-    /// A call under way.
+    /// A call in flight.
     package struct Letter: Sendable {
         package var caller: Caller
         /// The called cluster.
         package var to: Int
         package var call: FederationCall
         package var context: CallContext
-        /// It is sent twice.
+        /// The call is sent twice.
         var isDoubled = false
-        /// It is the second copy, whose answer is not passed on.
+        /// This is the second copy, whose answer is discarded.
         var isEcho = false
 
         package init(
@@ -41,7 +41,7 @@ package struct ClusterCalls: Sendable {
         }
     }
 
-    /// What `Clusters` must do now.
+    /// What `Clusters` must do for an event.
     package enum Due {
         case ask(Letter, ConnectionID, host: Int)
         case tell(Caller, CallResult)
@@ -53,9 +53,9 @@ package struct ClusterCalls: Sendable {
     enum Cut: UInt64, CaseIterable, Sendable {
         /// Calls are refused at once.
         case refused
-        /// Calls vanish.
+        /// Calls are dropped silently.
         case silent
-        /// Answers vanish.
+        /// Answers are dropped silently.
         case deaf
     }
 
@@ -72,7 +72,7 @@ package struct ClusterCalls: Sendable {
     }
 
     private let clusters: Int
-    /// From this time on, no call is lost, doubled or cut off.
+    /// From this time on, no call is lost, duplicated or cut off.
     private let calmAt: Int64
     private var events: [(time: Int64, event: Event)] = []
     /// The open calls, by the connection of the called node.
@@ -95,7 +95,6 @@ package struct ClusterCalls: Sendable {
         push(.strike, at: strikes.interval(from: .seconds(2), to: .seconds(15)).nanoseconds)
     }
 
-    /// The time of the next event.
     package var nextTime: Int64? { events.first?.time }
 
     private mutating func push(_ event: Event, at time: Int64) {
@@ -133,10 +132,10 @@ package struct ClusterCalls: Sendable {
         if !isLost { push(.arrive(letter), at: time) }
     }
 
-    /// The slot of all connections for calls. No client has it.
+    /// The connection slot of all calls between clusters. No client uses it.
     private static let slot: UInt32 = 1 << 20
 
-    /// True for a connection of another cluster.
+    /// True for a connection from another cluster.
     static func isCaller(_ connection: ConnectionID) -> Bool { connection.slot == slot }
 
     /// A node closes the connection of a call.
@@ -170,7 +169,7 @@ package struct ClusterCalls: Sendable {
         }
     }
 
-    /// Takes the next event.
+    /// Removes and handles the next event.
     package mutating func next(at now: Int64, _ worlds: [World]) -> Due {
         let (_, event) = events.removeFirst()
         switch event {

@@ -1,14 +1,13 @@
 /// Compares federated clusters with each other.
 ///
 /// For each cluster it uses the most advanced state that any of its nodes has applied, because that
-/// is committed and never changes back.
+/// state is committed and never rolled back.
 public struct ClusterCheckers: Sendable {
     /// The names in reports: for mirrors, for deletions, and for the final state of all clusters.
     public static let names = ["mirror", "deletion", "federation"]
     /// How many messages of mirrors, messages about deletions, and rooms at the end were compared.
     public private(set) var exercised = [0, 0, 0]
 
-    /// The clusters' names.
     let clusters: [ClusterName]
     /// The most advanced state of each cluster.
     private(set) var states: [ReplicatedState]
@@ -20,20 +19,19 @@ public struct ClusterCheckers: Sendable {
     /// The last message of each room and mirror that was compared, by cluster.
     private var seen: [[UniqueID: UInt64]]
 
-    /// Makes checkers for new clusters.
     package init(_ clusters: [ClusterName]) {
         self.clusters = clusters
         states = clusters.map { _ in ReplicatedState() }
         seen = clusters.map { _ in [:] }
     }
 
-    /// How many observations of clients were compared with others.
+    /// The number of client observations that were compared with others.
     package var chatExercised: Int { chat.exercised }
 
     // MARK: Mirrors
 
-    /// True if a node of the cluster has applied this entry before. Ask first after each step, to
-    /// avoid copying a whole state for nothing.
+    /// True if a node of the cluster has applied this entry before. Call it before `applied`, to
+    /// avoid copying a state needlessly.
     package func knows(_ index: LogIndex, of cluster: Int) -> Bool {
         index <= states[cluster].applied.index
     }
@@ -73,8 +71,8 @@ public struct ClusterCheckers: Sendable {
             }
             return
         }
-        // A node can apply a message and the deletion of its room in one step. No state shows the message
-        // then, and only the mirrors can be compared.
+        // A node can apply a message and the deletion of its room in one step. No state shows the
+        // message then, and only the mirrors can be compared.
         if let host = hosts[room], states[host].room(room) == nil {
             said[room, default: [:]][message.sequence] = message
             return
@@ -89,7 +87,7 @@ public struct ClusterCheckers: Sendable {
 
     // MARK: Deletions
 
-    /// A cluster tells another one how a deletion ended.
+    /// Checks a call in which a cluster announces the outcome of a deletion.
     package mutating func tells(_ cluster: Int, _ call: FederationCall) throws(Violation) {
         switch call {
         case .commitDeletion(let room, let transaction, _):
@@ -114,7 +112,8 @@ public struct ClusterCheckers: Sendable {
         }
     }
 
-    /// A cluster tells its clients that a room is deleted.
+    /// Checks that a room is gone from its host when a cluster tells its clients that it is
+    /// deleted.
     package mutating func ends(_ cluster: Int, _ room: UniqueID) throws(Violation) {
         exercised[1] += 1
         guard let host = hosts[room], states[host].room(room) != nil else { return }
@@ -132,7 +131,7 @@ public struct ClusterCheckers: Sendable {
         try chat.observed(client, what, at: now)
     }
 
-    // MARK: The end
+    // MARK: End of the run
 
     /// Why the clusters do not agree on their rooms yet; nil if they do.
     package var unsettled: String? {
@@ -155,7 +154,7 @@ public struct ClusterCheckers: Sendable {
         return nil
     }
 
-    /// The guests in a room are the users of the mirrors.
+    /// A room's guests from each cluster must be the users of that cluster's mirror.
     private func unsettledHost(_ host: Int, _ room: Room) -> String? {
         for (place, name) in clusters.enumerated() where place != host {
             let guests = states[host].services.chat.guests(of: room.id, from: name)

@@ -1,8 +1,9 @@
-/// What a cluster's world exchanges with the others, until `Clusters` takes it.
+/// Buffers the output of one cluster's world until `Clusters` collects it.
 package struct Abroad: Sendable {
     /// The cluster's name, its peers and its timeouts.
     package var configuration: FederationConfiguration
-    /// Calls, answers and closed connections of its nodes, each with the host and its life.
+    /// Calls, answers and closed connections of its nodes, each with the host and its process
+    /// epoch.
     package var said: [(host: Int, life: UInt32, effect: NodeEffect)] = []
     /// The hosts whose nodes handled an event.
     package var stepped: [Int] = []
@@ -27,7 +28,8 @@ extension World {
         abroad?.said.append((host, hosts[host].life, effect))
     }
 
-    /// Schedules a call or an answer from another cluster, for one life of a host.
+    /// Schedules a call or an answer from another cluster. It is dropped if the host's process
+    /// epoch changes first.
     package mutating func post(_ event: NodeEvent, to host: Int, life: UInt32, at time: Int64) {
         push(.foreign, at: time, host: host, payload: foreign.put(event), epoch: life)
     }

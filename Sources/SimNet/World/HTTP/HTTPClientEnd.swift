@@ -1,17 +1,19 @@
-/// A client's end of a conversation over HTTP: writes its requests, and finds the answers to them.
+/// The client's end of an HTTP connection: encodes requests and matches responses to them.
 struct HTTPClientEnd: Sendable {
-    /// What was asked and has no answer, oldest first. A proxy sends what others ask over the same connection.
+    /// Requests without a response, oldest first. As behind a proxy, those of other clients may
+    /// share the connection.
     private var asked: [(request: ClientRequest, isOthers: Bool)] = []
     private var parser = HTTP1ResponseParser()
     private var isForHead = false
     /// The client has sent its last request and only reads.
     var isHalfClosed = false
-    /// What the client's token allows; nil if the cluster wants none.
+    /// What the client's token allows; nil if the cluster requires no tokens.
     var access: Access?
     /// The body of an upload is not complete.
     private var isUploading = false
 
-    /// The bytes of a request, and what the client hears of it at once. Nil if it has no place in HTTP.
+    /// Returns the bytes of a request and the replies that the client gets immediately; nil if HTTP
+    /// cannot express the request.
     mutating func send(
         _ request: ClientRequest, _ codecs: HTTPCodecs
     ) -> (bytes: [UInt8], replies: [ServerMessage])? {
@@ -22,10 +24,12 @@ struct HTTPClientEnd: Sendable {
         return (encoded.encoded, [])
     }
 
-    /// Sends what another client behind the same proxy asks, right behind the request of this one.
+    /// Pipelines a request of another client behind the same proxy, right after this client's
+    /// request.
     mutating func sendOthers(_ codecs: HTTPCodecs) -> [UInt8] {
         let question = ClientRequest.service(.locks(.state, "another's"), request: nil)
-        // The answer to HEAD, with which images are looked for, must be the next one.
+        // Images are queried with HEAD. The parser has one mode for all pending responses, so
+        // nothing is pipelined after such a request.
         guard case (let last, false)? = asked.last, case .service(let message, _) = last,
             message.service != Images.number, let encoded = codecs.request(question)
         else { return [] }
@@ -42,7 +46,8 @@ struct HTTPClientEnd: Sendable {
 
     // MARK: Images
 
-    /// Pieces of an upload are chunks of one request: the client sends the next one as soon as it likes.
+    /// The pieces of an upload are chunks of one request, so the client may send the next one
+    /// without waiting.
     private mutating func send(
         _ step: ImageRequest, _ request: ClientRequest
     ) -> (bytes: [UInt8], replies: [ServerMessage])? {
@@ -75,14 +80,14 @@ struct HTTPClientEnd: Sendable {
         }
     }
 
-    // MARK: Answers
+    // MARK: Responses
 
-    /// Why a response cannot be.
+    /// A response that a correct node would not send.
     struct Surprise: Error {
         let text: String
     }
 
-    /// Takes bytes of the node, and returns the client's answer if it is complete.
+    /// Consumes bytes from the node, and returns the client's answer once it is complete.
     mutating func receive(
         _ bytes: [UInt8], _ codecs: HTTPCodecs
     ) throws(Surprise) -> ServerMessage? {
@@ -144,7 +149,7 @@ struct HTTPClientEnd: Sendable {
         case (404, _): return .absent
         case (200, _), (206, _): return .bytes(response.body)
         case (416, _): return .failed(.invalidRequest)
-        // The checksum was another one, and nothing is kept.
+        // The checksum did not match, and the node discarded the bytes.
         case (460, _): return .failed(.invalidContent)
         default:
             guard let error = codecs.error(response) else {
@@ -162,7 +167,7 @@ extension HTTPRequest {
         return Array("\(method.name) \(target) HTTP/1.1\r\nHost: node\r\n\(fields)\r\n".utf8)
     }
 
-    /// All bytes of a request whose body is known.
+    /// The encoding of a request whose whole body is known.
     fileprivate var encoded: [UInt8] {
         guard !body.isEmpty else { return head }
         var request = self
@@ -172,7 +177,7 @@ extension HTTPRequest {
 }
 
 extension HTTPFields {
-    /// Adds the rights of the caller, if the cluster wants to know them.
+    /// Adds the caller's access rights, if the cluster requires tokens.
     fileprivate mutating func append(_ access: Access?) {
         if let access { append(HostCodec.accessField, Base64.encode(access.encoded())) }
     }

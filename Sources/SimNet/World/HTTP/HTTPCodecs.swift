@@ -1,17 +1,18 @@
-/// What clients and nodes need to speak HTTP; given by the program, for it uses libraries that `SimNet` does not import.
+/// The HTTP codecs of clients and nodes. The program supplies them, because they use libraries that
+/// `SimNet` does not import.
 public struct HTTPCodecs: Sendable {
-    /// A request as a client sends it; nil if it has no place in HTTP.
+    /// Encodes a client's request; nil if HTTP cannot express it.
     var request: @Sendable (ClientRequest) -> HTTPRequest?
-    /// What a node makes of a request.
+    /// Routes a request on the node.
     var errand: @Sendable (HTTPRequest) -> (HTTPErrand, HTTPSubject)
-    /// What a node makes of a service's answer.
+    /// Encodes a service's answer.
     var response: @Sendable (ServiceMessage, ServiceRequest) -> HTTPResponse
-    /// What a node makes of a problem.
     var problem: @Sendable (HTTPProblem) -> HTTPResponse
-    /// The error of a node that a response stands for; nil if it is another problem.
+    /// Decodes the node's error from a response; nil if the response reports another kind of
+    /// problem.
     var error: @Sendable (HTTPResponse) -> RequestError?
 
-    /// Makes codecs of functions, which must be pure.
+    /// All functions must be pure.
     public init(
         request: @escaping @Sendable (ClientRequest) -> HTTPRequest?,
         errand: @escaping @Sendable (HTTPRequest) -> (HTTPErrand, HTTPSubject),
@@ -27,20 +28,20 @@ public struct HTTPCodecs: Sendable {
     }
 }
 
-/// What the host's end of a conversation takes from outside.
+/// The codec of the host's end of a simulated HTTP connection.
 struct HostCodec: ConversationCodec {
     let codecs: HTTPCodecs
-    /// The cluster wants tokens.
     let wantsTokens: Bool
     let backup = Backup()
     var hasLeader: Bool { true }
     var mayListRooms: Bool { true }
 
-    /// Where a response has the answer of the service as the node gave it: the client's machine is told that, and the
-    /// checkers judge it.
+    /// The response field that carries the service's answer in binary form, for the simulated
+    /// client and the checkers.
     static let answerField = "Answer"
 
-    /// Where a request has the rights of its caller: nothing here can be signed.
+    /// The request field that carries the caller's access rights, because the simulator cannot sign
+    /// tokens.
     static let accessField = "Access"
 
     func errand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject, Access?) {

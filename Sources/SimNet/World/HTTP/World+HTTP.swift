@@ -1,20 +1,19 @@
-/// The host's end of a conversation over HTTP. It may live longer than the client's.
+/// The host's end of an HTTP connection. It may outlive the client's end.
 struct HTTPServerEnd: Sendable {
     var conversation: Conversation
-    /// What the conversation wants done, first in, first out.
+    /// The conversation's pending effects, in order.
     var outbox = Outbox<ConversationEffect>()
     var isPerforming = false
-    /// When the conversation is ticked.
+    /// The deadline for which a tick is scheduled.
     var tickFor = Instant.distantFuture
-    /// The host has heard that the client sends no more.
+    /// The host has received the end of the client's stream.
     var hasEnded = false
 }
 
-// Clients that speak HTTP with their node, byte by byte.
+// Clients that exchange real HTTP bytes with their node.
 extension World {
     // MARK: The client's end
 
-    /// Sends a request over HTTP.
     mutating func sendHTTP(_ request: ClientRequest, _ client: Int) {
         guard let codecs = codecs?.http, clientLinks[client].http?.isHalfClosed == false else {
             return
@@ -42,14 +41,14 @@ extension World {
                 epoch: clientLinks[client].epoch)
         }
         if isImage { return }
-        // Some say all that they have to say, and only read.
+        // Some clients half-close the connection and then only read.
         if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
             clientLinks[client].http?.isHalfClosed = true
             push(
                 .clientGone, at: arrivalAtHost(client), host: clientLinks[client].host,
                 other: client, epoch: clientLinks[client].epoch)
         }
-        // And some leave the answer unread for a while.
+        // Some leave the response unread for a while.
         if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
             clientLinks[client].reads = false
             push(
@@ -58,7 +57,6 @@ extension World {
         }
     }
 
-    /// Bytes of the host reach the client.
     mutating func receiveResponse(_ bytes: [UInt8], _ client: Int) {
         guard clientLinks[client].reads else {
             clientLinks[client].unread += bytes
@@ -74,7 +72,7 @@ extension World {
         }
     }
 
-    /// The client reads again.
+    /// The client resumes reading.
     mutating func drainResponse(_ client: Int) {
         clientLinks[client].reads = true
         let bytes = clientLinks[client].unread
@@ -96,7 +94,8 @@ extension World {
         armHTTP(connection, host)
     }
 
-    /// Takes what is due at the host's end of a conversation; false if there is none under this name.
+    /// Handles an event at the host's end of an HTTP connection; false if there is no such
+    /// connection.
     mutating func handleHTTP(_ event: Scheduled, _ connection: ConnectionID, _ host: Int) -> Bool {
         guard let end = hosts[host].http[connection] else { return false }
         let client = Int(event.other)
@@ -105,7 +104,7 @@ extension World {
         case .clientBytes:
             stepHTTP(connection, host, .edge(.received(segments.take(event.payload))))
         case .clientGone:
-            // What is sent to a client that is not there any more comes back as a reset.
+            // Writing to a client that is gone results in a reset.
             hosts[host].http[connection]?.hasEnded = true
             stepHTTP(connection, host, .edge(end.hasEnded ? .reset : .endOfStream))
         case .backlog:
@@ -124,7 +123,7 @@ extension World {
         return true
     }
 
-    /// Hands an event to a conversation and performs what it wants done.
+    /// Steps a conversation and performs its effects.
     mutating func stepHTTP(_ connection: ConnectionID, _ host: Int, _ event: ConversationEvent) {
         guard let codecs = codecs?.http, var end = hosts[host].http[connection] else { return }
         end.conversation.step(
@@ -133,7 +132,7 @@ extension World {
         let isInner = end.isPerforming
         end.isPerforming = true
         hosts[host].http[connection] = end
-        // What the node answers at once waits for its turn.
+        // In a reentrant call, the loop of the outer call performs the new effects.
         guard !isInner else { return }
         var place = 0
         while verdict == nil, let effects = hosts[host].http[connection]?.outbox.effects,
@@ -192,7 +191,7 @@ extension World {
             push(
                 .clientClosed, at: arrivalAtClient(client), other: client,
                 epoch: connection.generation)
-        // Its bytes may have been on their way for long.
+        // A timeout is legitimate, because the request's bytes may have been delayed.
         case .edge(.refused(.requestTimeout)): break
         case .backlog, .inquire, .edge:
             fail("codec", "a well-behaved client is answered with \(effect)")

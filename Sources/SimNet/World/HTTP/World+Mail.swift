@@ -1,12 +1,14 @@
-/// What a conversation and its node tell each other. In a real node they may run on two threads.
+/// A message between a conversation and its node. In a real node, they may run on different
+/// threads.
 enum Letter: Sendable {
     case toNode(NodeEvent)
     case toConversation(ConnectionID, ConversationEvent)
 }
 
-// Letters usually arrive at once. Sometimes a whole batch is late, so that those of both sides cross.
+// These messages usually arrive immediately. Sometimes a whole batch is late, so that messages of
+// the two sides cross.
 extension World {
-    /// Hands a letter over, now or with the host's next batch.
+    /// Delivers a message now, or with the host's next batch.
     mutating func post(_ letter: Letter, _ host: Int) {
         if hosts[host].mail == nil {
             guard phase == .chaos, !options.ablation.lacks(.lateBatch), lateMail.chance(1, in: 24)
@@ -23,7 +25,8 @@ extension World {
         push(.mail, after: delay, host: host, epoch: hosts[host].life)
     }
 
-    /// The batch arrives. What it causes goes into the next one, so that no letter overtakes another.
+    /// Delivers the late batch. Messages that it causes go into the next batch, which preserves
+    /// their order.
     mutating func onMail(_ host: Int) {
         let life = hosts[host].life
         for letter in exchange(&hosts[host].mail, with: []) ?? []

@@ -1,18 +1,16 @@
-/// The clients' side of a run: what each asked, when it was answered, and how.
+/// The client history of a run: each operation, with when and how it completed.
 struct Operations: Sendable {
     /// How an operation ended.
     enum Outcome: UInt8, CaseIterable, Sendable {
         /// No answer when the run was over.
         case pending
-        /// Done.
         case done
-        /// Answered, and nothing was done.
+        /// Answered, without any effect.
         case refused
-        /// It may have been done or may yet be.
+        /// It may have taken effect, or may still do so.
         case unknown
     }
 
-    /// One operation.
     struct Operation: Equatable, Sendable {
         var client: Int
         var invoked: Int64
@@ -25,7 +23,7 @@ struct Operations: Sendable {
         var host: Int
     }
 
-    /// Names an operation that waits for its answer.
+    /// Identifies an operation that waits for its answer.
     private struct Name: Hashable, Sendable {
         var client: Int
         var text: String
@@ -34,7 +32,8 @@ struct Operations: Sendable {
     /// In order of invocation.
     private(set) var all: [Operation] = []
     private var open: [Name: Int] = [:]
-    /// Operations answered in order, by client: what is no service's and no message's.
+    /// Per client, the pending operations that are matched to answers by kind and order: all except
+    /// service requests and chat messages.
     private var others: [[(kind: String, operation: Int)]] = []
 
     /// A client recorded an observation.
@@ -59,7 +58,7 @@ struct Operations: Sendable {
         }
     }
 
-    /// A client sends a request; those that the client records no observation of begin here.
+    /// A client sends a request. Operations for which the client records no observation begin here.
     mutating func request(_ client: Int, _ request: ClientRequest, host: Int, at now: Int64) {
         let kind: String
         switch request {
@@ -79,7 +78,7 @@ struct Operations: Sendable {
                 client: client, invoked: now, text: ReportText.text(request), host: host))
     }
 
-    /// A client takes a message.
+    /// A client receives a message.
     mutating func message(_ client: Int, _ message: ServerMessage, at now: Int64) {
         let text = ReportText.text(message)
         switch message {
@@ -100,7 +99,8 @@ struct Operations: Sendable {
                 answer(client, first.kind, outcome(error), text, now)
             }
         case .chat(.messageFailed(_, let id, let error, _)):
-            // The client may send it again: an acknowledgement still counts.
+            // The operation stays open, because the client may retry and still get an
+            // acknowledgement.
             guard let id, let found = open[Name(client: client, text: id)] else { return }
             finish(found, outcome(error), "\(error)", now)
         case .chat(.deletionBegun), .chat(.roomDeleted), .chat(.messageSent), .chat(.newMessage),
@@ -110,7 +110,7 @@ struct Operations: Sendable {
         }
     }
 
-    /// A client lost its connection: what it asked there will not be answered.
+    /// A client lost its connection, so its pending requests will not be answered.
     mutating func disconnected(_ client: Int, at now: Int64) {
         guard others.indices.contains(client) else { return }
         for other in others[client] {

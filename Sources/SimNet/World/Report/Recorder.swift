@@ -1,10 +1,10 @@
-/// Gathers, while a world runs, what the picture of the run is drawn from.
+/// Collects the data for a run's HTML report while the world runs.
 ///
-/// A value that reads and never decides: a world with a recorder runs as it does without one, and
-/// a copy of the world has a recorder of its own. Times are virtual nanoseconds. Nodes are numbered
-/// from 0; the clients' numbers follow those of the nodes.
+/// It only observes: a world runs the same with and without a recorder, and a copy of the world has
+/// its own. Times are virtual nanoseconds. Nodes are numbered from 0, and the clients' numbers
+/// follow those of the nodes.
 struct Recorder: Sendable {
-    /// What a message may be about: consensus, the greeting of members, or a client's business.
+    /// The kinds of messages: those of Raft, the handshake between members, and client traffic.
     static let kinds =
         MessageKind.allCases.map(\.rawValue) + ["hello", "request", "reply", "delivery"]
 
@@ -12,11 +12,11 @@ struct Recorder: Sendable {
     enum Fate: UInt8, CaseIterable, Sendable {
         /// It had not arrived when the run was over, or its connection was gone.
         case underWay
-        /// It was handed to the receiver.
+        /// It was delivered.
         case arrived
-        /// It was lost on its way.
+        /// It was dropped in transit.
         case lost
-        /// The way was cut.
+        /// Its path was cut.
         case cut
         /// The link was closed before it arrived.
         case linkClosed
@@ -27,7 +27,7 @@ struct Recorder: Sendable {
     /// One message from one node or client to another.
     struct Message: Equatable, Sendable {
         var sent: Int64
-        /// When it was handed over or lost; -1 while it is under way.
+        /// When it was delivered or lost; -1 while it is in flight.
         var ended: Int64 = -1
         var from: Int
         var to: Int
@@ -37,11 +37,11 @@ struct Recorder: Sendable {
         /// The second copy of a duplicated message.
         var isCopy = false
         var term: UInt64
-        /// What it says, a position in `strings`.
+        /// Its description, as an index in `strings`.
         var text: UInt32
     }
 
-    /// From `time` on a node is this.
+    /// A node's status from `time` until its next span.
     struct Span: Equatable, Sendable {
         var time: Int64
         var host: Int
@@ -53,7 +53,7 @@ struct Recorder: Sendable {
         var boot: UInt64
     }
 
-    /// What lasts for a while.
+    /// A condition that lasts for a while, drawn as a bar.
     struct Bar: Equatable, Sendable {
         enum Kind: UInt8, CaseIterable, Sendable {
             case pause, slowNode, slowDisk, stalledDisk, unreachable, apart
@@ -68,11 +68,11 @@ struct Recorder: Sendable {
         var text: UInt32
     }
 
-    /// A write on its way to a node's disk.
+    /// A write to a node's disk.
     struct Write: Equatable, Sendable {
         var host: Int
         var start: Int64
-        /// When the node heard that it is durable; -1 if it never did.
+        /// When the node learned that it is durable; -1 if it never did.
         var end: Int64 = -1
         var isSnapshot: Bool
         var token: UInt64
@@ -87,16 +87,16 @@ struct Recorder: Sendable {
         var index: UInt64
     }
 
-    /// Something that happened at one moment.
+    /// An instantaneous event.
     struct Moment: Equatable, Sendable {
         enum Kind: UInt8, CaseIterable, Sendable {
-            /// The world said something: a fault, a start, a crash.
+            /// A note of the world: a fault, a start, a crash.
             case note
             /// A fault took effect; `value` counts how often.
             case fault
             /// A node took a rare path.
             case mark
-            /// A node told its operator something.
+            /// A node logged something, or received an operator's command.
             case told
             /// A node learned that a link is up or down.
             case link
@@ -120,28 +120,27 @@ struct Recorder: Sendable {
     var steps: UInt64 = 0
     /// When the faults stopped; -1 if they did not.
     var settled: Int64 = -1
-    /// All texts, each once.
+    /// The interned strings.
     private(set) var strings: [String] = []
     private var positions: [String: UInt32] = [:]
 
     let nodes: Int
-    /// Messages under way, by the slot they wait in.
+    /// Indexes of messages in flight, by their slot in the world's pool.
     private var slots: [Int] = []
-    /// Frames under way in byte mode, by direction, oldest first.
+    /// Frames in flight in byte mode, by direction, oldest first.
     private var streams: [[Int]]
     /// How many of the newest of them were not flushed yet.
     private var unflushed: [Int]
-    /// Messages to and from a client under way.
+    /// Requests and replies in flight, by client.
     private var requests: [[(message: Int, epoch: UInt32, request: ClientRequest)]]
     private var replies: [[(message: Int, epoch: UInt32, reply: ServerMessage)]]
-    /// Duplicates counted so far; tells a copy from its original.
+    /// The number of duplicates so far, used to distinguish a copy from its original.
     private var duplicates: UInt64 = 0
     private var expectsCopy = false
-    /// Writes that no node has heard of being durable yet, by node.
+    /// Per node, the writes that it does not know to be durable yet.
     var waiting: [[Int]]
     var eyes: RecorderEyes
 
-    /// Makes an empty recorder.
     init(nodes: Int, clients: Int) {
         self.nodes = nodes
         streams = Array(repeating: [], count: nodes * nodes)
@@ -152,7 +151,7 @@ struct Recorder: Sendable {
         eyes = RecorderEyes(nodes: nodes)
     }
 
-    /// The position of a text.
+    /// Returns the index of a string in `strings`, adding it if it is new.
     mutating func intern(_ text: String) -> UInt32 {
         if let position = positions[text] { return position }
         let position = UInt32(strings.count)
@@ -163,7 +162,8 @@ struct Recorder: Sendable {
 
     // MARK: Messages between nodes
 
-    /// A message is scheduled to arrive; `duplicates` is how many were doubled up to now.
+    /// A message is scheduled to arrive. `duplicates` is the run's count of duplicated messages so
+    /// far.
     mutating func post(
         _ message: PeerMessage, _ from: Int, _ to: Int, slot: UInt32, duplicates: UInt64,
         at now: Int64
@@ -176,21 +176,21 @@ struct Recorder: Sendable {
         slots[Int(slot)] = position
     }
 
-    /// A message is lost before it is under way.
+    /// A message is lost as it is sent.
     mutating func lose(_ message: PeerMessage, _ from: Int, _ to: Int, _ fate: Fate, at now: Int64)
     {
         let position = add(message, from, to, isCopy: false, at: now)
         end(position, fate, at: now)
     }
 
-    /// The message of a slot has come to its end.
+    /// The message in this slot is delivered or lost.
     mutating func take(slot: UInt32, _ fate: Fate, at now: Int64) {
         guard slots.indices.contains(Int(slot)), slots[Int(slot)] >= 0 else { return }
         end(slots[Int(slot)], fate, at: now)
         slots[Int(slot)] = -1
     }
 
-    /// In byte mode: a message is put into the stream so many times.
+    /// In byte mode: a message is appended to the stream `copies` times.
     mutating func stream(
         _ message: PeerMessage, _ from: Int, _ to: Int, copies: Int, at now: Int64
     ) {
@@ -201,7 +201,7 @@ struct Recorder: Sendable {
         }
     }
 
-    /// In byte mode: what gathered in a stream is sent, or lost as a whole.
+    /// In byte mode: the buffered frames of a stream are sent, or all lost.
     mutating func flush(_ from: Int, _ to: Int, isCut: Bool, at now: Int64) {
         let path = from * nodes + to
         if isCut {
@@ -212,14 +212,14 @@ struct Recorder: Sendable {
         unflushed[path] = 0
     }
 
-    /// In byte mode: the oldest frame of a stream is whole at the receiver.
+    /// In byte mode: the receiver has the complete oldest frame of a stream.
     mutating func frame(_ from: Int, _ to: Int, at now: Int64) {
         let path = from * nodes + to
         guard !streams[path].isEmpty else { return }
         end(streams[path].removeFirst(), .arrived, at: now)
     }
 
-    /// A link is closed: what is in the stream of one direction is gone.
+    /// A link is closed, and the frames in flight in this direction are lost.
     mutating func close(_ from: Int, _ to: Int, at now: Int64) {
         let path = from * nodes + to
         for position in streams[path] { end(position, .linkClosed, at: now) }
@@ -246,7 +246,7 @@ struct Recorder: Sendable {
         messages[position].fate = fate
     }
 
-    // MARK: Messages of clients
+    // MARK: Client messages
 
     /// A client sends a request.
     mutating func ask(
@@ -259,7 +259,8 @@ struct Recorder: Sendable {
                 text: intern(ReportText.text(request))))
     }
 
-    /// A node takes a client's request. What the connection carried before it was lost.
+    /// A node receives a client's request. Earlier requests of that client that are still in flight
+    /// were lost.
     mutating func asked(_ connection: ConnectionID, _ request: ClientRequest, at now: Int64) {
         let client = Int(connection.slot)
         guard requests.indices.contains(client) else { return }
@@ -286,7 +287,7 @@ struct Recorder: Sendable {
                 term: 0, text: intern(ReportText.text(message))))
     }
 
-    /// A client takes a message.
+    /// A client receives a message.
     mutating func replied(_ client: Int, _ epoch: UInt32, _ message: ServerMessage, at now: Int64) {
         replies[client].removeAll { $0.epoch < epoch }
         let found =

@@ -1,8 +1,7 @@
-/// What a recorder saw of a world the last time it looked, so that it notices what changed.
+/// The state of a world when the recorder last inspected it, used to detect changes.
 struct RecorderEyes: Sendable {
-    /// A node as it was.
     struct Glance: Equatable, Sendable {
-        /// Its time is 0.
+        /// Its `time` is always 0, so that spans can be compared.
         var span: Recorder.Span
         var commit: UInt64 = 0
         var applied: UInt64 = 0
@@ -14,9 +13,9 @@ struct RecorderEyes: Sendable {
     }
 
     var glances: [Glance]
-    /// The bar that stands open for each node and kind, a position in the recorder's; -1 for none.
+    /// For each node and kind, the index of the open bar in `Recorder.bars`; -1 for none.
     var open: [Int]
-    /// Until when the bar lasts unless something ends it earlier.
+    /// When each open bar ends, unless something ends it earlier.
     var until: [Int64]
     /// The directions that are cut.
     var cut: [Bool]
@@ -26,7 +25,6 @@ struct RecorderEyes: Sendable {
     var faults = [UInt64](repeating: 0, count: Fault.allCases.count)
     var marks = [UInt64](repeating: 0, count: Mark.allCases.count)
 
-    /// Makes eyes that saw nothing yet.
     init(nodes: Int) {
         glances = (0..<nodes).map { Glance($0) }
         open = Array(repeating: -1, count: nodes * Recorder.Bar.Kind.allCases.count)
@@ -38,7 +36,8 @@ struct RecorderEyes: Sendable {
 }
 
 extension Recorder {
-    /// Looks at a world after one event of a host or the world, and notes what changed.
+    /// Inspects a world after one event and records what changed. `host` is the event's host, or
+    /// -1.
     mutating func look(at world: borrowing World, _ host: Int) {
         for host in world.hosts.indices { look(at: world, node: host) }
         lookAtPaths(world)
@@ -87,7 +86,7 @@ extension Recorder {
         progress.append(Progress(time: now, host: host, isApply: isApply, index: index))
     }
 
-    /// A pause is told from a slow step by its length.
+    /// A node that is busy for at least this many nanoseconds counts as paused rather than slow.
     private static let shortestPause: Int64 = 8_000_000
 
     private mutating func lookAtBars(_ world: borrowing World, _ host: Int, isUp: Bool) {
@@ -114,7 +113,7 @@ extension Recorder {
         hold(.apart, host, isApart, until: .max, now) { "not in the core: faults stay" }
     }
 
-    /// Opens a bar while `lasts` is true and closes it after.
+    /// Opens a bar when `lasts` becomes true, and closes it when it becomes false.
     private mutating func hold(
         _ kind: Bar.Kind, _ host: Int, _ lasts: Bool, until: Int64, _ now: Int64,
         _ text: () -> String
@@ -170,7 +169,8 @@ extension Recorder {
             Bar(kind: .clogged, host: -1, start: now, end: until, text: intern(text)))
     }
 
-    /// What is cut, in words: the sides of a partition, or else the directions one by one.
+    /// Describes the cuts: as the sides of a partition if possible, otherwise direction by
+    /// direction.
     private func cutText() -> String {
         var side = Array(0..<nodes)
         for a in 0..<nodes {
@@ -212,7 +212,7 @@ extension Recorder {
             guard more > 0 else { continue }
             eyes.faults[number] += more
             switch fault {
-            // The messages show what befell them.
+            // The report shows these faults on the messages themselves.
             case .messageLost, .messageDuplicated, .messageReordered, .messageLate, .messageEchoed,
                 .segmented:
                 break

@@ -1,6 +1,7 @@
-/// The words of a report: short, and the same for equal values, so that each is kept once.
+/// The descriptions in a report. They are short, and equal for equal values, so that they can be
+/// interned.
 enum ReportText {
-    /// What one node says to another, without the term.
+    /// Describes a peer message, without its term.
     static func text(_ message: PeerMessage) -> String {
         switch message {
         case .hello, .images, .takeName, .removed: Trace.text(message)
@@ -8,7 +9,6 @@ enum ReportText {
         }
     }
 
-    /// What a client asks.
     static func text(_ request: ClientRequest) -> String {
         switch request {
         case .chat(.listRooms): "list rooms"
@@ -32,7 +32,6 @@ enum ReportText {
         }
     }
 
-    /// What a node says to a client.
     static func text(_ message: ServerMessage) -> String {
         switch message {
         case .chat(.roomsList(let rooms)): "\(rooms.count) rooms here"
@@ -70,7 +69,7 @@ enum ReportText {
         }
     }
 
-    /// The last digits of a room's id.
+    /// Abbreviates a room to the last digits of its ID.
     static func text(_ room: UniqueID) -> String { "room …\(room.description.suffix(4))" }
 
     private static func text(_ content: String) -> String {

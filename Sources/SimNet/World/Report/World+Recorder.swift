@@ -1,4 +1,4 @@
-// What a world tells its recorder, where it has one. Each of these is called only then.
+// The hooks through which a world feeds its recorder. They are called only if it has one.
 extension World {
     /// Starts to record the run for a report.
     public mutating func beginRecording() {
@@ -7,7 +7,7 @@ extension World {
         recorder = book
     }
 
-    /// One event is over.
+    /// Called after each event.
     mutating func recordTurn(_ event: Scheduled) {
         guard var book = recorder.take() else { return }
         let isOfHost = event.kind.isForHost || event.kind == .wake
@@ -112,7 +112,7 @@ extension World {
 }
 
 extension Recorder {
-    /// Something happened at a node.
+    /// Records a moment at a node, or at the world if `host` is -1.
     mutating func tell(
         _ host: Int, _ kind: Moment.Kind, _ text: String, times: UInt64 = 1, at now: Int64
     ) {
@@ -120,7 +120,7 @@ extension Recorder {
             Moment(time: now, host: host, kind: kind, value: times, text: intern(text)))
     }
 
-    /// A write is on its way to the disk.
+    /// A write is submitted to the disk.
     mutating func write(
         _ host: Int, _ token: PersistToken, isSnapshot: Bool, _ text: String, at now: Int64
     ) {
@@ -131,7 +131,7 @@ extension Recorder {
                 text: intern(text)))
     }
 
-    /// A node heard that its writes up to this one are durable.
+    /// A node learned that this snapshot, or its log writes up to this one, are durable.
     mutating func written(_ host: Int, _ token: PersistToken, isSnapshot: Bool, at now: Int64) {
         waiting[host].removeAll { position in
             guard writes[position].isSnapshot == isSnapshot,
@@ -144,6 +144,6 @@ extension Recorder {
         }
     }
 
-    /// A process is gone, and with it all that waits for its disk.
+    /// A process crashed, so its pending writes never complete.
     mutating func crashed(_ host: Int) { waiting[host].removeAll() }
 }

@@ -1,4 +1,4 @@
-// Reads what a strike does.
+// Parses the action of a planned fault.
 extension Words {
     mutating func act() throws(ScenarioError) -> Act {
         let name = try word("what happens")
@@ -71,7 +71,8 @@ extension Words {
         }
     }
 
-    /// A word that the writer chose, which must not be one of the words for expectations.
+    /// Parses a value or chat message, which must not be one of the words reserved for
+    /// expectations.
     private mutating func free() throws(ScenarioError) -> String {
         let word = String(try word("a word"))
         guard !Answers.words.contains(word) else {
@@ -203,7 +204,7 @@ extension Words {
 }
 
 extension Act {
-    /// The hosts in this act.
+    /// The hosts that this action names.
     package var hosts: [Int] {
         switch self {
         case .partition(let side, _, _): side

@@ -2,11 +2,11 @@
 public struct OptionField: Sendable {
     /// The name in scenarios.
     public let name: String
-    /// The form of a value, for error messages.
+    /// The syntax of a value, for error messages.
     let form: String
-    /// The value in a scenario. Options with equal values have equal texts.
+    /// Formats the value for a scenario. Equal values have equal texts.
     let text: @Sendable (Options) -> String
-    /// Sets the value from its text; false if the text has another form.
+    /// Parses and sets the value; false if the text is invalid.
     let set: @Sendable (String, inout Options) -> Bool
     private let take: @Sendable (Options, inout Options) -> Void
 
@@ -129,12 +129,10 @@ public struct OptionField: Sendable {
         OptionField("shared-message-ids", \.load.sharesMessageIDs),
     ]
 
-    /// The option of this name.
     public static func named(_ name: String) -> OptionField? { all.first { $0.name == name } }
 
-    /// True if both have the same value.
+    /// True if this option has the same value in both.
     package func isEqual(_ a: Options, _ b: Options) -> Bool { text(a) == text(b) }
 
-    /// Copies the value from other options.
     package func copy(from source: Options, to target: inout Options) { take(source, &target) }
 }

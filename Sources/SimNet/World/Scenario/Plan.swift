@@ -1,7 +1,7 @@
-/// All faults and orders of one run, drawn or written before it begins.
+/// All faults and client orders of one run, drawn or written before it begins.
 ///
 /// ## Overview
-/// A plan is a value. Removing one strike leaves all others as they are, down to the details that
+/// A plan is a value. Removing one fault leaves all others unchanged, including the details that
 /// each draws from its own salt. So a plan can be shrunk, written by hand and printed.
 public struct Plan: Equatable, Sendable {
     /// The faults and orders, in order of time.
@@ -9,7 +9,7 @@ public struct Plan: Equatable, Sendable {
     /// Which nodes must serve at the end.
     public var ending = Ending()
 
-    /// How many clients have orders; they have the lowest numbers.
+    /// The number of scripted clients that the orders need. They have the lowest numbers.
     var ordered: Int {
         strikes.reduce(0) { count, strike in
             if case .order(let client, _) = strike.act { max(count, client + 1) } else { count }
@@ -31,28 +31,27 @@ public struct Plan: Equatable, Sendable {
 
 /// The last phase of a run: the faults stop for a majority and continue for the other nodes.
 public struct Ending: Equatable, Sendable {
-    /// What a node outside the core still suffers.
+    /// The fault that continues for a node outside the core.
     public enum Rest: String, CaseIterable, Sendable {
-        /// It is not started any more.
+        /// It is never started again.
         case down
         /// It is cut off in both directions.
         case cutOff
-        /// Others receive its messages, and it receives none.
+        /// Its messages arrive, but it receives none.
         case heardOnly
-        /// It receives messages, and others do not receive its own.
+        /// It receives messages, but its own are lost.
         case hearsOnly
         /// Only the faults of its own process and disk continue.
         case connected
     }
 
-    /// The numbers of the hosts in the core; nil for all with undamaged data.
+    /// The indexes of the hosts in the core; nil for all with undamaged data.
     package var core: [Int]?
-    /// What each host suffers if it is not in the core; `down` beyond the end of the array.
+    /// The condition of each host if it is outside the core; `down` beyond the end of the array.
     package var rests: [Rest] = []
 
     package init() {}
 
-    /// What a host suffers outside the core.
     func rest(of host: Int) -> Rest { host < rests.count ? rests[host] : .down }
 }
 
@@ -60,12 +59,11 @@ public struct Ending: Equatable, Sendable {
 public struct Strike: Equatable, Sendable {
     /// The time since the run's start.
     package var at: Interval
-    /// What it does.
     package var act: Act
-    /// The seed of details that `act` does not name. Strikes with equal acts and salts have equal details.
+    /// Seeds the details that `action` leaves open. Faults with equal actions and salts have equal
+    /// details.
     package var salt: UInt32
 
-    /// Makes a strike.
     package init(at: Interval, _ act: Act, salt: UInt32 = 0) {
         self.at = at
         self.act = act
@@ -75,13 +73,13 @@ public struct Strike: Equatable, Sendable {
 
 /// The effects of its last step that a process still performs before it dies.
 public enum LastEffects: String, CaseIterable, Sendable {
-    /// Drawn from the salt, as well as whether the crash comes in that step or soon after it.
+    /// The salt decides, including whether the crash comes during that step or soon after it.
     case drawn
-    /// All of them. The writes are under way.
+    /// All of them. The writes are then in progress.
     case all
     /// All but the writes, so that messages are sent whose data is not durable.
     case said
-    /// Only the writes, so that data is durable although no message says so.
+    /// Only the writes, so that data may be durable although no message announced it.
     case wrote
 }
 
@@ -93,14 +91,14 @@ public enum StepKind: String, CaseIterable, Sendable {
     case hardState
     /// A step that writes entries.
     case entries
-    /// A step that saves a snapshot, removes files, or starts the log anew.
+    /// A step that saves a snapshot, compacts the log, or restarts it after a snapshot.
     case snapshot
     /// A step that answers a client.
     case answer
 }
 
-/// What a strike does. Hosts and clients are numbered from 0. An interval of nil lasts until the
-/// faults stop, or until another strike ends it.
+/// What a planned fault does. Hosts and clients are numbered from 0. A duration of nil lasts until
+/// the faults stop, or until another action ends it.
 public enum Act: Equatable, Sendable {
     // Network
     /// Cuts these hosts off from the others. If `noticed`, their links close.
@@ -131,17 +129,18 @@ public enum Act: Equatable, Sendable {
     case crash([Int], Loss, downtime: Interval?)
     /// A process that is down starts.
     case restart(Int)
-    /// A process dies around a step of this kind, after it has passed the given number of them.
+    /// A process crashes during or soon after a step of this kind, once it has passed `after` such
+    /// steps.
     case ambush(Int, StepKind, after: Int, LastEffects, Loss, downtime: Interval?)
     /// The next start of a host crashes during recovery, and is repeated after the downtime.
     case stumble(Int, Loss, downtime: Interval)
-    /// A process stands still for a while.
+    /// A process is suspended for a while.
     case pause(Int, lasting: Interval)
     /// Each step of a node takes this long.
     case slowNode(Int, step: Interval, lasting: Interval)
-    /// A node is told to hand over and stop.
+    /// A node is told to transfer its leadership and shut down.
     case drain(Int, downtime: Interval?)
-    /// The leader is asked to hand over to this host, or to the best one.
+    /// The leader is asked to transfer leadership to this host, or to the best candidate.
     case transfer(to: Int?)
     // Disks and clocks
     /// Writes take this many times longer.
@@ -183,9 +182,7 @@ public struct MessageRule: Equatable, Sendable {
         case duplicate(Interval)
     }
 
-    /// What happens to the messages.
     var verb: Verb
-    /// The kind of messages.
     public var kind: MessageKind
     /// The sending host; nil for any.
     var from: Int?

@@ -1,9 +1,10 @@
-// How a seed draws its plan. Each kind of fault has its own random stream, and so has each strike.
+// Draws the plan of a seed. Each kind of fault has its own random stream, and so does each planned
+// fault.
 extension Plan {
     /// Draws the faults of a seed's run.
     ///
-    /// With `after`, earlier strikes are left out. They are drawn all the same, so that the later
-    /// ones do not depend on it.
+    /// Faults before `after` are omitted. They are still drawn, so that the later ones do not
+    /// depend on `after`.
     package static func draw(_ options: Options, seed: UInt64, after: Interval = .zero) -> Plan {
         var plan = Plan()
         for fault in Fault.allCases where options[fault] > .zero {
@@ -15,7 +16,7 @@ extension Plan {
         {
             plan.strikes += stumbles(options, seed)
         }
-        // Sorted by time. Strikes at the same time keep the order of the faults.
+        // A stable sort by time: simultaneous faults keep the order of their kinds.
         plan.strikes = plan.strikes.enumerated().sorted {
             ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
         }.map(\.element).filter { $0.at >= after }
@@ -23,9 +24,8 @@ extension Plan {
         return plan
     }
 
-    /// Draws up to three strikes soon after a time, of the kinds that the options have, half of
-    /// them at one host. The delay is drawn evenly over all scales from 50 microseconds to 6
-    /// seconds.
+    /// Draws up to three faults soon after a time, of the kinds that the options enable. Half of
+    /// them target `host`. The delay is log-uniform from 50 microseconds to 6 seconds.
     package static func soon(
         _ options: Options, seed: UInt64, after at: Interval, at host: Int
     ) -> [Strike] {
@@ -48,7 +48,7 @@ extension Plan {
         return strikes
     }
 
-    /// The strikes of one kind of fault.
+    /// Draws all planned faults of one kind.
     private static func strikes(
         _ fault: Fault, _ options: Options, _ prng: inout Prng
     ) -> [Strike] {
@@ -71,8 +71,8 @@ extension Plan {
         }
     }
 
-    /// An unnoticed cut may be noticed late, when the ends give up the link. Then requests have
-    /// arrived, and their answers are lost.
+    /// Sometimes resets the links just before an unnoticed cut ends, as when the ends time out.
+    /// Requests have then arrived, but their answers are lost.
     private static func lateNotice(
         of act: Act, at time: Interval, _ options: Options, _ prng: inout Prng
     ) -> [Strike] {
@@ -97,7 +97,7 @@ extension Plan {
         }
     }
 
-    /// One start in twenty crashes before the node runs.
+    /// Draws crashes during recovery: for each host, one chance in eight every 15 seconds.
     private static func stumbles(_ options: Options, _ seed: UInt64) -> [Strike] {
         var prng = Stream.stumbles.prng(seed)
         var strikes: [Strike] = []
@@ -133,7 +133,8 @@ extension Fault {
 }
 
 extension Options {
-    /// Draws one strike of this kind, at the host in `focus` or at any; nil if the cluster is too small for it.
+    /// Draws one action of this kind, at the host `focus` or a random one; nil if the cluster is
+    /// too small for it.
     fileprivate func act(_ fault: Fault, _ prng: inout Prng, at focus: Int? = nil) -> Act? {
         let drawn = prng.int(in: 0..<nodes)
         let host = focus ?? drawn
@@ -174,7 +175,7 @@ extension Options {
         guard nodes > 1 else { return nil }
         let other = (host + 1 + prng.int(in: 0..<nodes - 1)) % nodes
         let lasting = prng.round(.milliseconds(50), cut)
-        // A cut is noticed by the silence on the link, or not before it ends.
+        // The ends either detect the silence on the link, or miss the cut entirely.
         let noticed = prng.chance(2, in: 3)
         switch fault {
         case .partition:
@@ -214,7 +215,7 @@ extension Options {
 }
 
 extension Ending {
-    /// Draws a majority as the core, and what the other hosts suffer.
+    /// Draws a majority as the core, and the conditions of the other hosts.
     fileprivate static func draw(_ options: Options, _ seed: UInt64) -> Ending {
         var ending = Ending()
         guard options.mix != .calm else { return ending }

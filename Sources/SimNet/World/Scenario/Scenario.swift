@@ -1,9 +1,10 @@
-/// A run as text: its cluster, its seed, its faults with their times, and the expected end.
+/// A run that can be written as text: its cluster, its seed, its timed faults and the expected
+/// result.
 ///
 /// ## Overview
 /// `Scenario.parse` reads a scenario from text, and `text` prints it again. docs/Scenarios.md
-/// describes the form. Everything that a scenario does not set is calm: there are no faults besides
-/// its own lines.
+/// describes the syntax. The defaults are calm: there are no faults besides those that the scenario
+/// lists.
 public struct Scenario: Equatable, Sendable {
     /// What should be true when the run is over.
     public enum Expectation: Equatable, Sendable {
@@ -13,7 +14,7 @@ public struct Scenario: Equatable, Sendable {
         case violation(String)
         /// The core does not serve in time.
         case stuck
-        /// This host leads at this time at the latest, and after the leaders of earlier lines.
+        /// This host becomes leader by this time, and after the leaders of earlier lines.
         case leader(Int, by: Interval)
         /// No host leads at this time.
         case noLeader(at: Interval)
@@ -28,16 +29,14 @@ public struct Scenario: Equatable, Sendable {
 
     /// Comments at the top of the text, such as the name and the source.
     public var comments: [String] = []
-    /// The seed of everything that is not written.
+    /// Seeds everything that the scenario leaves open.
     public var seed: UInt64 = 1
-    /// The cluster, its times and its clients.
     public var options = Options()
-    /// The faults and orders.
     public var plan = Plan()
-    /// The expected end; `held` if no line expects a verdict.
+    /// If none of them is a verdict, `held` is expected.
     public var expectations: [Expectation] = []
 
-    /// Makes a calm run that is expected to hold.
+    /// Creates a calm run that is expected to hold.
     package init() {
         options.load.only = []
         options.duration = .seconds(30)
@@ -54,12 +53,10 @@ public struct Scenario: Equatable, Sendable {
         options = drawn.written
     }
 
-    /// The world that runs this scenario.
     public func world(codecs: ByteCodecs? = nil) -> World {
         World(seed: seed, options: options, plan: plan, codecs: codecs)
     }
 
-    /// The expected verdict.
     package var expectedVerdict: Expectation {
         for expectation in expectations {
             switch expectation {
@@ -72,7 +69,7 @@ public struct Scenario: Equatable, Sendable {
 }
 
 extension Options {
-    /// The options without those that are only needed to draw a plan.
+    /// The options as a scenario states them: those that only serve to draw a plan are reset.
     package var written: Options {
         let plain = Options()
         var options = self

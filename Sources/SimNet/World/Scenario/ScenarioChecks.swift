@@ -1,6 +1,6 @@
-// Checks whether the lines of a scenario fit together. Each line by itself is valid.
+// Checks that the lines of a scenario, each valid by itself, are consistent with each other.
 extension Scenario {
-    /// Throws if no run can be made of the scenario.
+    /// Throws if the scenario cannot be run.
     func check() throws(ScenarioError) {
         try checkHosts()
         try checkTimes()

@@ -1,5 +1,5 @@
 extension Scenario {
-    /// Reads a scenario; docs/Scenarios.md describes the form.
+    /// Parses a scenario; docs/Scenarios.md describes the syntax.
     public static func parse(_ text: String) throws(ScenarioError) -> Scenario {
         var parser = ScenarioParser()
         let text = SavedText.plain(text)
@@ -10,11 +10,11 @@ extension Scenario {
     }
 }
 
-/// Reads a scenario line by line.
+/// Parses a scenario line by line.
 struct ScenarioParser {
     private var scenario = Scenario()
     private var line = 0
-    /// The words of the present line.
+    /// The words of the current line.
     private var words = Words("", 0, nodes: 0)
     private var hasBegun = false
     private var rests: [(host: Int, rest: Ending.Rest)] = []
@@ -110,7 +110,7 @@ struct ScenarioParser {
         }
     }
 
-    // MARK: Strikes
+    // MARK: Planned faults
 
     private mutating func strike(_ time: Substring) throws(ScenarioError) {
         let digits = time.hasSuffix("s") ? time.dropLast() : time
@@ -147,7 +147,7 @@ extension ScenarioParser {
     }
 }
 
-// Reads what is expected.
+// Parses expectations.
 extension Words {
     mutating func expectation() throws(ScenarioError) -> Scenario.Expectation {
         let name = try word("held, stuck, violation, leader, no leader, mark or client0")

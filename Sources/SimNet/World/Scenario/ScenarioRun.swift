@@ -1,12 +1,11 @@
-/// Runs a scenario, tells its story in short lines, and compares the end with the expectations.
+/// Runs a scenario, summarizes its events in a `story`, and compares the result with the
+/// expectations.
 public struct ScenarioRun: Sendable {
-    /// The scenario.
     public let scenario: Scenario
     /// What happened so far: faults, roles, starts, answers, and how far the log is committed.
     public var story: [String] { lines.map { "\(Strike.time($0.at)) \($0.text)" } }
     /// The answers to scripted clients.
     public private(set) var answers = Answers()
-    /// The world, for reading.
     public private(set) var world: World
 
     private struct Seen: Equatable, Sendable {
@@ -30,7 +29,6 @@ public struct ScenarioRun: Sendable {
     private var phase = World.Phase.chaos
     private var expectations: [(expectation: Scenario.Expectation, isMet: Bool?)]
 
-    /// Makes a run that has not begun.
     public init(_ scenario: Scenario, codecs: ByteCodecs? = nil) {
         self.scenario = scenario
         world = scenario.world(codecs: codecs)
@@ -39,16 +37,16 @@ public struct ScenarioRun: Sendable {
         _ = world.takeObservations()
     }
 
-    /// Starts to write the world's whole trace; see `World.beginTrace`.
+    /// Starts to write the world's full trace; see `World.beginTrace`.
     public mutating func beginTrace() { world.beginTrace() }
 
     /// Starts to record the run for a report.
     public mutating func beginRecording() { world.beginRecording() }
 
-    /// The lines of the whole trace since the last call.
+    /// The lines of the full trace since the last call.
     public mutating func takeTrace() -> [String] { world.takeTrace() }
 
-    /// Takes one event; false when the run is over.
+    /// Processes one event; false when the run is over.
     public mutating func advance() -> Bool {
         let goesOn = world.advance()
         look()
@@ -125,7 +123,7 @@ public struct ScenarioRun: Sendable {
         }
     }
 
-    /// The client's name for the room that it saw something of.
+    /// The client's name for the room that an observation concerns.
     private func room(of what: Observation, _ client: Int) -> String? {
         guard case .chat(let chat) = world.clients[client] else { return nil }
         switch what {
@@ -228,7 +226,7 @@ extension Scenario {
 }
 
 extension Verdict {
-    /// The end of a run in a few words that do not depend on times.
+    /// A short description that does not depend on timing.
     var words: String {
         switch self {
         case .held: "held"

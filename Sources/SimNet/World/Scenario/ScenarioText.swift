@@ -1,9 +1,8 @@
-// The printed form of scenarios; docs/Scenarios.md describes it.
+// Prints scenarios; docs/Scenarios.md describes the syntax.
 extension Scenario {
     /// The scenario's text, which `parse` reads again.
     public var text: String { lines.joined(separator: "\n") + "\n" }
 
-    /// The lines of the text.
     public var lines: [String] {
         var lines = comments.map { $0.isEmpty ? "#" : "# \($0)" }
         lines.append("nodes \(options.nodes)")
@@ -25,7 +24,7 @@ extension Scenario {
         if let core = plan.ending.core {
             lines.append("core \(core.map(Act.name).joined(separator: " "))")
         }
-        // Also for the hosts of the core, because a damaged host drops out of it.
+        // Includes the hosts of the core, because a damaged host drops out of it.
         for host in 0..<options.nodes where plan.ending.rest(of: host) != .down {
             lines.append("outside \(Act.name(host)) \(plan.ending.rest(of: host).rawValue)")
         }
@@ -53,7 +52,7 @@ extension Scenario.Expectation {
 }
 
 extension Strike {
-    /// The strike's line.
+    /// The fault's line in a scenario.
     var text: String {
         var line = "\(Strike.time(at)) \(act)"
         if salt != 0 { line += " #\(salt)" }
@@ -91,7 +90,7 @@ extension Act: CustomStringConvertible {
         }
     }
 
-    /// The act as a scenario writes it.
+    /// The action in scenario syntax.
     public var description: String {
         switch self {
         case .partition(let side, let noticed, let lasting):
@@ -168,7 +167,7 @@ extension Act: CustomStringConvertible {
 }
 
 extension MessageRule {
-    /// The rule as a scenario writes it.
+    /// The rule in scenario syntax.
     var text: String {
         let (word, by) =
             switch verb {
