@@ -6,41 +6,33 @@
 /// ann writes page if it has version 12    ──► not done: it has version 17
 /// ```
 ///
-/// Each node holds all values in memory. To answer without asking the leader, a node needs
-/// a read lease, which the leader grants for 200 ms at a time: see `Leases`.
+/// Each node holds all values in memory. To answer without contacting the leader, a node needs a
+/// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: TableService {
-    /// The values by their keys.
     public var table = EndingTable<CachedValue>()
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 5
-    /// The name in metrics.
     public static let name = "cache"
-    /// The cache came with cluster version 3.
     public static let since: UInt32 = 3
-    /// Nodes answer from their own copy.
+    /// Nodes answer queries from their local copy.
     public static let isReadAlone = true
-    /// The longest value, in bytes.
     public static let longestValue = 1 << 20
-    /// The shortest lifetime of a value.
     public static let shortestLife = Interval.milliseconds(100)
-    /// The longest lifetime of a value that has one.
+    /// Applies only to values that expire.
     public static let longestLife = Interval.seconds(366 * 24 * 3_600)
 
-    /// Makes an empty cache.
     public init() {}
 
-    /// The value of a key.
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
 
-    /// True for a value and a lifetime within their bounds.
+    /// Checks the bounds of the value's size and lifetime.
     public static func isSound(_ command: CacheCommand, for key: String) -> Bool {
         guard case .put(let bytes, _, let life) = command else { return true }
         return bytes.count <= longestValue && life ?? longestLife <= longestLife
             && life ?? longestLife > .zero
     }
 
-    /// A value is JSON, and lives long enough to be read.
+    /// A value must be JSON, and live long enough to be read.
     public static func isAdmissible(_ command: CacheCommand, for key: String) -> Bool {
         guard case .put(let bytes, _, let life) = command else { return true }
         return life ?? shortestLife >= shortestLife && JSONSyntax.isValue(bytes)
@@ -54,7 +46,7 @@ public struct Cache: TableService {
         }
     }
 
-    /// A write without a condition is always done; all else depends on the value's version.
+    /// An unconditional `put` always succeeds; everything else depends on the value's version.
     public func isSure(_ command: CacheCommand, of key: String, isFirst: Bool) -> Bool {
         if case .put(_, nil, _) = command { return true }
         let version = table.values.read(TextKey(key)) { $0.version } ?? 0
@@ -62,12 +54,12 @@ public struct Cache: TableService {
         return isFirst && command.expected ?? version == version
     }
 
-    /// Removing a value works even when the state is full.
+    /// Removals are accepted even when the state is full.
     public static func traits(of command: CacheCommand) -> CommandTraits {
         if case .put = command { CommandTraits() } else { CommandTraits(adds: false) }
     }
 
-    /// Writes or removes a value, unless it has another version than the command expects.
+    /// Writes or removes a value, unless its version differs from the expected one.
     public mutating func apply(
         _ command: CacheCommand, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<CacheAnswer> {
@@ -89,13 +81,11 @@ public struct Cache: TableService {
         }
     }
 
-    /// The most keys in a list.
+    /// The maximum number of keys in a list.
     private static let listLimit = 100
 
-    /// True for lists.
     public static func isList(_ query: CacheQuery) -> Bool { query == .list }
 
-    /// Reads a value, or lists the keys from this one on.
     public func answer(_ query: CacheQuery, of key: String, at time: ClusterTime) -> CacheAnswer {
         switch query {
         case .value: return self[key].map { .value($0) } ?? .absent

@@ -13,7 +13,6 @@ public enum CacheCommand: Wire {
         }
     }
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .put(let value, let version, let life):
@@ -22,7 +21,6 @@ public enum CacheCommand: Wire {
         }
     }
 
-    /// Reads a command.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0:
@@ -39,31 +37,29 @@ public enum CacheCommand: Wire {
 public enum CacheQuery: UInt8, WireCase {
     /// The value of a key.
     case value = 0
-    /// For clients of older systems, which invalidate copies. Always answers `current`,
-    /// since no node has a stale value.
+    /// For clients of legacy systems, which invalidate copies explicitly. Always answers `current`,
+    /// because no node has a stale value.
     case invalidation = 1
-    /// The keys in order, from this key on.
+    /// The keys in order, starting at this key.
     case list = 2
 }
 
 /// The result of a command or a query.
 public enum CacheAnswer: Wire {
-    /// The value is this.
     case value(CachedValue)
-    /// There is no value.
     case absent
-    /// The value was written, and this is its version.
+    /// The value was written with this version.
     case written(version: UInt64)
     /// The value was removed. This version is greater than those of all earlier writes.
     case removed(version: UInt64)
-    /// Nothing was done: the value has this version instead of the expected one; 0 means absent.
+    /// Nothing was done, because the value has this version instead of the expected one; 0 means
+    /// absent.
     case changed(version: UInt64)
-    /// No node has an older value than this one.
+    /// No node has a stale value.
     case current
-    /// Keys in order, as they were at a time. `next` is the first that did not fit.
+    /// Keys in order, as of the time `at`. `next` is the first that did not fit.
     case list([CachedKey], next: String?, at: ClusterTime)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .value(let value): writer.write(kind: 0, value)
@@ -76,7 +72,6 @@ public enum CacheAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .value(try reader.read())
@@ -93,29 +88,26 @@ public enum CacheAnswer: Wire {
 
 /// A value with its version.
 public struct CachedValue: EndingValue {
-    /// The value.
     public var bytes: [UInt8]
-    /// Identifies the write. Every later write in the cache has a greater version, also after a removal.
+    /// Identifies the write. Every later write to the cache has a greater version, even after a
+    /// removal.
     public var version: UInt64
     /// When the value expires; nil if it does not.
     public var end: ClusterTime?
 
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public var weight: Int { 160 + bytes.count }
 
-    /// Makes a value.
     public init(_ bytes: [UInt8], version: UInt64, end: ClusterTime? = nil) {
         self.bytes = bytes
         self.version = version
         self.end = end
     }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: version, end, bytes)
     }
 
-    /// Reads a value.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         version = try reader.read()
         end = try reader.read()
@@ -123,18 +115,15 @@ public struct CachedValue: EndingValue {
     }
 }
 
-/// A value in a list, without its content.
+/// An entry in a list of keys, without the value's bytes.
 public struct CachedKey: Wire {
-    /// The key.
     public var key: String
-    /// The version of the value.
     public var version: UInt64
     /// The length of the value.
     public var byteCount: Int
     /// When the value expires; nil if it does not.
     public var end: ClusterTime?
 
-    /// Describes the value of a key.
     public init(_ key: String, _ value: CachedValue) {
         self.key = key
         version = value.version
@@ -142,12 +131,10 @@ public struct CachedKey: Wire {
         end = value.end
     }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: key, version, byteCount, end)
     }
 
-    /// Reads a key.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         key = try reader.read()
         version = try reader.read()
@@ -157,12 +144,10 @@ public struct CachedKey: Wire {
 }
 
 extension ServiceMessage {
-    /// Makes a command to the value of this key.
     public static func cache(_ key: String, _ command: CacheCommand) -> ServiceMessage {
         ServiceMessage(Cache.self, key, command: command)
     }
 
-    /// Makes a query for the value of this key.
     public static func cached(_ key: String) -> ServiceMessage {
         ServiceMessage(Cache.self, key, query: CacheQuery.value)
     }

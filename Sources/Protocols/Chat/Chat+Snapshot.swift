@@ -1,10 +1,10 @@
-// Chat in a snapshot: the head, then each room and its owner, then each seat.
+// The snapshot format of chat: a header, each room followed by its owner, then the memberships.
 
 extension Chat {
     private enum Part: UInt8 {
         case head = 1
         case room, seat
-        /// The owner of the room before it. Rooms have owners from cluster version 11 on.
+        /// The owner of the preceding room. Rooms have owners from cluster version 11 on.
         case owner
     }
 
@@ -15,7 +15,6 @@ extension Chat {
         fileprivate var seats: OrderedMap<Rooms.Seat, [TextKey]>.Iterator
         fileprivate var pendingOwner: String?
 
-        /// Writes the next part.
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             func begin(_ part: Part) { writer.item { $0.write(byte: part.rawValue) } }
             if let chat = head {
@@ -42,13 +41,12 @@ extension Chat {
         }
     }
 
-    /// The state in parts, which share the blocks of histories with it.
+    /// The parts share the history blocks with the live state.
     public func makeParts() -> Parts {
         Parts(
             head: self, rooms: rooms.table.makeIterator(), seats: rooms.seats.makeIterator())
     }
 
-    /// Restores the next part.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {

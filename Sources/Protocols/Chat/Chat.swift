@@ -1,35 +1,30 @@
 /// Chat: the rooms with their members and histories, and the clusters that this one is federated with.
 ///
-/// `ChatAgent` makes the commands from the requests of clients, and tells the clients the news.
+/// `ChatAgent` turns client requests into commands and delivers room events to clients.
 public struct Chat: Service {
     /// The rooms of this cluster, and the mirrors of other clusters' rooms.
     public package(set) var rooms = Rooms()
     /// The clusters that this one is federated with.
     public package(set) var clusters = ForeignClusters()
-    /// The limits of histories; `nil` until a leader has set them.
+    /// Nil until a leader has set them.
     public package(set) var historyLimits: HistoryLimits?
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 2
-    /// What people call it.
     public static let name = "chat"
-    /// Clients do not reach it by this way.
+    /// Clients cannot use chat through the generic service interface.
     public static let scope = Need.everything
-    /// All versions know it.
     public static let since: UInt32 = 1
 
-    /// Clients ask the agent, which makes the commands.
+    /// Always false: only the agent creates chat commands, never a client.
     public static func isSound(_ command: ChatCommand, for key: String) -> Bool { false }
 
-    /// Makes a state without rooms.
     public init() {}
 
-    /// How many rooms there are.
     public var count: Int { rooms.table.count }
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public var byteCount: Int { rooms.byteCount + clusters.byteCount }
 
-    /// The bounds that hold for an entry.
+    /// The limits that apply to an entry.
     func limits(of entry: Applied) -> StateLimits {
         var limits = entry.limits
         if let historyLimits { limits.history = historyLimits }
@@ -87,7 +82,7 @@ public struct Chat: Service {
             at: why.at, &entry)
     }
 
-    /// Passes the entry's news to other clusters, and removes some old keys and messages.
+    /// Forwards the entry's events to other clusters, and sweeps some expired keys and messages.
     public mutating func finish(_ entry: inout Applied) {
         tellClusters(from: entry.firstEffect, &entry)
         let limits = limits(of: entry)
@@ -99,15 +94,14 @@ public struct Chat: Service {
 }
 
 extension Applied {
-    /// Has every node's agent hear the news.
+    /// Emits an event to the chat agent of every node.
     mutating func tell(_ news: ChatNews) { effects.append(.chat(news)) }
 }
 
 extension Outcome {
-    /// An answer of chat.
     public static func chat(_ answer: ChatAnswer) -> Outcome { .answered(answer.encoded()) }
 
-    /// The outcome of a command to chat.
+    /// Decodes the outcome of a chat command.
     package var ofChat: Result<ChatAnswer, Refusal> {
         switch self {
         case .answered(let bytes):
@@ -124,7 +118,7 @@ extension Outcome {
 extension StateEffect {
     public static func chat(_ news: ChatNews) -> StateEffect { .service(AnyServiceEvent(news)) }
 
-    /// Nil for an effect that is not chat's.
+    /// Nil if the effect belongs to another service.
     public var chatNews: ChatNews? {
         guard case .service(let event) = self else { return nil }
         return event.base as? ChatNews

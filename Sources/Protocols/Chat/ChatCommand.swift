@@ -1,11 +1,11 @@
 /// A command in the log that changes chat.
 ///
-/// Ids and wall times come from the node that took the request, so a proposal that is repeated has the same
-/// ones. Wall times are for display. A connection belongs to the node of the command's session.
+/// The node that received the request chooses ids and wall times, so a retried proposal carries the
+/// same ones. Wall times are only for display. A connection belongs to the node that owns the
+/// command's session.
 public enum ChatCommand: Wire {
-    /// Makes a room.
     case createRoom(RoomCreation)
-    /// Makes a user of a connection a member.
+    /// Adds a user to a room through a connection.
     case join(room: UniqueID, user: String, connection: ConnectionID, at: WallTime)
     /// Ends one membership.
     case leave(room: UniqueID, user: String, connection: ConnectionID, at: WallTime)
@@ -15,11 +15,11 @@ public enum ChatCommand: Wire {
     case send(MessageSubmission)
     /// Begins to delete a room.
     case deleteRoom(RoomDeletion)
-    /// Decides a deletion. The leader proposes it when it has the votes.
+    /// Commits or aborts a deletion. The leader proposes it once it has the votes.
     case decideDeletion(room: UniqueID, transaction: UniqueID, DeletionVerdict)
-    /// Changes the limits of histories to those of the leader's configuration.
+    /// Sets the history limits to those in the leader's configuration.
     case setHistoryLimits(HistoryLimits)
-    /// Something about rooms between clusters.
+    /// An operation on rooms shared between clusters.
     indirect case federation(FederationOperation)
 
     public func write(to writer: inout ByteWriter) {
@@ -56,22 +56,20 @@ public enum ChatCommand: Wire {
     }
 }
 
-/// The content of a request for a new room.
+/// The parameters of a new room.
 public struct RoomCreation: Wire {
-    /// The room's id.
     public var id: UniqueID
-    /// Its name, unique in the cluster.
+    /// Unique in the cluster.
     public var name: String
-    /// The user who asked for it.
+    /// The user who requested the room.
     public var creator: String
-    /// The description; may be empty.
+    /// May be empty.
     public var description: String
-    /// The node where the request arrived; it administers the room.
+    /// The node that received the request; it administers the room.
     public var admin: NodeID
-    /// When it was asked for, for display.
+    /// When it was requested, for display.
     public var at: WallTime
 
-    /// Makes a creation.
     public init(
         id: UniqueID, name: String, creator: String, description: String, admin: NodeID,
         at: WallTime
@@ -93,24 +91,20 @@ public struct RoomCreation: Wire {
     }
 }
 
-/// The content of a request to send a message.
+/// A message that a user wants to send.
 public struct MessageSubmission: Wire {
-    /// The room.
     public var room: UniqueID
-    /// The sender.
     public var user: String
     /// The connection through which the user joined.
     public var connection: ConnectionID
-    /// The message's id.
     public var id: UniqueID
-    /// The text, 1 to 5,000 characters.
+    /// 1 to 5,000 characters.
     public var content: String
-    /// The client's own name for the message, which makes a retry harmless.
+    /// The client's own id for the message, which makes retries idempotent.
     public var clientMessageID: String?
     /// When it was sent, for display.
     public var at: WallTime
 
-    /// Makes a submission.
     public init(
         room: UniqueID, user: String, connection: ConnectionID, id: UniqueID, content: String,
         clientMessageID: String?, at: WallTime
@@ -135,11 +129,11 @@ public struct MessageSubmission: Wire {
 
 /// Why a member left a room.
 public enum LeaveReason: UInt8, WireCase, CaseIterable {
-    /// The member asked to.
+    /// The member asked to leave.
     case requested = 0
-    /// The connection is gone.
+    /// The connection was closed.
     case disconnected = 1
-    /// The node that held the connection is gone.
+    /// The node that held the connection is unreachable.
     case nodeUnreachable = 2
     /// The member was idle for too long.
     case inactive = 3

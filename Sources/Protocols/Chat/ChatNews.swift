@@ -1,16 +1,15 @@
-/// The answer to a command to chat.
+/// The result of a chat command.
 public enum ChatAnswer: Wire {
-    /// Done.
     case done
     /// The room exists.
     case roomCreated(UniqueID)
-    /// The user is a member. The room's last sequence number at that moment.
+    /// The user is a member. `lastSequence` is the room's last sequence number at that moment.
     case joined(room: UniqueID, lastSequence: UInt64)
-    /// The membership is over.
+    /// The membership has ended.
     case left(room: UniqueID)
     /// The deletion has begun.
     case deletionBegun(transaction: UniqueID)
-    /// The room's host decides. Its answer comes as `ChatNews.foreignJoin`.
+    /// The room's host decides. Its answer arrives as `RoomEvent.foreignJoin`.
     case joinPending
     /// The message is in the history.
     case sent(room: UniqueID, id: UniqueID, sequence: UInt64, at: WallTime)
@@ -42,7 +41,7 @@ public enum ChatAnswer: Wire {
     }
 }
 
-/// What an entry changed in chat. Every node tells its own clients.
+/// A change to a room, caused by a log entry. Each node notifies its own clients.
 public enum ChatNews: Writable {
     /// A message was appended to a room's history.
     case message(room: UniqueID, ChatMessage)
@@ -50,17 +49,17 @@ public enum ChatNews: Writable {
     case member(room: UniqueID, MemberEvent, by: MemberConnection = .nobody)
     /// A deletion has begun.
     case deletionBegun(room: UniqueID, transaction: UniqueID, by: MemberConnection, user: String)
-    /// A room is deleted, as `asked` by a connection of this cluster. A mirror is deleted by its host.
+    /// A room was deleted. `requester` is nil for a mirror, which its host deletes.
     case roomDeleted(
         room: UniqueID, name: String, transaction: UniqueID, asked: MemberConnection?,
         without: [ClusterName])
-    /// A room is not deleted, because the cluster `by` voted against it.
+    /// A deletion was aborted because the cluster `by` voted against it.
     case deletionAborted(
         room: UniqueID, transaction: UniqueID, asked: MemberConnection, by: ClusterName,
         reason: String)
     /// The host's answer to a join.
     case foreignJoin(by: MemberConnection, room: UniqueID, user: String, refused: Refusal?)
-    /// A user of this cluster left a mirror. The host must learn of it.
+    /// A local user left a mirror, and the host must be notified.
     case guestLeft(room: UniqueID, host: ClusterName, user: String, reason: LeaveReason)
     /// A mirror's history skipped messages.
     case historyJumped(room: UniqueID)
@@ -91,20 +90,19 @@ public enum ChatNews: Writable {
     }
 }
 
-/// A connection as the whole cluster knows it: the session of its node and its id there.
+/// Identifies a connection across the cluster, by its node's session and its id on that node.
 public struct MemberConnection: Hashable, Comparable, Wire {
     /// The session of the node that holds the connection.
     public var session: SessionID
     /// The connection's id on that node.
     public var connection: ConnectionID
 
-    /// Makes a reference.
     public init(session: SessionID, connection: ConnectionID) {
         self.session = session
         self.connection = connection
     }
 
-    /// Stands for no connection of this cluster.
+    /// A placeholder that matches no connection of this cluster.
     public static let nobody = MemberConnection(session: SessionID(0), connection: .guest)
 
     /// Orders by session, then by connection.
@@ -131,15 +129,13 @@ public struct MemberEvent: Wire {
         case left = 1
     }
 
-    /// Joined or left.
     public var kind: Kind
-    /// The user.
     public var user: String
-    /// How many members the room has after that.
+    /// The number of members after the event.
     public var memberCount: Int
     /// Why the user left; `requested` for a user who joined.
     public var reason = LeaveReason.requested
-    /// When, for display.
+    /// For display only.
     public var at: WallTime
 
     package init(
@@ -166,18 +162,14 @@ extension MemberEvent {
 
 /// One message of a room's history.
 public struct ChatMessage: Wire {
-    /// Its id.
     public var id: UniqueID
-    /// Its number in the room, from 1, without gaps.
+    /// The position in the room's history, from 1 and without gaps.
     public var sequence: UInt64
-    /// The sender.
     public var user: String
-    /// The text.
     public var content: String
-    /// When, for display.
+    /// For display only.
     public var at: WallTime
 
-    /// Makes a message.
     public init(id: UniqueID, sequence: UInt64, user: String, content: String, at: WallTime) {
         self.id = id
         self.sequence = sequence
@@ -196,6 +188,6 @@ public struct ChatMessage: Wire {
 }
 
 extension ConnectionID {
-    /// Stands for the connection of a guest.
+    /// A placeholder for the connection of a guest.
     package static let guest = ConnectionID(slot: 0, generation: 0)
 }

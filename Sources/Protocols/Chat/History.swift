@@ -4,7 +4,7 @@
 struct HistoryBlock: Equatable, Sendable {
     /// The number of the first message.
     fileprivate(set) var firstSequence: UInt64
-    /// The messages' encodings, one after the other.
+    /// The encoded messages, concatenated.
     var bytes: [UInt8]
     /// Where each message begins in `bytes`.
     var offsets: [UInt32]
@@ -25,7 +25,7 @@ struct HistoryBlock: Equatable, Sendable {
         lastStamp = stamp
     }
 
-    /// Takes over encoded messages after checking every one of them.
+    /// Adopts encoded messages, validating each of them.
     init(
         firstSequence: UInt64, stamps: ClosedRange<ClusterTime>, checking bytes: [UInt8],
         count: Int
@@ -62,29 +62,28 @@ struct HistoryBlock: Equatable, Sendable {
 
 /// The messages of one room, numbered from 1 without gaps. The oldest are dropped block by block.
 ///
-/// After a restore from a backup, all numbers rise by an epoch. Clients may know messages that the backup
-/// lacks, and would mistake later messages with the same numbers for them.
+/// A restore from a backup raises all numbers by one epoch. Clients may have seen messages that the
+/// backup lacks, and would otherwise confuse them with new messages that have the same numbers.
 ///
-/// A block is dropped if the rest still reaches a limit by count or by bytes. So a room keeps at most one block
-/// more than promised. A block also ends when its newest message is too old. No block spans more than an eighth
-/// of that age.
+/// A block is dropped if the remaining blocks still reach the count or byte limit, so a room keeps
+/// at most one block more than configured. A block is also dropped when its newest message exceeds
+/// the age limit. No block spans more than an eighth of that age.
 public struct History: Equatable, Sendable {
     private(set) var blocks: [HistoryBlock] = []
     /// The number of the newest message; 0 before the first.
     public private(set) var lastSequence: UInt64 = 0
     /// The number of messages kept.
     public private(set) var count = 0
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public private(set) var byteCount = 0
 
-    /// The most bytes of one message in binary form; fits a snapshot's chunk.
+    /// The maximum encoded size of a message, chosen to fit in a snapshot chunk.
     public static let messageLimit = 64 << 10
     static let blockBytes = 128
 
-    /// Makes an empty history.
     public init() {}
 
-    /// The number of the oldest message; that of the next message if there is none.
+    /// The number of the oldest message, or of the next message if the history is empty.
     public var firstSequence: UInt64 { blocks.first?.firstSequence ?? lastSequence + 1 }
 
     /// True when a message is short enough to be kept.
@@ -94,7 +93,8 @@ public struct History: Equatable, Sendable {
         message.user.utf8.count + message.content.utf8.count + 40
     }
 
-    /// Appends a message that `fits`, under the next number. Returns this, and true if old messages were dropped.
+    /// Appends a message, which must satisfy `fits`. Returns its sequence number and whether old
+    /// messages were dropped.
     mutating func append(
         _ message: ChatMessage, stamp: ClusterTime, limits: StateLimits
     ) -> (sequence: UInt64, isTrimmed: Bool) {
@@ -113,7 +113,7 @@ public struct History: Equatable, Sendable {
         let start = blocks[open].bytes.count
         blocks[open].offsets.append(UInt32(start))
         blocks[open].lastStamp = stamp
-        // The writer borrows the block's bytes, which are not copied so.
+        // Lend the block's bytes to the writer to avoid a copy.
         var writer = ByteWriter(capacity: 0)
         swap(&writer.bytes, &blocks[open].bytes)
         writer.write(fields: message.id, message.at, message.user, message.content)
@@ -164,7 +164,7 @@ public struct History: Equatable, Sendable {
         return gone > 0
     }
 
-    /// The messages from a number on, at most `limit`, oldest first.
+    /// Up to `limit` messages starting at `sequence`, oldest first.
     public func messages(from sequence: UInt64, limit: Int) -> [ChatMessage] {
         let start = max(sequence, firstSequence)
         guard limit > 0, start <= lastSequence else { return [] }
@@ -184,7 +184,7 @@ public struct History: Equatable, Sendable {
         return messages
     }
 
-    /// The message of a number, if the history has it.
+    /// The message with this sequence number, if it is still kept.
     package subscript(sequence: UInt64) -> ChatMessage? {
         messages(from: sequence, limit: 1).first.flatMap { $0.sequence == sequence ? $0 : nil }
     }
@@ -211,31 +211,32 @@ public struct History: Equatable, Sendable {
         byteCount += block.bytes.count + block.count * 4 + History.blockBytes
     }
 
-    /// Begins, empty, after the message of this number.
+    /// Creates an empty history that continues after `sequence`.
     init(after sequence: UInt64) { lastSequence = sequence }
 
     // MARK: Epochs
 
-    /// Gives all messages higher numbers.
+    /// Adds `step` to every sequence number.
     mutating func raiseNumbers(by step: UInt64) {
         lastSequence += step
         for place in blocks.indices { blocks[place].firstSequence += step }
     }
 
-    /// Stands for the room's present epoch in the `since` of a client that names none.
+    /// A placeholder for the room's current epoch, used when a client's `since` names no epoch.
     public static let presentEpoch: UInt64 = 1 << 24 - 1
 
-    /// The epoch in a message's number. It rises when the cluster is restored from a backup.
+    /// The epoch part of a sequence number. It increases when the cluster is restored from a
+    /// backup.
     public static func epoch(of sequence: UInt64) -> UInt64 { sequence >> 40 }
 
-    /// A message's number without the epoch, which clients show.
+    /// A sequence number without its epoch, as clients display it.
     public static func place(of sequence: UInt64) -> UInt64 { sequence & (1 << 40 - 1) }
 
-    /// The number of the message at a place in an epoch.
+    /// Combines a number within an epoch and the epoch into a sequence number.
     public static func sequence(of place: UInt64, in epoch: UInt64) -> UInt64 {
         epoch << 40 | place
     }
 
-    /// The number before the first one of the same epoch.
+    /// The sequence number just before the first one of the same epoch.
     public static func origin(of sequence: UInt64) -> UInt64 { sequence & ~(1 << 40 - 1) }
 }

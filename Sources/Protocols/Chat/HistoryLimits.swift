@@ -1,11 +1,11 @@
 /// How much history a room keeps.
 ///
-/// The members of a cluster may have different settings. The limits in the log count, and a leader with other
-/// settings changes them.
+/// Members may be configured differently. The limits in the log apply, and a leader whose
+/// configuration differs replaces them.
 public struct HistoryLimits: Equatable, Sendable {
-    /// The most messages a room keeps; at least 1.
+    /// The maximum number of messages; at least 1.
     public var count: Int
-    /// The most bytes of messages a room keeps; at least 1.
+    /// The maximum total size of the messages; at least 1.
     public var bytes: Int
     /// How long, in cluster time, a room keeps a message; zero for no limit.
     public var age: Interval
@@ -24,7 +24,7 @@ extension HistoryLimits: Wire {
         writer.write(signed: age.nanoseconds)
     }
 
-    /// Reads valid limits.
+    /// Throws if a limit is out of range.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let count = try reader.number()
         let bytes = try reader.number()
@@ -38,7 +38,6 @@ extension HistoryLimits: Wire {
 }
 
 extension StateLimits {
-    /// The limits of histories among them.
     public var history: HistoryLimits {
         get { HistoryLimits(count: historyCount, bytes: historyBytes, age: historyAge) }
         set {

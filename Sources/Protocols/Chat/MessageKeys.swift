@@ -1,4 +1,4 @@
-/// A message with a `client_message_id`, which is `name` here.
+/// A message that was sent with a `client_message_id`. That id and the user form its key.
 package struct KeyedMessage: Equatable, Sendable {
     let user: TextKey
     let name: TextKey
@@ -7,20 +7,21 @@ package struct KeyedMessage: Equatable, Sendable {
     let at: WallTime
     /// When it was sent. Its key expires a fixed time later.
     let stamp: ClusterTime
-    /// The fingerprint of user and name.
+    /// The fingerprint of the key.
     let fingerprint: UInt64
 }
 
-/// Remembers the messages of a room that have a `client_message_id`, so that a retry finds them.
+/// Deduplicates retries by remembering a room's messages that have a `client_message_id`.
 ///
 /// ## Overview
-/// Keys expire in the order of their messages, so these are a queue. An index finds them by fingerprint, and
-/// the texts are compared. A client can forge equal fingerprints. So at most `twinLimit` keys share one, and
-/// the oldest of them is forgotten early. A client can do the same to its keys by sending many messages.
+/// Keys expire in message order, so they are kept in a queue. An index finds candidates by
+/// fingerprint, and their strings are then compared. A client can forge colliding fingerprints, so
+/// at most `collisionLimit` keys may share one; beyond that, the oldest is evicted early. A client
+/// could evict its keys just as well by sending many messages.
 package struct MessageKeys: Sendable {
     private var queue = MessageQueue()
     private var index = OrderedMap<IndexKey, Nothing>()
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     private(set) var byteCount = 0
 
     static let keyBytes = 144
@@ -49,19 +50,18 @@ package struct MessageKeys: Sendable {
     /// The time of the oldest key.
     package var oldest: ClusterTime? { queue.first?.stamp }
 
-    /// The result of a search for a key.
+    /// The result of `find`.
     package struct Finding {
-        /// The key's fingerprint.
         let fingerprint: UInt64
         /// The key's message, which may have expired.
         package var message: KeyedMessage?
         /// How many keys have the fingerprint.
         var twins = 0
-        /// The oldest of them.
+        /// The sequence number of the oldest of them.
         var oldestTwin: UInt64 = 0
     }
 
-    /// Looks for a key by its texts.
+    /// Looks up a key.
     package func find(user: TextKey, name: TextKey) -> Finding {
         var finding = Finding(
             fingerprint: MessageKeys.fingerprint(user: user.text, name: name.text))
@@ -78,8 +78,8 @@ package struct MessageKeys: Sendable {
         return finding
     }
 
-    /// Adds the newest message, whose key was searched for and not found. Drops the oldest keys if there are
-    /// too many.
+    /// Adds the newest message, for which `find` returned no match. Evicts the oldest keys if there
+    /// are too many.
     mutating func insert(_ message: KeyedMessage, after finding: Finding, limit: Int) {
         guard limit > 0 else { return }
         while index.count >= limit, let oldest = queue.first { remove(oldest) }
@@ -92,7 +92,7 @@ package struct MessageKeys: Sendable {
         queue.append(message)
     }
 
-    /// Forgets at most `limit` expired keys.
+    /// Removes up to `limit` expired keys.
     package mutating func expire(at stamp: ClusterTime, life: Interval, limit: Int) {
         for _ in 0..<limit {
             guard let oldest = queue.first, stamp - oldest.stamp >= life else { return }
@@ -100,7 +100,6 @@ package struct MessageKeys: Sendable {
         }
     }
 
-    /// Forgets a key.
     mutating func remove(_ message: KeyedMessage) {
         queue.remove(message.sequence)
         index.removeValue(
@@ -108,7 +107,7 @@ package struct MessageKeys: Sendable {
         byteCount -= MessageKeys.bytes(of: message)
     }
 
-    /// Gives all messages higher numbers.
+    /// Adds `step` to every sequence number.
     mutating func raiseNumbers(by step: UInt64) {
         var raised = MessageKeys()
         forEach { message in
@@ -131,16 +130,16 @@ package struct MessageKeys: Sendable {
 }
 
 extension MessageKeys: Equatable {
-    /// True when both remember the same messages; the index follows from them.
+    /// Compares only the messages, because the index is derived from them.
     package static func == (a: MessageKeys, b: MessageKeys) -> Bool { a.queue == b.queue }
 }
 
-/// Messages by ascending sequence number: in at the end, mostly out at the front.
+/// Messages ordered by sequence number, appended at the end and mostly removed from the front.
 ///
 /// Blocks of 64 are shared between copies.
 private struct MessageQueue: Equatable, Sendable {
     private var blocks: [[KeyedMessage]] = []
-    /// Messages of the first block before this one are gone already.
+    /// The number of messages already removed from the front of the first block.
     private var head = 0
 
     private static let blockLimit = 64
@@ -191,7 +190,7 @@ private struct MessageQueue: Equatable, Sendable {
         }
     }
 
-    /// True when both hold the same messages, however they lie in blocks.
+    /// Compares the messages, regardless of how they are divided into blocks.
     static func == (a: MessageQueue, b: MessageQueue) -> Bool {
         a.blocks.lazy.joined().dropFirst(a.head).elementsEqual(
             b.blocks.lazy.joined().dropFirst(b.head))
@@ -199,7 +198,8 @@ private struct MessageQueue: Equatable, Sendable {
 }
 
 extension Range<Int> {
-    /// The first number from which on `isReached` is true, found by halving; the end if there is none.
+    /// Binary search for the first index at which `isReached` is true; `upperBound` if there is
+    /// none.
     @inline(__always)
     func firstReached(_ isReached: (Int) -> Bool) -> Int {
         var (low, high) = (lowerBound, upperBound)

@@ -1,40 +1,40 @@
 /// A room with its members and its history.
 public struct Room: Equatable, Sendable {
-    /// Its id.
     public let id: UniqueID
-    /// Its name, unique in the cluster.
+    /// Unique in the cluster.
     public let name: String
-    /// The user who asked for it.
+    /// The user who requested the room.
     public let creator: String
-    /// The description.
     public let description: String
-    /// The node where the request for it arrived.
+    /// The node that received the request.
     public let admin: NodeID
-    /// When it was asked for, for display.
+    /// When it was requested, for display.
     public let createdAt: WallTime
-    /// The entry that made it. Lists have this order, because wall clocks differ.
+    /// The log entry that created the room. Lists are sorted by it, because wall clocks disagree.
     public let madeAt: LogIndex
     /// The other cluster that hosts it; `nil` for a room of this cluster. A room with a host is a mirror.
     public let host: ClusterName?
-    /// The number of connections through which each user is a member. `Rooms+Mirror` says what it means in a mirror.
+    /// For each member, the number of its connections to the room. For mirrors, see
+    /// Rooms+Mirror.swift.
     public internal(set) var members = OrderedMap<TextKey, Int>()
-    /// The messages.
     public package(set) var history = History()
-    /// In a mirror: the host's newest message, as far as the host said. The mirror may not have it yet.
+    /// In a mirror: the newest sequence number that the host has reported. The mirror may not have
+    /// that message yet.
     package var lastAtHost: UInt64 = 0
-    /// The undecided deletion.
+    /// The deletion in progress, if any.
     public package(set) var deletion: Deletion?
     /// In a mirror: the deletion for which this cluster has voted.
     public internal(set) var prepared: UniqueID?
-    /// The caller that created it, if it had a token. Unlike `creator`, it names the issuer, too.
+    /// The caller that created the room, if it had a token. Unlike `creator`, it includes the
+    /// issuer.
     var owner: String?
     package var keys = MessageKeys()
-    /// When to look for expired message keys.
+    /// When to sweep expired message keys.
     package var sweepAt: ClusterTime?
 
     static let roomBytes = 640
     static let memberBytes = 32
-    /// In a mirror's members: the user left here, and the host has not reported it.
+    /// In a mirror's `members`: the user left locally, and the host has not yet reported it.
     static let leaving = -1
 
     package init(_ creation: RoomCreation, madeAt: LogIndex, host: ClusterName? = nil) {
@@ -48,21 +48,20 @@ public struct Room: Equatable, Sendable {
         createdAt = creation.at
     }
 
-    /// How many users are members.
     public var memberCount: Int { members.count }
 
-    /// An estimate of the room's memory without members, messages and keys.
+    /// Estimated memory use, without members, messages and keys.
     var ownBytes: Int {
         Room.roomBytes + 2 * name.utf8.count + creator.utf8.count + description.utf8.count
             + (owner?.utf8.count ?? 0)
     }
 
-    /// Its place in lists.
+    /// The sort key in room lists.
     package var position: RoomPosition { RoomPosition(madeAt, id) }
 
     static func bytes(ofMember user: TextKey) -> Int { memberBytes + user.text.utf8.count }
 
-    /// Appends a message, or finds it if it was sent before under the same key.
+    /// Appends a message, or returns the original if one was already sent with the same key.
     mutating func send(
         _ submission: MessageSubmission, at stamp: ClusterTime, version: UInt32,
         limits: StateLimits
@@ -96,11 +95,11 @@ public struct Room: Equatable, Sendable {
         return .success(Sent(message: message, isTrimmed: isTrimmed))
     }
 
-    /// The message of a submission, which is in the history now or was before.
+    /// The message that a submission appended, or the original for a retry.
     struct Sent {
         let message: ChatMessage
         var isNew = true
-        /// Old messages were dropped for it.
+        /// Old messages were dropped to make space.
         var isTrimmed = false
     }
 }

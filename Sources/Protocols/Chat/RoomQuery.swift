@@ -10,7 +10,7 @@ public struct RoomQuery: Wire {
     /// The maximum number of rooms, at least 1. A page also ends when it fills a message.
     public var limit: UInt64?
 
-    /// Makes a query; by default for the first page of all rooms.
+    /// The defaults request the first page of all rooms.
     public init(
         isGlobal: Bool = true, name: String? = nil, after: String? = nil, limit: UInt64? = nil
     ) {
@@ -20,12 +20,10 @@ public struct RoomQuery: Wire {
         self.limit = limit
     }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: isGlobal, name, after, limit)
     }
 
-    /// Reads a query.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self = try reader.read(Self.init)
     }
@@ -40,10 +38,10 @@ public struct RoomQuery: Wire {
     }
 }
 
-/// The place of a hosted room in lists: in order of creation.
+/// The sort key of a hosted room in lists, which orders rooms by creation.
 package typealias RoomPosition = Pair<LogIndex, UniqueID>
 
-/// Where a page ended. It is valid at every node, and after its rooms are deleted.
+/// Where a page ended. A cursor is valid on every node, even after its rooms are deleted.
 package struct RoomCursor: CustomStringConvertible {
     /// The last room of this cluster that was listed.
     package var hosted = RoomPosition(.zero, .least)

@@ -1,14 +1,12 @@
 /// A request to delete a room.
 public struct RoomDeletion: Equatable, Sendable {
-    /// The room.
     public var room: UniqueID
-    /// The user who asks. Only the creator may.
+    /// The requesting user, who must be the room's creator.
     public var user: String
-    /// The user's connection.
     public var connection: ConnectionID
-    /// The deletion's own id.
+    /// Identifies this deletion.
     public var transaction: UniqueID
-    /// The other clusters, which vote on it, ascending.
+    /// The other clusters that vote on it, ascending.
     public var participants: [ClusterName]
 
     package init(
@@ -25,28 +23,27 @@ public struct RoomDeletion: Equatable, Sendable {
 
 /// The decision on a deletion.
 public enum DeletionVerdict: Equatable, Sendable {
-    /// The room is deleted. These clusters had not voted in time.
+    /// The room is deleted. `without` lists the clusters that did not vote in time.
     case commit(without: [ClusterName])
     /// The room stays, because this cluster voted against the deletion.
     case abort(by: ClusterName, reason: String)
 }
 
-/// An undecided deletion.
+/// A deletion that is neither committed nor aborted yet.
 public struct Deletion: Equatable, Sendable {
-    /// The deletion's own id.
+    /// Identifies this deletion.
     public let transaction: UniqueID
-    /// The user who asked.
+    /// The requesting user.
     public let user: String
-    /// The user's connection.
     public let asked: MemberConnection
     /// When it began.
     public let since: ClusterTime
-    /// The other clusters, which vote on it, ascending.
+    /// The other clusters that vote on it, ascending.
     public let participants: [ClusterName]
 }
 
-// Two-phase commit (Gray: Notes on Data Base Operating Systems). The decision is an entry of the host's log, so
-// a crash cannot undo it.
+// Two-phase commit (Gray: Notes on Data Base Operating Systems). The decision is an entry in the
+// host's log, so it survives a crash.
 extension Rooms {
     /// The undecided deletions, ascending by room.
     public var deletions: [(room: UniqueID, deletion: Deletion)] {
@@ -55,7 +52,7 @@ extension Rooms {
         }
     }
 
-    /// Begins to delete a room. Without other clusters it is deleted at once.
+    /// Begins to delete a room. Without other participants, the room is deleted immediately.
     mutating func beginDeletion(
         _ request: RoomDeletion, via session: SessionID,
         _ entry: inout Applied
@@ -82,7 +79,7 @@ extension Rooms {
         return .deletionBegun(transaction: request.transaction)
     }
 
-    /// Decides a deletion. Returns it, or `nil` if it was decided before.
+    /// Commits or aborts a deletion and returns it; nil if it was already decided.
     @discardableResult
     mutating func decideDeletion(
         of id: UniqueID, _ transaction: UniqueID, _ verdict: DeletionVerdict,
@@ -109,7 +106,7 @@ extension Rooms {
         return deletion
     }
 
-    /// Removes a room with its members and history, without any news.
+    /// Removes a room with its members and history, without emitting events.
     mutating func remove(_ id: UniqueID) {
         guard let room = table.removeValue(forKey: id) else { return }
         if room.host == nil { names[TextKey(room.name)] = nil }
@@ -127,7 +124,7 @@ extension Rooms {
     }
 }
 
-// MARK: - Binary form
+// MARK: - Encoding
 
 extension Deletion: Wire {
     public func write(to writer: inout ByteWriter) {

@@ -9,7 +9,7 @@ extension Rooms {
         insert(room)
     }
 
-    /// Reads the next seat; its room must be there.
+    /// Reads the users of the next connection in a room. The room must already be restored.
     mutating func readSeat(from reader: inout SnapshotReader) throws(DecodeError) {
         let seat = Seat(try reader.stream.read(), try reader.stream.read())
         if let last = seats.last, !(last.key < seat) { throw .malformed }
@@ -27,7 +27,7 @@ extension Rooms {
 }
 
 extension Chat {
-    /// Gives the messages of all rooms hosted here higher numbers.
+    /// Adds `step` to the sequence numbers of all rooms hosted here.
     package mutating func raiseNumbers(by step: UInt64) {
         for (id, room) in rooms.table where room.host == nil {
             rooms.table.update(id) { room in
@@ -104,7 +104,8 @@ extension Room {
 }
 
 extension Room {
-    /// Writes a mirror's members without a seat here. The others follow from the seats.
+    /// Writes a mirror's members that have no local connection. The others are restored from the
+    /// memberships.
     private func encodeRemoteMembers(into writer: inout ByteWriter) {
         guard host != nil else { return }
         writer.write(lastAtHost)
@@ -154,7 +155,7 @@ extension History {
         self.init(after: next - 1)
         var last = ClusterTime.zero
         for _ in 0..<total {
-            // Each message takes 26 bytes at the least.
+            // Each message takes at least 26 bytes.
             let count = try reader.stream.count(limit: maximumSnapshotChunk / 26)
             let first: ClusterTime = try reader.stream.read()
             let newest: ClusterTime = try reader.stream.read()

@@ -1,21 +1,19 @@
-/// A user is in a room through a connection.
+/// A user's presence in a room through one connection.
 public struct Membership: Equatable, Sendable {
-    /// The connection.
     public let connection: MemberConnection
-    /// The room.
     public let room: UniqueID
-    /// The user's name there.
+    /// The user's name in that room.
     public let user: String
 }
 
 /// All rooms and all memberships.
 ///
-/// Memberships are found by connection and by room. So the end of a connection, a session or a room costs no
-/// more than the memberships that it removes.
+/// Memberships are indexed by connection and by room, so the cost of ending a connection, session
+/// or room is proportional to the memberships removed.
 public struct Rooms: Equatable, Sendable {
     /// The rooms by id.
     public internal(set) var table = OrderedMap<UniqueID, Room>()
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public internal(set) var byteCount = 0
     /// The rooms of this cluster by name.
     package var names = OrderedMap<TextKey, UniqueID>()
@@ -25,15 +23,14 @@ public struct Rooms: Equatable, Sendable {
     package var countByOwner = OwnerTotals()
     /// Rooms with an undecided deletion, ascending.
     package var deleting: [UniqueID] = []
-    /// The users, ascending, for which a connection is in a room.
+    /// The users, ascending, that each connection has in each room.
     private(set) var seats = OrderedMap<Seat, [TextKey]>()
     /// The connections in each room.
     private var connections = OrderedMap<Pair<UniqueID, MemberConnection>, Nothing>()
-    /// How many memberships there are.
     private(set) var membershipCount = 0
-    /// The room at which the next search for old messages begins.
+    /// The room at which the next sweep for old messages begins.
     var historyCursor = UniqueID.least
-    /// Rooms with message keys, by the time to look for expired ones.
+    /// Rooms with message keys, by the time of their next sweep.
     var keyExpiry = TimerHeap<ClusterTime, UniqueID>()
 
     package init() {}
@@ -64,17 +61,16 @@ public struct Rooms: Equatable, Sendable {
 
     static let seatBytes = 112
 
-    // MARK: - Questions
+    // MARK: - Queries
 
-    /// How much is kept for clients and deletions, by name.
+    /// Named counts of the state kept for clients and deletions.
     package var holdings: [(name: StaticString, count: Int)] {
         [("seats", seats.count), ("undecided deletions", deleting.count)]
     }
 
-    /// The room of a name.
     public func room(named name: String) -> UniqueID? { names[TextKey(name)] }
 
-    /// The members of a room, in order of name; empty if there is no such room.
+    /// The members of a room, ordered by name; empty if there is no such room.
     public func members(of room: UniqueID) -> [String] {
         table.read(room) { room in room.members.map(\.key.text) } ?? []
     }
@@ -86,12 +82,12 @@ public struct Rooms: Equatable, Sendable {
         seats.read(Seat(connection, room)) { $0.contains(TextKey(user)) } ?? false
     }
 
-    /// The memberships of one connection, by room and user.
+    /// The memberships of one connection, ordered by room and user.
     public func memberships(of connection: MemberConnection) -> [Membership] {
         collect(from: Seat(connection, .least)) { $0.member == connection }
     }
 
-    /// The memberships of one session, by connection, room and user.
+    /// The memberships of one session, ordered by connection, room and user.
     public func memberships(of session: SessionID) -> [Membership] {
         let least = MemberConnection(
             session: session, connection: ConnectionID(slot: 0, generation: 0))
@@ -115,7 +111,7 @@ public struct Rooms: Equatable, Sendable {
         seats.contains(Seat(connection, room))
     }
 
-    /// The seats in one room, by session and connection.
+    /// The keys of one room, ordered by session and connection.
     func seats(in room: UniqueID) -> [Seat] {
         let least = MemberConnection(
             session: SessionID(0), connection: ConnectionID(slot: 0, generation: 0))
@@ -124,7 +120,7 @@ public struct Rooms: Equatable, Sendable {
 
     // MARK: - Operations
 
-    /// Makes a room. The same creation again succeeds without a change.
+    /// Creates a room. Repeating the same creation succeeds and changes nothing.
     mutating func create(
         _ creation: RoomCreation, at index: LogIndex, owner: String?
     ) throws(Refusal) -> ChatAnswer {
@@ -145,7 +141,7 @@ public struct Rooms: Equatable, Sendable {
         countByOwner.add(1, to: owner)
     }
 
-    /// Makes a user of a connection a member.
+    /// Adds a user to a room through a connection.
     mutating func join(
         _ room: UniqueID, user: String, via connection: MemberConnection, at: WallTime,
         _ entry: inout Applied
@@ -163,7 +159,6 @@ public struct Rooms: Equatable, Sendable {
         return .joined(room: room, lastSequence: lastSequence)
     }
 
-    /// Ends one membership.
     mutating func leave(
         _ room: UniqueID, user: String, via connection: MemberConnection,
         reason: LeaveReason = .requested, at: WallTime, _ entry: inout Applied
@@ -182,11 +177,11 @@ public struct Rooms: Equatable, Sendable {
         return .left(room: room)
     }
 
-    /// Ends all these memberships.
     mutating func end(
         _ memberships: [Membership], reason: LeaveReason, at: WallTime, _ entry: inout Applied
     ) {
-        // In the order of rooms, the news for the same clients follow each other, and a node sends them together.
+        // Sorting by room makes events for the same clients adjacent, so a node can send them
+        // together.
         let memberships =
             entry.version < 7 ? memberships : memberships.sorted { $0.room < $1.room }
         for membership in memberships {
@@ -230,10 +225,10 @@ public struct Rooms: Equatable, Sendable {
         return .sent(room: room, id: message.id, sequence: message.sequence, at: message.at)
     }
 
-    /// Forgets expired message keys, a few of one room at a time.
+    /// Removes a few expired message keys from one room.
     ///
-    /// Expired keys have no effect before that either. An entry adds at most one key and sweeps more, so the
-    /// sweep keeps up.
+    /// Expired keys are ignored even before they are swept. An entry adds at most one key and
+    /// sweeps several, so the sweep keeps up.
     mutating func sweepKeys(at stamp: ClusterTime, limits: StateLimits) {
         guard let (room, _) = keyExpiry.popFirst(through: stamp) else { return }
         let next = change(room) { held -> ClusterTime? in
@@ -244,7 +239,7 @@ public struct Rooms: Equatable, Sendable {
         if let next, let next { keyExpiry.schedule(room, at: next) }
     }
 
-    /// In how many rooms an entry looks for old messages.
+    /// How many rooms each entry sweeps for old messages.
     static let sweptRooms = 4
 
     /// Drops old messages in the next few rooms. Returns true if there were any.
@@ -255,7 +250,7 @@ public struct Rooms: Equatable, Sendable {
             swept.append(room)
             if swept.count > Rooms.sweptRooms { break }
         }
-        // The last room is not searched now: the next search begins there.
+        // The extra room is not swept now; the next sweep begins there.
         historyCursor = swept.count > Rooms.sweptRooms ? swept.removeLast() : .least
         var isAny = false
         for room in swept {
@@ -266,7 +261,7 @@ public struct Rooms: Equatable, Sendable {
         return isAny
     }
 
-    /// Changes the history or the message keys of a room, and counts their bytes.
+    /// Changes the history or message keys of a room, and keeps `byteCount` up to date.
     @discardableResult
     mutating func change<Result>(_ id: UniqueID, _ body: (inout Room) -> Result) -> Result? {
         var change = 0
@@ -323,7 +318,8 @@ public struct Rooms: Equatable, Sendable {
         }
     }
 
-    /// Counts a removed membership in the room, and tells if the user is no longer a member.
+    /// Updates the counts after a membership was removed, and emits an event if it was the user's
+    /// last one in the room.
     private mutating func unseat(
         _ user: TextKey, from room: UniqueID, reason: LeaveReason, at: WallTime,
         _ entry: inout Applied
@@ -348,7 +344,8 @@ public struct Rooms: Equatable, Sendable {
         guard let remaining, let remaining else { return }
         if let host {
             entry.tell(.guestLeft(room: room, host: host, user: user.text, reason: reason))
-            // The host sends no news to a cluster without users in the room.
+            // The host stops sending events to a cluster without users in the room, so the mirror
+            // would go stale.
             if seatedUser(in: room) == nil { remove(room) }
             return
         }
@@ -358,9 +355,9 @@ public struct Rooms: Equatable, Sendable {
         entry.tell(.member(room: room, event))
     }
 
-    // MARK: - For the snapshot
+    // MARK: - Snapshots
 
-    /// Adds a room whose id and name are free.
+    /// Adds a room whose id and name are unused.
     package mutating func insert(_ room: Room) {
         if room.host == nil { names[TextKey(room.name)] = room.id }
         if room.host == nil { positions[room.position] = Nothing() }
@@ -372,7 +369,7 @@ public struct Rooms: Equatable, Sendable {
         table[room.id] = room
     }
 
-    /// Compares the rooms and memberships. The rest follows from them.
+    /// Compares the rooms, memberships and sweep cursor. Everything else is derived from them.
     public static func == (a: Rooms, b: Rooms) -> Bool {
         a.table == b.table && a.seats == b.seats && a.historyCursor == b.historyCursor
     }

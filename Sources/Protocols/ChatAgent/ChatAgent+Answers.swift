@@ -1,6 +1,6 @@
-// From what came of commands to answers, and from news of rooms to their members.
+// Turns command outcomes into replies, and delivers room events to members.
 extension ChatAgent {
-    /// Tells the members of a room what happened there.
+    /// Notifies the room's local members of an event.
     mutating func hear(_ news: ChatNews, _ node: inout NodeCore) {
         switch news {
         case .message(let room, let message):
@@ -32,22 +32,23 @@ extension ChatAgent {
         case .historyJumped(let room):
             node.mark(.mirrorJumped)
             fanOut.fallBehind(in: room)
-            // A client that waits for more than the host has was in the room before the host began anew from a
-            // backup. It learns by joining again where it is now.
+            // A client that waits for a message beyond the host's last one joined before the host
+            // was restored from a backup. Disconnect it, so that it rejoins and learns the new
+            // position.
             let last = node.state.room(room).map { max($0.history.lastSequence, $0.lastAtHost) }
             for place in fanOut.behind(in: room) where place.next > (last ?? 0) + 1 {
                 drop(place.connection, &node)
             }
             node.upkeep.continueAt(node.now)
         case .guestLeft(let room, _, _, _):
-            // With its last user here the mirror went: what is subscribed to a later one must
-            // begin where that begins.
+            // The mirror was removed along with its last local user. Drop its delivery state,
+            // because a later mirror may start at another sequence number.
             if node.state.room(room) == nil { fanOut.remove(room) }
         }
     }
 
-    /// The connections that hear of a user's joining and leaving. In a room of another cluster that leaves out the
-    /// user, who may have joined again before the host's news arrives.
+    /// The connections to notify when a user joins or leaves. In a mirror this excludes the user,
+    /// who may have rejoined before the host's event arrives.
     private func others(
         in room: UniqueID, than user: String, _ node: NodeCore
     ) -> [ConnectionID] {
@@ -72,12 +73,13 @@ extension ChatAgent {
             return onMembershipsEnded(of: connection, reason, at, &node)
         }
         guard let connection = asked.connection else {
-            // The node has taken out a client that did not know of its membership. It may have joined again since.
+            // The node removed a client that did not know about its membership. The client may have
+            // rejoined since.
             if case .leave(let room, _, _, _) = asked.command { dropStrangers(in: [room], &node) }
             return
         }
         guard node.clients.touch(connection, node.now) else {
-            // The client left while its join was under way: only the node can end that membership.
+            // The client disconnected during its join, so the node must end that membership.
             switch result {
             case .success(.joined), .success(.joinPending): endMemberships(of: connection, &node)
             default: break
@@ -101,15 +103,16 @@ extension ChatAgent {
             onJoined(id, asked, connection, &node)
         case (.deleteRoom(let deletion), .success(.deletionBegun)):
             if !asked.isLong { tellBegun(deletion, &node) }
-            // It is decided at once if no other cluster has a vote, and may be if the state has jumped.
+            // The deletion is already decided if no other cluster votes, and may be after a
+            // snapshot was installed.
             tellDecision(on: deletion.room, deletion.transaction, to: connection, &node)
         case (.deleteRoom(let deletion), .failure(.alreadyAcknowledged)):
-            // It was decided, and only the state still knows how.
+            // The deletion was decided, and only the state still shows how.
             tellDecision(on: deletion.room, deletion.transaction, to: connection, &node)
         case (.leave(let id, let user, _, _), .success(.left)),
             (.leave(let id, let user, _, _), .failure(.notMember)),
             (.leave(let id, let user, _, _), .failure(.roomNotFound)):
-            // A client that was not in the room is where it wants to be, too.
+            // Leaving also succeeds if the client was not in the room.
             if let session = node.session,
                 node.state.rooms.memberships(of: .init(session: session, connection: connection))
                     .allSatisfy({ $0.room != id })
@@ -144,25 +147,29 @@ extension ChatAgent {
         guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
             return fail(asked, .roomNotFound, &node)
         }
-        // A mirror may still be getting the newest messages; a client that wants only those waits for them.
+        // A mirror may still be catching up. A client that wants only the newest messages waits for
+        // them.
         let last = max(room.history.lastSequence, room.lastAtHost)
         if asked.since != nil { node.mark(.rejoinSince) }
         var since = asked.since ?? 0
         if History.epoch(of: since) == History.presentEpoch {
             since = History.origin(of: last) + History.place(of: since)
         }
-        // Numbers above the last one are from before a backup was restored: they say nothing.
+        // A number above the last one dates from before a restore from a backup, and is
+        // meaningless.
         let isOfLostFuture = node.state.epoch > 0 && room.host == nil && since > last
         var wanted = (isOfLostFuture ? 0 : min(since, last)) + 1
-        // A number of an earlier epoch is below all that there are: everything follows.
+        // A number from an earlier epoch is below all current ones, so the client gets the entire
+        // history.
         wanted = max(wanted, History.origin(of: last) + 1)
         let firstMissed = wanted
         if let limit = asked.limit, limit < last { wanted = max(wanted, last - limit + 1) }
         let from = max(wanted, room.history.firstSequence)
-        // A client that resumes must learn that its limit has left a gap.
+        // A resuming client must be told if its limit has left a gap.
         let isComplete = from == (asked.since == nil ? wanted : firstMissed)
         let members = node.state.members(of: id)
-        // Thousands may come at once to a room of thousands, and all its members hear of each.
+        // Count the size of the member list: thousands may join a room of thousands at once, and
+        // every member is notified of each join.
         node.answeredBytes += 50 * members.count
         node.reply(
             connection,
@@ -174,8 +181,8 @@ extension ChatAgent {
         sendHistory(&node)
     }
 
-    /// Tells the client of a command that it failed, or that its outcome is unknown; `away` is the cluster
-    /// that could not be asked, if there was one.
+    /// Tells the client that its command failed or has an unknown outcome. `away` is the
+    /// unreachable cluster, if any.
     mutating func fail(
         _ asked: Asked, _ error: RequestError, away: ClusterName? = nil, _ node: inout NodeCore
     ) {
@@ -189,7 +196,7 @@ extension ChatAgent {
             node.reply(connection, .joinFailed(room: room, error, away: away))
         case .leave(let room, _, _, _): node.reply(connection, .leaveFailed(room: room, error))
         case .send(let submission):
-            // The name is that of another message.
+            // The `client_message_id` belongs to a different message.
             let error = error == .nameTaken ? .alreadyAcknowledged : error
             node.reply(
                 connection,
@@ -206,23 +213,25 @@ extension ChatAgent {
 
     // MARK: History
 
-    /// Sends the next batch of history to connections that are behind and take what they get.
+    /// Sends the next batch of history to connections that are behind and ready for more.
     mutating func sendHistory(_ node: inout NodeCore) {
-        // A batch is a small part of what may wait for a client.
+        // Keep each batch to a small fraction of the client's backlog limit.
         let most = max(1, node.configuration.limits.clientBacklog / 32)
         while fanOut.budget > 0, let place = fanOut.nextReader(node.now) {
             fanOut.budget -= 1
-            // A client that has not taken the last batch is woken by the driver's next word on its backlog.
+            // A client that has not read the last batch is woken when the driver next reports its
+            // backlog.
             guard node.clients.isReady(place.connection) else { continue }
             guard let room = node.state.room(place.room) else {
-                // The room is gone, and its members were told so.
+                // The room was deleted, and its members have been notified.
                 fanOut.unsubscribe(place.connection, from: place.room)
                 continue
             }
-            // What a mirror does not have yet is sent when it comes.
+            // Messages that a mirror does not have yet are sent when they arrive.
             guard place.next <= room.history.lastSequence + 1 else { continue }
             if place.next < room.history.firstSequence {
-                // What the connection misses is gone: it must learn so by joining again.
+                // The missed messages were dropped from the history. The client finds out when it
+                // rejoins.
                 node.mark(.fanOutGapClosed)
                 drop(place.connection, &node)
                 continue
@@ -241,22 +250,22 @@ extension ChatAgent {
         if let next = fanOut.nextBatchAt { node.upkeep.continueAt(max(next, node.now)) }
     }
 
-    /// The client has taken all that it was sent.
+    /// Resumes the history of a client that has read everything sent to it.
     public mutating func onTaken(by connection: ConnectionID, _ node: inout NodeCore) {
         fanOut.wake(connection)
         sendHistory(&node)
     }
 
-    /// Goes on with the histories, once a tick.
+    /// Resumes sending histories, once per tick.
     public mutating func goOn(_ node: inout NodeCore) {
         fanOut.budget = FanOut.tickCount
         sendHistory(&node)
     }
 
-    // MARK: Jumps
+    // MARK: Installed snapshots
 
-    /// The state jumped: tells the clients who came and went meanwhile, and has them get what they
-    /// missed from the histories.
+    /// A snapshot has skipped entries. Notifies clients of the joins, leaves and deletions among
+    /// them, and makes clients catch up from the histories.
     public mutating func beforeJump(from old: ReplicatedState, _ node: inout NodeCore) {
         tellMembers(before: old, &node)
         tellDeletions(before: old, &node)
@@ -264,7 +273,8 @@ extension ChatAgent {
         fanOut.fallBehind()
     }
 
-    /// What the state remembers of requests is answered.
+    /// Answers the joins that the snapshot completed, and disconnects clients that are no longer
+    /// members.
     public mutating func afterJump(_ node: inout NodeCore) {
         answerJoinsInState(&node)
         dropStrangers(in: fanOut.subscribedRooms, areIdleMeant: true, &node)
@@ -275,7 +285,8 @@ extension ChatAgent {
             let old = before.room(room)?.members ?? OrderedMap()
             let new = node.state.room(room)?.members ?? OrderedMap()
             for (user, _) in old where !new.contains(user) {
-                // A client that is removed for being idle hears only of that, when it is known here.
+                // A client that is being removed as idle gets a separate notification once the
+                // outcome is known.
                 node.deliver(
                     .memberLeft(
                         room: room, user: user.text, memberCount: new.count,
@@ -295,7 +306,7 @@ extension ChatAgent {
 
     public mutating func forget(_ connection: ConnectionID) { _ = fanOut.close(connection) }
 
-    /// Ends the memberships of a client that is gone, if it may have any.
+    /// Ends the memberships of a disconnected client, if it may have any.
     public mutating func disconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
         if fanOut.close(connection) { endMemberships(of: connection, &node) }
     }
@@ -307,7 +318,7 @@ extension ChatAgent {
         submit(.disconnect(connection: connection, reason: reason, at: node.wallTime), &node)
     }
 
-    /// Ends the connection of a client that must begin anew.
+    /// Closes a connection, so that its client reconnects and rejoins.
     mutating func drop(_ connection: ConnectionID, _ node: inout NodeCore) {
         node.emit(.close(connection, .serviceRestart))
         if node.close(connection) { disconnected(connection, &node) }

@@ -1,9 +1,9 @@
-/// What a client hears of the deletion of a room that it asked for.
+/// The replies to a client that asked to delete a room.
 ///
-/// First that it is in progress, then once how it ended. A deletion may take longer than any other
-/// request, for it waits for votes, and perhaps for a leader.
+/// The client is told that the deletion is in progress, and then, exactly once, how it ended. A
+/// deletion may take longer than any other request, because it waits for votes and possibly for a
+/// leader.
 extension ChatAgent {
-    /// Takes on the deletion of a room.
     mutating func delete(
         _ room: UniqueID, as user: String, for connection: ConnectionID, _ node: inout NodeCore
     ) {
@@ -21,7 +21,7 @@ extension ChatAgent {
             .deletionBegun(room: deletion.room, transaction: deletion.transaction, initiator: nil))
     }
 
-    /// Tells the asker how its deletion ended, if it has not heard that yet.
+    /// Tells the requester how its deletion ended, unless it has already been told.
     mutating func tellEnd(
         of transaction: UniqueID, to connection: ConnectionID, _ end: ChatReply,
         _ node: inout NodeCore
@@ -29,7 +29,7 @@ extension ChatAgent {
         if fanOut.hearsEnd(of: transaction, connection) { node.reply(connection, end) }
     }
 
-    /// A deletion is decided.
+    /// Records the decision on a deletion, and replies if the requester is a local client.
     mutating func onDecided(
         _ room: UniqueID, _ transaction: UniqueID, _ asked: MemberConnection, isCommitted: Bool,
         without: [ClusterName] = [], reason: String? = nil, _ node: inout NodeCore
@@ -54,7 +54,8 @@ extension ChatAgent {
                     room: room, transaction: transaction, .deletionFailed, reason: reason), &node)
     }
 
-    /// Tells the clients which rooms went, and how deletions ended, while the state jumped.
+    /// Notifies clients of the rooms that were deleted and the deletions that ended within an
+    /// installed snapshot.
     mutating func tellDeletions(before: ReplicatedState, _ node: inout NodeCore) {
         for (room, deletion) in before.rooms.deletions
         where deletion.asked.session == node.session {
@@ -62,7 +63,8 @@ extension ChatAgent {
         }
         for room in fanOut.subscribedRooms {
             guard node.state.room(room) == nil, let known = before.room(room) else { continue }
-            // A mirror also goes when its last user leaves, who knows why.
+            // A mirror is also removed when its last user leaves. That user must not be told that
+            // the room was deleted.
             let members = fanOut.receivers(in: room).filter {
                 known.host == nil || !isLeaving(room, $0)
             }
@@ -71,14 +73,15 @@ extension ChatAgent {
         }
     }
 
-    /// True while this client's wish to leave a room waits for its outcome.
+    /// True while this client has a pending request to leave the room.
     private func isLeaving(_ room: UniqueID, _ connection: ConnectionID) -> Bool {
         asked.contains {
             if case .leave(room, _, connection, _) = $0.value.command { true } else { false }
         }
     }
 
-    /// Tells an asker how a deletion ended that is not under way in the state.
+    /// Tells the requester how a deletion ended, unless the state shows that it is still in
+    /// progress.
     mutating func tellDecision(
         on room: UniqueID, _ transaction: UniqueID, to connection: ConnectionID,
         _ node: inout NodeCore

@@ -1,11 +1,11 @@
-// What the node asks and tells the agent of chat, besides what the other files handle.
+// The `ServiceAgent` requirements that the other files do not implement.
 extension ChatAgent: ServiceAgent {
     @inline(__always)
     public func deadline(_ node: NodeCore) -> Instant? { federation.wakeAt }
 
     // MARK: Requests
 
-    /// Calls of other clusters have limits of their own.
+    /// Calls from other clusters have their own limits.
     public mutating func acceptsBeyondLimits(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
@@ -19,7 +19,7 @@ extension ChatAgent: ServiceAgent {
         guard case .chat(let request) = request else { return nil }
         var facts = RequestFacts(fault: request.fault)
         switch request {
-        // A list takes the longer the more rooms there are.
+        // The cost of a list grows with the number of rooms.
         case .listRooms, .discoverRooms, .findRooms:
             let query = request.roomQuery
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
@@ -32,7 +32,7 @@ extension ChatAgent: ServiceAgent {
         return facts
     }
 
-    /// True if the state is nearly full and has the message already: its client is only told again.
+    /// True if the state is nearly full and already has this message, so the retry needs no space.
     private func isSent(_ request: ChatRequest, _ node: NodeCore) -> Bool {
         guard
             node.state.byteCount >= StateLedger.start(limit: node.configuration.limits.stateBytes),
@@ -52,7 +52,8 @@ extension ChatAgent: ServiceAgent {
         return reserveRefusal(ofRoom: name, node)
     }
 
-    /// Lists the rooms that this node knows when no leader can say whether there are more.
+    /// Lists the rooms that this node knows when there is no leader to confirm that the list is
+    /// current.
     public mutating func answersRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore
@@ -74,9 +75,8 @@ extension ChatAgent: ServiceAgent {
 
     public var waitingCount: Int { federation.waitingCount + lists.count }
 
-    // MARK: What happens
+    // MARK: Events
 
-    /// Another cluster has answered a call.
     public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
         if case .called(let id, let result) = event { onCalled(id, result, &node) }
     }

@@ -1,17 +1,18 @@
-/// When a node ends memberships without being asked.
+/// Memberships that a node ends on its own initiative.
 ///
-/// Whether a client is idle is known to the node that holds its connection alone; that its
-/// memberships end is an entry of the log, as every other change of membership. From the decision
-/// to the outcome the client's requests about rooms are refused, so that nothing which it does
-/// meanwhile can be undone by a late copy of the proposal.
+/// Only the node that holds a connection knows whether its client is idle, but the removal goes
+/// through the log like any other membership change. Between the decision and its outcome, the
+/// client's room requests are refused, so that a delayed copy of the proposal cannot undo anything
+/// that the client does meanwhile.
 extension ChatAgent {
-    /// The most connections whose memberships the node begins to end in one period.
+    /// The maximum number of idle connections that the node starts to remove in one period.
     static let idleBatch = 64
 
-    /// Looks for idle members, once each `cleanupInterval`.
+    /// Removes idle members, once per `cleanupInterval`.
     ///
-    /// A client is idle from its last request or the answer to it, whichever is later; one that
-    /// waits for an outcome is not. Pings and what it receives do not count.
+    /// Idle time counts from a client's last request or the answer to it, whichever is later. A
+    /// client that waits for an outcome is not idle. Pings and received messages do not count as
+    /// activity.
     mutating func removeIdleMembers(_ node: inout NodeCore) {
         let limits = node.configuration.limits
         let timeout = limits.inactivityTimeout
@@ -24,7 +25,7 @@ extension ChatAgent {
                 && !hasCommand(of: connection) && !federation.isWaiting(connection)
                 && !node.memberships(of: connection, session).isEmpty
         }
-        // More of them wait for the next period.
+        // After a full batch, check again in the next period.
         if idle.count < ChatAgent.idleBatch { cleanedAt = node.now }
         for connection in idle {
             node.mark(.idleMemberRemoved)
@@ -33,8 +34,8 @@ extension ChatAgent {
         }
     }
 
-    /// The memberships of a connection are over. A client that is still there is told once for each of
-    /// them; the other members hear it by the entry's effects.
+    /// Notifies an idle client that is still connected, once for each membership that ended. The
+    /// other members are notified through the entry's events.
     mutating func onMembershipsEnded(
         of connection: ConnectionID, _ reason: LeaveReason, _ at: WallTime,
         _ node: inout NodeCore
@@ -50,9 +51,10 @@ extension ChatAgent {
         }
     }
 
-    /// Ends the connections that hear these rooms and are no members: a leave that was given up was
-    /// done after all. The client was told that the outcome is unknown; it has to begin anew. Clients that
-    /// the node is removing for being idle hear of that anyway, and stay unless `areIdleMeant`.
+    /// Closes connections that are subscribed to these rooms but are not members. That happens when
+    /// an abandoned leave is applied after all: the client was told that the outcome is unknown,
+    /// and must start over. Clients that are being removed as idle get their own notification, and
+    /// are skipped unless `includingIdle`.
     mutating func dropStrangers(
         in rooms: [UniqueID], areIdleMeant: Bool = false, _ node: inout NodeCore
     ) {
@@ -68,7 +70,8 @@ extension ChatAgent {
         }
     }
 
-    /// A member's session is over: says so if this node is the one that administers its rooms now.
+    /// Logs the takeover if this node now administers the rooms of a member whose session has
+    /// ended.
     public func memberLeft(_ node: inout NodeCore) {
         let state = node.state
         guard node.session != nil, state.standIn == node.configuration.id else { return }

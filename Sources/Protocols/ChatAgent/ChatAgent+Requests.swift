@@ -1,6 +1,6 @@
-// From a client's request to a command or a read.
+// Turns client requests into commands and reads.
 extension ChatAgent {
-    /// Takes on a request that is not refused.
+    /// Handles a request that has passed admission.
     mutating func onRequest(
         _ request: ChatRequest, from connection: ConnectionID, _ node: inout NodeCore
     ) {
@@ -37,10 +37,10 @@ extension ChatAgent {
         }
     }
 
-    /// Why a valid request is refused now.
+    /// Why a valid request must be refused now, if at all.
     ///
-    /// Rooms and members are counted here and not where the log is applied: members of the cluster
-    /// may be told different limits, and must decide alike all the same.
+    /// Room and member limits are checked here rather than when the entry is applied, because nodes
+    /// may be configured with different limits but must apply the log identically.
     func refusal(
         of request: ChatRequest, from connection: ConnectionID, _ node: NodeCore
     ) -> RequestError? {
@@ -53,7 +53,7 @@ extension ChatAgent {
             return .roomLimit
         case .joinRoom(let room, let user, _, _):
             if fanOut.isEnding(connection) { return .unavailable }
-            // Another cluster's room brings its history.
+            // Joining a room of another cluster copies its history into the state.
             let isNew = node.state.room(room) == nil
             if isNew, node.state.byteCount >= limits.stateBytes { return .stateFull }
             return node.isFull(room, for: user) ? .roomFull : nil
@@ -66,7 +66,7 @@ extension ChatAgent {
 }
 
 extension NodeCore {
-    /// True when the room has no place for the user.
+    /// True if the room has reached its member limit and the user is not a member.
     func isFull(_ room: UniqueID, for user: String) -> Bool {
         let limit = configuration.limits.memberLimit
         guard limit > 0, let room = state.room(room) else { return false }
@@ -75,7 +75,7 @@ extension NodeCore {
 }
 
 extension ChatRequest {
-    /// What is wrong with the request whatever the state is.
+    /// The error for a request that is invalid regardless of the state.
     var fault: RequestError? {
         switch self {
         case .listRooms, .discoverRooms, .call: break

@@ -1,6 +1,6 @@
 extension ChatAgent {
-    /// Why a caller of a closed node may not create another room: the last tenth of `ROOM_LIMIT` is reserved for
-    /// callers with few rooms (`Reserve`).
+    /// With `closed` access, refuses a new room if it would use the last tenth of `ROOM_LIMIT`,
+    /// which is reserved for callers with few rooms (see `Reserve`).
     func reserveRefusal(ofRoom name: String, _ node: NodeCore) -> RequestError? {
         let limit = node.configuration.limits.roomLimit
         guard limit > 0, node.configuration.access == .closed, let caller = node.caller,
@@ -15,12 +15,12 @@ extension ChatAgent {
                 || Reserve.admits(1, held: held + pending, used: used + pending, limit: limit)
         }
         guard admits(pending: 0) else { return .roomLimit }
-        // The caller may have as many requests under way at each other member.
+        // Assume that the caller has as many pending requests at every other member.
         let pending = asked.count { _, asked in
             guard case .createRoom = asked.command, let connection = asked.connection else {
                 return false
             }
-            // The caller of a closed connection is not known any more.
+            // The caller of a closed connection is no longer known, so count its request too.
             return (node.clients.access(of: connection)?.callerKey ?? caller) == caller
         }
         return admits(pending: pending * node.members.count) ? nil : .overloaded

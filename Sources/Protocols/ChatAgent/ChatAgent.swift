@@ -1,21 +1,21 @@
-/// What a node does for the clients of chat: makes commands and reads of their requests, answers
-/// them, and tells each what happens in its rooms.
+/// A node's local part of chat: turns client requests into commands and reads, replies to them, and
+/// delivers room events to clients.
 public struct ChatAgent: Equatable, Sendable {
-    /// What a command was for, until its outcome is known.
+    /// A submitted command whose outcome is not yet known.
     struct Asked: Equatable, Sendable {
         /// The client to answer; `nil` for the node's own commands.
         var connection: ConnectionID?
         var command: ChatCommand
-        /// What a join asked for: what came after this number, and of that the newest so many.
+        /// For a join: the client wants the newest `limit` messages after `since`.
         var since: UInt64?
         var limit: UInt64?
-        /// Its time is over, it goes on, and the client was told so.
+        /// The request has timed out but continues, and the client has been told so.
         var isLong = false
-        /// Of a leave: the lists that the client asked for after it.
+        /// For a leave: the lists that the client requested after it.
         var lists: [RoomQuery] = []
     }
 
-    /// What a read is for.
+    /// A read that waits for the leader's confirmation.
     struct AskedRead: Equatable, Sendable {
         var connection: ConnectionID
         var query: RoomQuery
@@ -26,11 +26,11 @@ public struct ChatAgent: Equatable, Sendable {
     var lists = RoomLists()
     private(set) var asked = OrderedMap<UInt64, Asked>()
     private var reads = OrderedMap<UInt64, AskedRead>()
-    /// The rooms of leaves that were given up and may be done later all the same.
+    /// The rooms of abandoned leaves that may still be applied.
     private var lateLeaves = OrderedMap<UInt64, UniqueID>()
-    /// When the node last looked for idle members.
+    /// When the node last checked for idle members.
     var cleanedAt: Instant
-    /// When it last asked for other limits of histories.
+    /// When the node last proposed new history limits.
     private var limitsAskedAt: Instant?
 
     private static let lateLeaveLimit = 1_024
@@ -40,9 +40,9 @@ public struct ChatAgent: Equatable, Sendable {
         cleanedAt = now
     }
 
-    // MARK: What the node asks
+    // MARK: Pending requests
 
-    /// True while anything that this client asked for waits for its answer.
+    /// True while any request of this client is unanswered.
     public func isWaiting(_ connection: ConnectionID) -> Bool {
         hasCommand(of: connection) || federation.isWaiting(connection)
             || lists.isWaiting(connection)
@@ -66,7 +66,7 @@ public struct ChatAgent: Equatable, Sendable {
         submit(command, for: asked, &node)
     }
 
-    /// Puts a command into the log that does what was `asked`, perhaps in another way.
+    /// Submits a command on behalf of `pending`, whose original command may be a different one.
     mutating func submit(_ command: ChatCommand, for asked: Asked, _ node: inout NodeCore) {
         self.asked[node.submit(.chat(command))] = asked
     }
@@ -74,7 +74,8 @@ public struct ChatAgent: Equatable, Sendable {
     mutating func read(
         _ query: RoomQuery, for connection: ConnectionID, _ node: inout NodeCore
     ) {
-        // The guides' client leaves a room, asks for a list at once, and takes the answers in that order.
+        // The legacy client leaves a room, immediately requests a list, and expects the answers in
+        // that order.
         var leave: UInt64?
         for (number, asked) in asked where asked.connection == connection {
             if case .leave = asked.command { leave = number }
@@ -86,7 +87,6 @@ public struct ChatAgent: Equatable, Sendable {
         reads[node.submitRead()] = AskedRead(connection: connection, query: query)
     }
 
-    /// What became of a command.
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
         guard let asked = asked.removeValue(forKey: number) else {
             return federation.onOutcome(outcome, of: number, &node)
@@ -95,7 +95,7 @@ public struct ChatAgent: Equatable, Sendable {
         readLists(after: asked, &node)
     }
 
-    /// The client has the answer to its leave: the lists are next.
+    /// Starts the list reads that were deferred until the leave was answered.
     private mutating func readLists(after asked: Asked, _ node: inout NodeCore) {
         guard let connection = asked.connection, node.clients.isOpen(connection) else { return }
         for query in asked.lists {
@@ -103,19 +103,20 @@ public struct ChatAgent: Equatable, Sendable {
         }
     }
 
-    /// A command was done that had been given up.
+    /// Handles an abandoned command that was applied after all.
     public mutating func onLateOutcome(
         of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore
     ) {
         guard let room = lateLeaves.removeValue(forKey: number), case .answered = outcome else {
             return
         }
-        // Until an idle client is removed, it would hear of a room that it is not in.
+        // Include idle clients: until their removal, they would get events of a room that they have
+        // left.
         dropStrangers(in: [room], areIdleMeant: true, &node)
     }
 
-    /// The time limit of a command has come. True if it goes on: a deletion that was proposed may
-    /// still be done, so it would be wrong to call it failed.
+    /// Returns true to keep waiting for a command that has timed out. A proposed deletion may still
+    /// be applied, so it must not be reported as failed.
     public mutating func goesOn(
         _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
     ) -> Bool {
@@ -128,19 +129,20 @@ public struct ChatAgent: Equatable, Sendable {
         return true
     }
 
-    /// The node does not wait any more for the outcome of a command.
+    /// Fails a command whose outcome the node no longer waits for.
     public mutating func onGivenUp(
         _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
     ) {
         guard let asked = asked.removeValue(forKey: number) else {
             return federation.onGivenUp(number, mayHaveHappened, &node)
         }
-        // Without a session whether a deletion failed is not known; its connection ends unanswered.
+        // Without a session, it is unknown whether a deletion failed. Its connection is closed
+        // without an answer.
         if case .deleteRoom = asked.command, node.session == nil, mayHaveHappened { return }
         fail(asked, mayHaveHappened ? .outcomeUnknown : .unavailable, &node)
         readLists(after: asked, &node)
-        // A membership that no client will use must end, however long that takes: its end is tried
-        // again, under a number that keeps an older join from happening after it.
+        // A membership without a client must end, however long that takes. Retry under a new
+        // command number, which also prevents an older join from being applied afterward.
         switch asked.command {
         case .disconnect(let connection, let reason, _):
             endMemberships(of: connection, because: reason, &node)
@@ -153,7 +155,7 @@ public struct ChatAgent: Equatable, Sendable {
         }
     }
 
-    /// All is applied that was committed when the read came.
+    /// Performs a read, now that everything committed before it has been applied.
     public mutating func mayRead(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
             return federation.mayRead(number, &node)
@@ -178,15 +180,15 @@ public struct ChatAgent: Equatable, Sendable {
         node.emit(.reply(read.connection, .failed(.unavailable)))
     }
 
-    // MARK: Upkeep
+    // MARK: Maintenance
 
-    /// Does what is due; called after every event.
     public mutating func act(_ node: inout NodeCore) {
         federate(&node)
         sendLists(&node)
     }
 
-    /// Does what is due once a period.
+    /// Periodically removes idle members. The leader also proposes its history limits if the log
+    /// has different ones.
     public mutating func tidy(_ node: inout NodeCore) {
         removeIdleMembers(&node)
         guard node.raft.role == .leader, node.session != nil,
@@ -199,14 +201,15 @@ public struct ChatAgent: Equatable, Sendable {
         submit(.setHistoryLimits(told), &node)
     }
 
-    /// The most rooms in one list, and the most bytes that they take. Python's `websockets`, with which the guides'
-    /// client is made, takes 1 MiB a message; the rest is for the names of clusters around the list.
+    /// The maximum number of rooms and bytes in one list. The legacy client uses Python's
+    /// `websockets`, which accepts messages up to 1 MiB; the remainder is for the cluster names
+    /// that accompany the list.
     static let maximumList = 10_000
     static let maximumListBytes = 1_000_000
-    /// The most lists for which one client may wait at the same time.
+    /// The maximum number of list requests that one client may have pending.
     static let openLists = 8
 
-    /// As many rooms as have place in one list.
+    /// The longest prefix of `rooms` that fits in one list.
     static func fitting(
         _ rooms: [RoomSummary], within most: Int = maximumListBytes
     ) -> [RoomSummary] {
@@ -220,12 +223,11 @@ public struct ChatAgent: Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// Answers a client of chat.
     mutating func reply(_ connection: ConnectionID, _ reply: ChatReply) {
         emit(.reply(connection, .chat(reply)))
     }
 
-    /// Tells many clients of chat the same.
+    /// Sends the same reply to several clients.
     mutating func deliver(_ news: ChatReply, to receivers: [ConnectionID]) {
         if !receivers.isEmpty { emit(.deliver(receivers, .chat(news))) }
     }

@@ -1,4 +1,4 @@
-// The end of idle memberships.
+// Expiry of idle memberships.
 extension FanOut {
     /// The connections, ascending and at most `limit`, that may be members and satisfy `isIdle`.
     func idle(limit: Int, where isIdle: (ConnectionID) -> Bool) -> [ConnectionID] {
@@ -11,7 +11,7 @@ extension FanOut {
         return found
     }
 
-    /// The node has asked for the end of all memberships of a connection.
+    /// Records that the node has proposed to end all memberships of a connection.
     mutating func beginEnding(_ memberships: [Membership], of connection: ConnectionID) {
         guard !memberships.isEmpty, !isEnding(connection),
             members.update(connection, { $0.ending = memberships }) != nil
@@ -24,11 +24,11 @@ extension FanOut {
         members.read(connection) { !$0.ending.isEmpty } ?? false
     }
 
-    /// The connections that hear of a user's joining and leaving. A connection that is being removed as this
-    /// user hears of it separately.
+    /// The connections to notify when a user joins or leaves. Excludes connections whose membership
+    /// as this user is expiring; they are notified separately.
     func receivers(in room: UniqueID, besidesEnding user: String) -> [ConnectionID] {
         let all = receivers(in: room)
-        // When thousands leave at once, their news share this array.
+        // Fast path: when thousands leave at once, all their events share this array.
         guard endingCount > 0 else { return all }
         return all.filter { connection in
             members.read(connection) { client in
@@ -37,8 +37,8 @@ extension FanOut {
         }
     }
 
-    /// The memberships have ended, and the connection gets no more news of these rooms. Returns the memberships
-    /// except those in rooms that were deleted meanwhile.
+    /// Unsubscribes the connection from the rooms whose memberships have expired. Returns those
+    /// memberships, except in rooms that were deleted meanwhile.
     mutating func finishEnding(of connection: ConnectionID) -> [Membership] {
         let ended = members.read(connection) { $0.ending } ?? []
         let known = members.read(connection) { $0.rooms } ?? []
@@ -47,7 +47,7 @@ extension FanOut {
         for membership in ended { unsubscribe(connection, from: membership.room) }
         members.update(connection) {
             $0.ending = []
-            // An earlier join cannot happen any more, because a later command was applied.
+            // An earlier join can no longer be applied, because a later command has been.
             $0.mayBeSeated = false
         }
         return ended.filter { known.contains($0.room) }

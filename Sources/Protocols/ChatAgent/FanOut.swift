@@ -1,4 +1,4 @@
-/// Decides which of this node's connections receive the news of a room. All of them are open.
+/// Tracks which of this node's open connections receive the events of each room.
 ///
 /// A connection is *live* in a room when it gets each message as it is applied. It is *behind* while it gets
 /// the history in batches. Connections are behind after a join, and after the node has installed a snapshot,
@@ -7,7 +7,7 @@ struct FanOut: Equatable, Sendable {
     struct Room: Equatable, Sendable {
         /// The live connections, ascending.
         var live: [ConnectionID] = []
-        /// The last message that they got.
+        /// The sequence number of the last message delivered to them.
         var delivered: UInt64 = 0
     }
 
@@ -17,19 +17,20 @@ struct FanOut: Equatable, Sendable {
         var rooms: [UniqueID] = []
         /// The connection asked to join a room, so the state may hold memberships of it.
         var mayBeSeated = false
-        /// The memberships that the node is ending because the client is idle. The client may not use, add or end any
-        /// meanwhile.
+        /// The memberships that the node is ending because the client is idle. Meanwhile, the
+        /// client may not join, leave or send.
         var ending: [Membership] = []
-        /// The client's deletions whose end it has not heard.
+        /// The client's deletions whose result it has not been told.
         var deletions: [UniqueID] = []
     }
 
-    /// A connection's way through a room's history.
+    /// The position of a connection that is behind in a room's history.
     struct Behind: Equatable, Sendable {
         var connection: ConnectionID
         var room: UniqueID
         var next: UInt64
-        /// When the next batch may follow. By then the driver has reported how much the client has not read.
+        /// The earliest time for the next batch. By then, the driver has reported the client's
+        /// backlog.
         var notBefore = Instant.zero
 
         var id: Pair<UniqueID, ConnectionID> { Pair(room, connection) }
@@ -37,29 +38,30 @@ struct FanOut: Equatable, Sendable {
 
     private(set) var rooms: OrderedMap<UniqueID, Room> = OrderedMap()
     var members: OrderedMap<ConnectionID, Member> = OrderedMap()
-    /// How many of them have `ending` memberships.
+    /// How many of `members` have `expiring` memberships.
     var endingCount = 0
     /// By room and connection.
     private(set) var behind = OrderedMap<Pair<UniqueID, ConnectionID>, Behind>()
-    /// Those that may get a batch, by `notBefore`, which makes them take turns.
+    /// The cursors that may get a batch, ordered by `notBefore` so that they are served
+    /// round-robin.
     private var due = TimerHeap<Instant, Pair<UniqueID, ConnectionID>>()
-    /// How many more messages of histories may be sent before the next tick.
+    /// How many more history messages may be sent before the next tick.
     var budget = FanOut.tickCount
 
-    /// The most messages in one batch of history.
+    /// The maximum number of messages in one batch of history.
     static let batchCount = 128
-    /// About how many messages of histories are sent in one tick, so that many joins at once do not keep the
-    /// node from the other members.
+    /// The approximate number of history messages sent per tick. The limit keeps a burst of joins
+    /// from starving traffic to the other nodes.
     static let tickCount = 2_000
     /// The time between two batches.
     static let batchPause = Interval.milliseconds(1)
 
-    /// Notes that a connection asks to join.
+    /// Records that a connection has asked to join a room.
     mutating func expectMembership(of connection: ConnectionID) {
         members.update(connection, default: Member()) { $0.mayBeSeated = true }
     }
 
-    /// Forgets a connection; true when the state may hold memberships of it.
+    /// Removes a connection. Returns true if the state may hold memberships for it.
     mutating func close(_ connection: ConnectionID) -> Bool {
         guard let member = members[connection] else { return false }
         for room in member.rooms { unsubscribe(connection, from: room) }
@@ -68,12 +70,12 @@ struct FanOut: Equatable, Sendable {
         return member.mayBeSeated
     }
 
-    /// Notes that a client waits for the end of its deletion.
+    /// Records that a client waits for the result of its deletion.
     mutating func awaitEnd(of deletion: UniqueID, for connection: ConnectionID) {
         members.update(connection, default: Member()) { $0.deletions.append(deletion) }
     }
 
-    /// True if the client waits for the end of this deletion. It no longer does then.
+    /// Stops waiting for the result of this deletion. Returns true if the client was waiting.
     mutating func hearsEnd(of deletion: UniqueID, _ connection: ConnectionID) -> Bool {
         members.update(connection) { client in
             guard let place = client.deletions.firstIndex(of: deletion) else { return false }
@@ -82,7 +84,8 @@ struct FanOut: Equatable, Sendable {
         } ?? false
     }
 
-    /// A connection joined: it gets the history from `next` on, then the news.
+    /// Subscribes a connection that has joined. It gets the history from `next` on, and then live
+    /// messages.
     mutating func subscribe(
         _ connection: ConnectionID, to room: UniqueID, from next: UInt64, _ now: Instant
     ) {
@@ -107,7 +110,7 @@ struct FanOut: Equatable, Sendable {
         if isEmpty == true { rooms[room] = nil }
     }
 
-    /// The connections that get a message applied just now.
+    /// Records the delivery of a newly applied message, and returns the live connections.
     mutating func receivers(of sequence: UInt64, in room: UniqueID) -> [ConnectionID] {
         rooms.update(room) { local in
             local.delivered = sequence
@@ -115,7 +118,8 @@ struct FanOut: Equatable, Sendable {
         } ?? []
     }
 
-    /// Makes the connections live that have waited for this message of a mirror. The mirror may drop it at once.
+    /// Makes the connections live that were waiting for this message. They cannot rely on the
+    /// history, because a mirror may drop the message immediately.
     mutating func begin(with sequence: UInt64, in room: UniqueID, _ now: Instant) {
         for place in behind(in: room) where place.next == sequence {
             advance(place, to: sequence, last: sequence - 1, now)
@@ -129,7 +133,8 @@ struct FanOut: Equatable, Sendable {
         return behind.elements(from: least).prefix { $0.key.first == room }.map(\.value)
     }
 
-    /// The connections that get news without a number.
+    /// All subscribed connections, live or behind. They get the events that have no sequence
+    /// number.
     func receivers(in room: UniqueID) -> [ConnectionID] {
         let live = rooms[room]?.live ?? []
         let waiting = behind(in: room)
@@ -145,14 +150,14 @@ struct FanOut: Equatable, Sendable {
         return all
     }
 
-    /// Puts every live connection behind, because the state has jumped.
+    /// Marks every live connection as behind, because a snapshot was installed.
     mutating func fallBehind() {
         for room in subscribedRooms { fallBehind(in: room) }
     }
 
-    /// Puts the live connections of a room behind, because its history has jumped.
+    /// Marks the live connections of a room as behind, because its history has skipped messages.
     mutating func fallBehind(in room: UniqueID) {
-        // Messages that others have waited for may be there now.
+        // Messages that other connections were waiting for may be available now.
         for place in behind(in: room) { due.schedule(place.id, at: place.notBefore) }
         guard let local = rooms.removeValue(forKey: room) else { return }
         for connection in local.live {
@@ -168,13 +173,13 @@ struct FanOut: Equatable, Sendable {
     /// When the next batch may be sent.
     var nextBatchAt: Instant? { due.next }
 
-    /// Takes out the connection that has waited longest for a batch. `advance`, `wake` or a jump of the history
-    /// put it back.
+    /// Dequeues the cursor that has waited longest for a batch. `advance`, `wake` and `fallBehind`
+    /// queue it again.
     mutating func nextReader(_ now: Instant) -> Behind? {
         due.popFirst(through: now).flatMap { behind[$0.id] }
     }
 
-    /// The client has read everything, so it may get more.
+    /// Queues the cursors of a client that has read everything sent to it.
     mutating func wake(_ connection: ConnectionID) {
         for room in members.read(connection, { $0.rooms }) ?? [] {
             guard let place = behind[Pair(room, connection)] else { continue }
@@ -182,7 +187,8 @@ struct FanOut: Equatable, Sendable {
         }
     }
 
-    /// The connection got a batch that ends before `next`. It is live if that is the end of the history.
+    /// Moves the cursor to `next` after a batch. The connection becomes live at the end of the
+    /// history.
     mutating func advance(_ place: Behind, to next: UInt64, last: UInt64, _ now: Instant) {
         guard behind.contains(place.id) else { return }
         guard next > last else {

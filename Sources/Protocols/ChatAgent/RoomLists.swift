@@ -1,33 +1,33 @@
 /// The clients that wait for a list of rooms.
 ///
-/// A list can be long, and when a node comes back, all its clients ask for one. So lists are made in rounds:
-/// clients with equal requests share one page, and the pause after a round grows with its cost. A round makes
-/// at most one page for each caller, so that a caller with many requests delays only itself.
+/// A list can be long, and after a node restarts, all its clients request one. Lists are therefore
+/// built in rounds: clients with equal requests share one page, and the pause after a round grows
+/// with its cost. A round builds at most one page per caller, so a caller with many requests delays
+/// only itself.
 struct RoomLists: Equatable, Sendable {
     /// A client's request for rooms.
     struct Request: Equatable, Sendable {
         let connection: ConnectionID
         let query: RoomQuery
-        /// The node has no leader to ask, so its rooms may be outdated.
+        /// The node has no leader to confirm the read, so its rooms may be outdated.
         var isOutdated = false
     }
 
     /// In order of arrival.
     var waiting: [Request] = []
-    /// The rooms of other clusters, as they said last.
+    /// The rooms that other clusters last reported.
     var foreign: [[HostedRoom]] = []
     /// Which other clusters answered.
     var reach = Reach()
     /// When the next round may begin.
     var nextAt = Instant.zero
 
-    /// The pause is a millisecond for each so many rooms examined.
+    /// The pause after a round is one millisecond per this many rooms examined.
     static let roomsPerMillisecond = 50
-    /// A round makes no further page after it has examined so many rooms, or made so many pages.
+    /// A round ends after examining this many rooms or building this many pages.
     static let roomsPerRound = 20_000
     static let pagesPerRound = 256
 
-    /// How many clients wait.
     var count: Int { waiting.count }
 
     func isWaiting(_ connection: ConnectionID) -> Bool {
@@ -36,7 +36,8 @@ struct RoomLists: Equatable, Sendable {
 }
 
 extension ChatAgent {
-    /// Takes a request whose rooms are known now. A lookup by name is cheap, and does not wait for a round.
+    /// Queues a request that is ready to be answered. A lookup by name is cheap and does not wait
+    /// for a round.
     mutating func enqueue(_ request: RoomLists.Request, _ node: inout NodeCore) {
         guard request.query.name != nil, !lists.isWaiting(request.connection) else {
             return lists.waiting.append(request)
@@ -50,7 +51,7 @@ extension ChatAgent {
         forgetForeignRooms()
     }
 
-    /// Lists the rooms that this node knows, because it has no leader to ask.
+    /// Lists the rooms that this node knows, for use when there is no leader.
     mutating func listKnownRooms(
         _ query: RoomQuery, for connection: ConnectionID, _ node: inout NodeCore
     ) {
@@ -72,7 +73,8 @@ extension ChatAgent {
         var pages: [SharedPage] = []
         var cost = 0
         var callers = OrderedMap<TextKey, Nothing>()
-        // A connection gets its answers in order: the index of its last page, or `.max` if it has to wait.
+        // Keeps each connection's answers in order. Holds the index of its last page, or `.max` if
+        // it has to wait.
         var lastPages = OrderedMap<ConnectionID, Int>()
         for request in exchange(&lists.waiting, with: []) {
             let connection = request.connection
@@ -111,7 +113,7 @@ extension ChatAgent {
                 node.deliver(page.reply, to: page.receivers)
             }
         }
-        // Each round goes through the requests that still wait, too.
+        // Each round also iterates over the requests that are still waiting.
         cost += lists.count
         let pause = max(cost / RoomLists.roomsPerMillisecond, lists.count > 0 ? 1 : 0)
         lists.nextAt = node.now + .milliseconds(Int64(pause))
@@ -130,7 +132,7 @@ extension ChatAgent {
         return .globalRoomsList(page.rooms, reach)
     }
 
-    /// The answers of other clusters count only for the clients that waited for them.
+    /// The answers of other clusters are valid only for the clients that waited for them.
     private mutating func forgetForeignRooms() {
         guard lists.waiting.isEmpty else { return }
         lists.foreign = []

@@ -1,10 +1,10 @@
 /// The rooms that a client may see in lists.
 enum RoomFilter: Equatable, Sendable {
     case all
-    /// Those that one of these entries of a token covers.
+    /// The rooms covered by one of these scopes of a token.
     case scopes([Scope])
 
-    /// The filter of a client. Only a closed node hides rooms.
+    /// Rooms are hidden only when access is `closed`.
     init(of connection: ConnectionID, _ node: NodeCore) {
         let access = node.clients.access(of: connection)
         let everyRoom = Need(ChatRequest.scope, nil, isWrite: false)
@@ -22,18 +22,18 @@ enum RoomFilter: Equatable, Sendable {
     }
 }
 
-/// One page of a room list: filtered first, then cut to fit one message.
+/// One page of a room list, filtered and then truncated to fit in one message.
 struct RoomPage {
     /// The rooms of this cluster in order of creation, then those of other clusters.
     private(set) var rooms: [RoomSummary] = []
     /// The cursor of the next page; nil if no rooms follow.
     private(set) var next: String?
-    /// How many rooms of all administrators match the name and the filter, on all pages.
+    /// The number of rooms that match the name and the filter, across all pages and administrators.
     private(set) var total = 0
-    /// How many rooms were examined to make the page.
+    /// How many rooms were examined to build the page.
     private(set) var cost = 0
 
-    /// Makes the page for a query. `foreign` has the rooms of other clusters.
+    /// Builds the page for a query. `foreign` holds the rooms of other clusters.
     init(
         _ query: RoomQuery, _ filter: RoomFilter, foreign: [[HostedRoom]], _ node: NodeCore
     ) {
@@ -47,7 +47,7 @@ struct RoomPage {
             total += 1
             if room.id > cursor.foreign { others.append(room) }
         }
-        // This cluster's rooms may take half of the space if others have any.
+        // If other clusters have rooms to list, local rooms get only half of the space.
         let bytes = others.isEmpty ? ChatAgent.maximumListBytes : ChatAgent.maximumListBytes / 2
         let hasAllHosted = addHosted(query, filter, limit: limit, bytes: bytes, &cursor, node)
         let hasAllForeign = addForeign(others, limit: limit, bytes: bytes, &cursor)
@@ -77,8 +77,8 @@ struct RoomPage {
         return true
     }
 
-    /// The matching rooms of this cluster. They are found by name, so that a caller who may read few rooms
-    /// costs little however many there are.
+    /// The matching rooms of this cluster. They are looked up by name, so a caller with access to
+    /// few rooms is cheap to serve however many rooms exist.
     private mutating func positions(
         named name: String?, _ filter: RoomFilter, _ all: Rooms
     ) -> OrderedMap<RoomPosition, Nothing> {
@@ -106,8 +106,8 @@ struct RoomPage {
 
     /// Adds rooms of other clusters; false if some did not fit.
     ///
-    /// They are chosen by id, the only order that stays the same between two calls, and listed in the order of
-    /// their hosts.
+    /// They are selected by id, the only order that is stable between calls, and listed in the
+    /// order given by their hosts.
     private mutating func addForeign(
         _ others: [HostedRoom], limit: Int, bytes: Int, _ cursor: inout RoomCursor
     ) -> Bool {
@@ -116,7 +116,7 @@ struct RoomPage {
         let fitting = ChatAgent.fitting(candidates, within: bytes)
         rooms += byID.prefix(fitting.count).sorted().map { RoomSummary(others[$0]) }
         guard let last = fitting.last else {
-            // A room that fills a message by itself must not make the list endless.
+            // Skip a room that exceeds a message by itself, or paging would never end.
             guard let oversized = candidates.first else { return others.isEmpty }
             cursor.foreign = oversized.id
             return others.count == 1
@@ -129,7 +129,8 @@ struct RoomPage {
 extension RoomSummary {
     /// An upper bound of the room's size in a list, in bytes of JSON.
     var listedBytes: Int {
-        // JSON writes a control character as \u0001; descriptions of earlier versions may have some.
+        // JSON escapes a control character as \u0001. Descriptions stored by earlier versions may
+        // contain some.
         [name, description, creator, admin.description, address ?? ""].reduce(200) {
             $1.utf8.reduce($0) { bytes, byte in bytes + (byte < 0x20 ? 6 : 2) }
         }

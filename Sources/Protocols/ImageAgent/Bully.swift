@@ -1,30 +1,27 @@
-/// Picks the coordinator of uploads: the node with the highest id among those that hear
-/// each other (Garcia-Molina, "Elections in a distributed computing system", 1982).
+/// Elects the coordinator of uploads: the node with the highest id among those that can reach each
+/// other (Garcia-Molina, "Elections in a distributed computing system", 1982).
 ///
 /// ```
 /// node 1                    node 2                    node 3 is dead
-///   │ hears nothing of 3 any more
+///   │ heartbeats from 3 stop
 ///   │ election ───────────►   │ election ──────────────►
 ///   │ ◄────────────────── ok  │ no answer
 ///   │ ◄───────── coordinator  │ coordinates
 /// ```
 ///
-/// The result is only a proposal, since two nodes may pick themselves during a partition. The valid
-/// coordinator is the one that the log names, and only the side with a majority can write to the log.
+/// The result is only a proposal, because two nodes may elect themselves during a partition. The
+/// actual coordinator is the one appointed in the log, and only the majority side can write to the
+/// log.
 public struct Bully: Machine {
-    /// The input of the machine.
     public enum Event: Equatable, Sendable {
-        /// The deadline has come.
+        /// The deadline has passed.
         case tick
-        /// Another member has sent a message.
         case heard(NodeID, BullyMessage)
     }
 
-    /// The output of the machine.
     public enum Effect: Equatable, Sendable {
-        /// Send a message to another member.
         case send(NodeID, BullyMessage)
-        /// This node now takes that member for the coordinator.
+        /// This node now regards that member as the coordinator.
         case picked(NodeID)
     }
 
@@ -51,7 +48,7 @@ public struct Bully: Machine {
     /// The coordinator, as far as this member knows.
     public private(set) var coordinator: NodeID?
 
-    /// Makes a member that begins with an election.
+    /// The member starts an election on its first tick.
     public init(id: NodeID, members: [NodeID]) {
         self.id = id
         self.members = members
@@ -59,10 +56,8 @@ public struct Bully: Machine {
 
     private var others: [NodeID] { members.filter { $0 != id } }
 
-    /// When the next tick is due.
     public var deadline: Instant? { wakeAt }
 
-    /// Takes one event.
     public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
         switch event {
         case .tick: if wakeAt <= now { wake(now, &out) }
@@ -111,7 +106,7 @@ public struct Bully: Machine {
             if role == .coordinator {
                 out.emit(.send(sender, .coordinator))
             } else if role == .follower, coordinator == nil {
-                // A member that follows a coordinator notices by itself when that one is silent.
+                // A follower that has a coordinator relies on its own timeout instead.
                 campaign(now, &out)
             }
         case .ok:
@@ -121,8 +116,8 @@ public struct Bully: Machine {
             wakeAt = now + Self.patience
         case .coordinator, .heartbeat:
             guard sender > id else {
-                // The sender took over while this member was away, or cannot hear the
-                // coordinator that this one follows.
+                // The sender took over while this member was unreachable, or cannot reach the
+                // coordinator that this member follows.
                 if role == .follower, coordinator == nil { campaign(now, &out) }
                 if role == .coordinator { out.emit(.send(sender, .coordinator)) }
                 return
@@ -135,7 +130,6 @@ public struct Bully: Machine {
         }
     }
 
-    /// Feeds the whole state.
     public func digest(into digest: inout Digest) {
         digest.combine(UInt64(role.rawValue))
         digest.combine(UInt64(coordinator?.rawValue ?? 0))

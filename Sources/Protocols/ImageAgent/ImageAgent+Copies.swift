@@ -1,6 +1,6 @@
-// What this node itself has on disk: pieces as they come, and those that it missed.
+// The local copies of images: storing pieces as they arrive, and fetching those that were missed.
 extension ImageAgent {
-    /// True if everything up to there is on this node's disk.
+    /// True if the local disk has the image up to `end`.
     func has(_ id: String, through end: UInt64, _ node: NodeCore) -> Bool {
         let known = node.state.images[id]?.holders[node.configuration.id] ?? 0
         return copies[TextKey(id)]?.through ?? known >= end
@@ -12,9 +12,9 @@ extension ImageAgent {
         return copies[TextKey(id)] ?? Copy(turn: image?.turn ?? 0, written: known, through: known)
     }
 
-    /// A client's piece has come, here or at another member.
+    /// Stores a piece that a client sent to `writer`, which may be this node.
     mutating func store(_ piece: StoredPiece, for writer: NodeID, _ node: inout NodeCore) {
-        // A late piece of an earlier turn must not undo what is safe.
+        // A delayed piece from an earlier lease must not overwrite safe bytes.
         let known = node.state.images[piece.id]
         let turn = max(copies[TextKey(piece.id)]?.turn ?? 0, known?.turn ?? 0)
         guard piece.turn >= turn, known?.isWhole != true else { return }
@@ -22,7 +22,8 @@ extension ImageAgent {
         var copy = copy(of: piece.id, node)
         copy.turn = piece.turn
         let end = piece.offset + UInt64(piece.bytes.count)
-        // What a slow disk cannot take now is fetched when it is safe.
+        // A piece that cannot be written now (after a gap, or the disk is slow) is fetched once it
+        // is safe.
         guard piece.offset <= copy.written, mayWrite(node) else {
             let isKnown = copy.waitingWriter == writer
             copy.waitingWriter = writer
@@ -40,7 +41,7 @@ extension ImageAgent {
         write(piece.id, piece.turn, piece.offset, piece.bytes, for: writer, &node)
     }
 
-    /// True unless the own disk is so far behind that what waits for it would fill the memory.
+    /// False if the disk is so far behind that further pending writes would use too much memory.
     private func mayWrite(_ node: NodeCore) -> Bool {
         writing < 2 * node.configuration.limits.imageBytes
     }
@@ -49,7 +50,7 @@ extension ImageAgent {
         _ id: String, _ turn: UInt64, _ offset: UInt64, _ bytes: [UInt8], for writer: NodeID?,
         _ node: inout NodeCore
     ) {
-        // A new file would hide that the old one is gone.
+        // List the files first: a new file would hide the loss of the old one.
         listFiles(&node)
         writing += bytes.count
         use(
@@ -71,13 +72,13 @@ extension ImageAgent {
         }
     }
 
-    /// Bytes are on disk, or could not be written.
+    /// Handles the completion or failure of a write.
     mutating func onWritten(
         _ id: String, _ turn: UInt64, _ range: Range<UInt64>, for writer: NodeID?,
         _ result: ImageFileResult, _ node: inout NodeCore
     ) {
         guard var copy = copies[TextKey(id)], copy.turn == turn else { return }
-        // Behind a piece that could not be written all others count for nothing.
+        // Ignore writes that follow a failed one.
         guard range.lowerBound <= copy.through else { return }
         if result == .done {
             copy.through = max(copy.through, range.upperBound)
@@ -96,18 +97,18 @@ extension ImageAgent {
         look(at: TextKey(id), &node)
     }
 
-    // MARK: What is missing
+    // MARK: Missing pieces
 
-    /// The log says something new of an image. What is safe and not here is most often on its way, so
-    /// that nothing is fetched before the next period.
+    /// Handles a change to an image in the log. Safe pieces that are missing locally are usually in
+    /// transit, so fetching is left to the next periodic check.
     mutating func changed(_ key: TextKey, _ node: inout NodeCore) {
         let image = node.state.images[key.text]
         if let image { begin(image.turn, of: key, at: image.offset) }
         if image == nil || has(key.text, through: image?.length ?? 0, node) { look(at: key, &node) }
     }
 
-    /// In a new turn, what was written behind the safe part counts for nothing, nor does what is not finished:
-    /// no client waits for that any more.
+    /// On a new lease, discards writes beyond the safe prefix and writes still in progress: no
+    /// client waits for them any more.
     private mutating func begin(_ turn: UInt64, of key: TextKey, at start: UInt64) {
         guard var copy = copies[key], copy.turn < turn else { return }
         copy.turn = turn
@@ -117,10 +118,11 @@ extension ImageAgent {
         copies[key] = copy
     }
 
-    /// Fetches what is safe and not here; removes what is gone.
+    /// Brings the local copy in line with the log: fetches missing safe pieces, reports what this
+    /// node holds, and deletes the file of a removed image.
     mutating func look(at key: TextKey, _ node: inout NodeCore) {
         guard let image = node.state.images[key.text] else {
-            // This node may not have heard yet that the upload has begun.
+            // This node may not yet have applied the entry that began the upload.
             let applied = node.state.epoch << 40 + node.state.applied.index.rawValue
             guard copies[key]?.turn ?? 0 <= applied else { return }
             if copies.removeValue(forKey: key) != nil || hasListed {
@@ -128,10 +130,11 @@ extension ImageAgent {
             }
             return
         }
-        // Without progress of the log this would be done again and again.
+        // Without this check, the report would be repeated for as long as the log is stalled.
         guard !claimed.contains(key) else { return }
         let own = node.configuration.id
-        // The log may have begun a turn in a snapshot: only what it says of this node is sure then.
+        // The lease may have begun within a snapshot. Then only the bytes that the log records for
+        // this node can be trusted.
         begin(image.turn, of: key, at: image.holders[own] ?? 0)
         let copy = copy(of: key.text, node)
         guard copy.through >= image.offset else { return fill(key.text, &node) }
@@ -142,40 +145,41 @@ extension ImageAgent {
             use(.keep(id: key.text, name: image.name), &node)
         }
         guard image.holders[own] ?? 0 < image.offset else {
-            // The log knows all of it.
+            // The log already records that this node has every safe byte.
             let isAtRest = copy.written == image.offset && copy.waitingWriter == nil
             if isAtRest, copy.misses == 0 { copies[key] = nil }
             return
         }
-        // While a client sends, its writer reports which members have the bytes. Members may have gone since then.
+        // During an upload, the writer reports which members have the bytes. This node reports for
+        // itself when the upload is complete or paused, or when members have left since.
         let mustTell =
             image.isWhole || isPaused(image, node) || !image.isHeld(by: node.members)
             || !image.isHeld(by: node.stayers)
-        // Without a leader these would pile up; the next period comes here again.
+        // Without a leader, reports would pile up. The next periodic check retries.
         if mustTell, node.raft.leader != nil {
             claimed[key] = Nothing()
             _ = submit(.hold(own, through: image.offset), key.text, for: .hold(key.text), &node)
         }
     }
 
-    /// No client has sent anything of it for a while.
+    /// True if the upload has made no progress for `stallTimeout`.
     private func isPaused(_ image: Image, _ node: NodeCore) -> Bool {
         guard let until = image.until else { return false }
         return node.clusterTime(at: node.now) + Images.life - until >= ImageAgent.patience
     }
 
-    /// Looks for the next piece that is safe and not here, one at a time: first in the own file, then at
-    /// the others.
+    /// Obtains the next safe piece that is missing locally, one at a time. Tries the local file
+    /// first, then the other members.
     private mutating func fill(_ id: String, _ node: inout NodeCore) {
         var copy = copy(of: id, node)
         guard copy.written == copy.through,
             copy.fetchedAt.map({ node.now - $0 >= ImageAgent.patience }) ?? true,
             let image = node.state.images[id], let (start, piece) = image.piece(at: copy.through)
         else { return }
-        // A node that was away for long must not ask for more than it can take.
+        // Limit the bytes in flight, because a node that was down for long may lack many images.
         let most = UInt64(node.configuration.limits.imageBytes / 4)
         let fetching = copies.reduce(UInt64(0)) { sum, copy in
-            // What was not answered in time does not come any more.
+            // A fetch that timed out is considered lost.
             let isUnderWay = copy.value.fetchedAt.map { node.now - $0 < ImageAgent.patience }
             return sum + (isUnderWay == true ? copy.value.fetching : 0)
         }
@@ -192,7 +196,7 @@ extension ImageAgent {
         _ id: String, _ offset: UInt64, _ bytes: [UInt8], _ node: inout NodeCore
     ) {
         let end = offset + UInt64(bytes.count)
-        // Clients that read the piece are served from it.
+        // Serve the clients that wait for this piece.
         for reader in readers where reader.id == id && (offset..<end).contains(reader.offset) {
             readers.removeAll { $0 == reader }
             serve(reader, bytes, from: offset, &node)
@@ -207,7 +211,8 @@ extension ImageAgent {
         write(id, copy.turn, offset, bytes, for: nil, &node)
     }
 
-    /// Goes through many images at once as long as some are missing here: a new member should have them soon.
+    /// Scans many images at once while any are missing locally, so that a new member catches up
+    /// quickly.
     private mutating func lookForMissing(_ node: inout NodeCore) {
         let own = node.configuration.id
         guard node.raft.leader != nil else { return }
@@ -225,7 +230,7 @@ extension ImageAgent {
         }
     }
 
-    /// Uploads of which too few members have all safe bytes, for some have gone since they came.
+    /// Scans for uploads whose safe bytes are on too few members, because some holders have left.
     private mutating func lookAtUploads(_ node: inout NodeCore) {
         let stayers = node.stayers
         var uploads = node.state.images.uploads(from: nextUpload)
@@ -239,21 +244,21 @@ extension ImageAgent {
         }
     }
 
-    /// The last piece that was to be checked has not been read yet.
+    /// True while the read of the last scrubbed piece is outstanding.
     private var isChecking: Bool {
         files.contains { if case .check = $0.value { true } else { false } }
     }
 
-    // MARK: Upkeep
+    // MARK: Maintenance
 
-    /// Once after the start, before the first file is written: asks which files there are.
+    /// Lists the files on disk, once after startup and before the first write.
     mutating func listFiles(_ node: inout NodeCore) {
         guard !hasListed else { return }
         hasListed = true
         use(.list, for: .listing, &node)
     }
 
-    /// Once a period: goes on with what stands still, and reads one piece to see that it is sound.
+    /// Periodically retries stalled work, and scrubs one piece by checking it against its hash.
     public mutating func tidy(_ node: inout NodeCore) {
         guard isActive(node), node.session != nil else { return }
         endStalled(&node)
@@ -264,7 +269,7 @@ extension ImageAgent {
         helpReaders(&node)
         listFiles(&node)
         for id in orphanedLists.suffix(16) {
-            // The log knows what this node has not heard yet.
+            // Ask through the log whether the image exists, because the local state may lag.
             orphanedLists.removeLast()
             _ = submit(.hold(node.configuration.id, through: 0), id, for: .stray(id), &node)
         }

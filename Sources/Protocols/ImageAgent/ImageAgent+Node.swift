@@ -1,11 +1,11 @@
-// What the node asks and tells the agent of images, besides what the other files handle.
+// The `ServiceAgent` requirements that the other files do not implement.
 extension ImageAgent: ServiceAgent {
     @inline(__always)
     public func deadline(_ node: NodeCore) -> Instant? { isActive(node) ? bully.deadline : nil }
 
     // MARK: Requests
 
-    /// Pieces come when the node asks for them.
+    /// Pieces are exempt from the request limits, because the node has asked for them.
     public mutating func acceptsBeyondLimits(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
@@ -28,7 +28,7 @@ extension ImageAgent: ServiceAgent {
         for message in facts.messages {
             guard let new = message.command(to: Images.self)?.newImage else { continue }
             length = (length ?? 0) + new.length
-            // The image would have no owner, so that the caller could not send its bytes.
+            // The image would have no owner, so the caller could not upload its bytes.
             if node.state.spokenVersion < Command.callerSince,
                 node.requiredOwner(of: message.key, for: connection) != nil
             {
@@ -47,7 +47,7 @@ extension ImageAgent: ServiceAgent {
         if case .images(let request) = request { onRequest(request, from: connection, &node) }
     }
 
-    // MARK: What happens
+    // MARK: Events
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
         onEnd(of: number, outcome, &node)
@@ -70,7 +70,7 @@ extension ImageAgent: ServiceAgent {
         for key in keys where key.service == Images.number { changed(key.key, &node) }
     }
 
-    /// The files are compared with the new state.
+    /// Schedules a comparison of the files with the new state.
     public mutating func afterJump(_ node: inout NodeCore) { hasListed = false }
 
     // MARK: Inspection

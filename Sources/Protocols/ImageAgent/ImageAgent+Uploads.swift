@@ -1,6 +1,5 @@
-// From the pieces of a client to the entry that makes them safe.
+// The upload path, from a client's pieces to the log entry that makes them safe.
 extension ImageAgent {
-    /// Takes a request on.
     mutating func onRequest(
         _ request: ImageRequest, from connection: ConnectionID, _ node: inout NodeCore
     ) {
@@ -34,8 +33,9 @@ extension ImageAgent {
         }
     }
 
-    /// True if an image has many more pieces than its bytes need. Each takes room in the state, however small
-    /// it is, so that more of them count as what adds to the state; others can be finished when that is full.
+    /// True if an image has far more pieces than its size requires. Every piece takes space in the
+    /// state, however small it is, so such an upload cannot continue when the state is full. Other
+    /// uploads can.
     private func hasSmallPieces(_ id: String, _ node: NodeCore) -> Bool {
         guard let image = node.state.images[id] else { return false }
         let smallest = max(
@@ -44,7 +44,7 @@ extension ImageAgent {
         return image.pieces.count >= 4 + Int(image.offset) / smallest
     }
 
-    /// The client is gone. What came is made safe all the same: it will ask how far that went.
+    /// Pieces that have arrived are still made safe, so that the client can resume after them.
     public mutating func disconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
         readers.removeAll { $0.connection == connection }
         guard let upload = uploads[connection] else { return }
@@ -56,7 +56,7 @@ extension ImageAgent {
         }
     }
 
-    /// The node may add pieces, or not.
+    /// Handles the answer to the request for an upload lease.
     mutating func onTurn(
         _ answer: ImageAnswer?, for connection: ConnectionID, _ node: inout NodeCore
     ) {
@@ -88,8 +88,8 @@ extension ImageAgent {
         uploads.count { $0.value.caller == caller }
     }
 
-    /// Among how many an upload shares the memory. It is divided among the callers, and each caller's part among
-    /// its uploads.
+    /// The divisor for an upload's share of memory. Memory is split among callers, and each
+    /// caller's share among its uploads.
     private func sharerCount(of connection: ConnectionID) -> Int {
         guard let caller = uploads.read(connection, { $0.caller }) ?? nil else {
             return uploads.count
@@ -99,7 +99,7 @@ extension ImageAgent {
         return callers.count * uploadCount(of: caller)
     }
 
-    /// Lets the client send the next piece. The more of them there are, the less each may send at once.
+    /// Lets the client send its next piece. The more uploads there are, the smaller the pieces.
     private mutating func wantPiece(_ connection: ConnectionID, _ node: inout NodeCore) {
         uploads.update(connection) { $0.isHeldBack = false }
         let sharers = min(max(sharerCount(of: connection), 8), ImageAgent.mostSharers)
@@ -120,11 +120,12 @@ extension ImageAgent {
             return end(connection, .failed(.invalidRequest), &node)
         }
         uploads.update(connection) {
-            // The time that the client took does not count.
+            // Time spent waiting for the client does not count as a stall.
             if $0.heldCount == 0 { $0.movedAt = node.now }
             $0.pieces.append(piece)
         }
-        // A member that is far behind gets what it missed when that is safe; it only says how far it is.
+        // A member that is far behind gets an empty piece, which makes it report its progress. It
+        // fetches the bytes once they are safe.
         let window = UInt64(node.configuration.limits.imageBytes / 8)
         for peer in node.peering.accepted {
             let isNear = offset <= (upload.stored[peer] ?? upload.offset) + window
@@ -146,7 +147,7 @@ extension ImageAgent {
             bytes: bytes)
     }
 
-    /// A member has the image on disk up to there.
+    /// Records that a member has the image on disk up to `through`.
     mutating func onStored(
         _ id: String, _ turn: UInt64, by member: NodeID, _ through: UInt64, _ isBehind: Bool,
         _ node: inout NodeCore
@@ -159,7 +160,8 @@ extension ImageAgent {
                 upload.movedAt = node.now
             }
         }
-        // Without the first piece that it misses the others are of no use to it.
+        // Resend only if the first missing piece is still in memory; later pieces are useless
+        // without it.
         let next = upload.pieces.first { $0.offset == through }
         if isBehind, member != node.configuration.id, next?.bytes.isEmpty == false {
             for piece in upload.pieces where piece.offset >= through {
@@ -169,7 +171,7 @@ extension ImageAgent {
         goOn(connection, &node)
     }
 
-    /// Lets go of what a majority has on disk, and lets a client go on that waits for that.
+    /// Frees the pieces that a majority has on disk, and resumes a throttled client.
     private mutating func makeRoom(_ connection: ConnectionID, _ node: inout NodeCore) {
         uploads.update(connection) { upload in
             let safe = upload.through(node)
@@ -184,7 +186,8 @@ extension ImageAgent {
         }
     }
 
-    /// Has the log say what a majority has on disk, or tells the client that all is safe.
+    /// Submits an entry for the pieces that a majority has on disk, or tells the client that
+    /// everything is safe.
     mutating func goOn(_ connection: ConnectionID, _ node: inout NodeCore) {
         makeRoom(connection, &node)
         guard let upload = uploads[connection], let turn = upload.turn, !upload.isAdding else {
@@ -214,7 +217,7 @@ extension ImageAgent {
             .add(entry), upload.id, for: .add(connection, turn: turn.number, count: count), &node)
     }
 
-    /// The log has taken pieces, or says why not.
+    /// Handles the answer to an `add` command.
     mutating func onAdded(
         _ answer: ImageAnswer?, _ count: Int, for connection: ConnectionID, _ node: inout NodeCore
     ) {
@@ -228,7 +231,7 @@ extension ImageAgent {
             }
             goOn(connection, &node)
         case .otherEpoch(let epoch)?:
-            // Only the entry is made again, and not before there is a coordinator.
+            // Resubmit only the entry, not the bytes, and only once there is a coordinator.
             node.mark(.imageEpochPassed)
             uploads.update(connection) { $0.turn?.epoch = epoch }
             if epoch > 0 { goOn(connection, &node) }
@@ -237,11 +240,12 @@ extension ImageAgent {
         }
     }
 
-    /// Gives up uploads that stand still: too few members have room for them or can be reached.
+    /// Aborts uploads that have stalled because too few members are reachable or have space.
     mutating func endStalled(_ node: inout NodeCore) {
         let epoch = node.state.images.coordinator?.epoch ?? 0
         for (connection, upload) in uploads {
-            // Pieces that are checked at the end may lie on the disks for as long as the client sends.
+            // With a checksum, pieces are not added until the end, so they may sit on disk for as
+            // long as the client keeps sending.
             let waits = upload.heldCount > 0 || upload.isFinished || !upload.isChecked
             if !upload.pieces.isEmpty, waits, node.now - upload.movedAt >= ImageAgent.patience {
                 let isFull = copies[TextKey(upload.id)]?.misses ?? 0 > 0
@@ -257,7 +261,7 @@ extension ImageAgent {
 
     // MARK: Reading
 
-    /// Reads the whole piece, so that it can be compared with its hash.
+    /// Reads the entire piece, so that it can be verified against its hash.
     mutating func read(_ reader: Reader, _ node: inout NodeCore) {
         guard let (start, piece) = node.state.images[reader.id]?.piece(at: reader.offset) else {
             return reply(.absent, to: reader.connection, &node)
@@ -270,8 +274,8 @@ extension ImageAgent {
             for: .client(reader, start: start), &node)
     }
 
-    /// Asks other members for clients that have waited for the own disk for long. The first to have the piece
-    /// serves it.
+    /// Redirects reads that have waited too long for the local disk to other members. Whichever
+    /// source returns the piece first serves the client.
     mutating func helpReaders(_ node: inout NodeCore) {
         for (number, purpose) in files {
             guard case .client(var reader, let start) = purpose,
@@ -292,7 +296,7 @@ extension ImageAgent {
         reply(.bytes(Array(rest)), to: reader.connection, &node)
     }
 
-    /// The piece is not here, or not sound.
+    /// Serves a read from another member, because the local piece is missing or corrupt.
     mutating func askOthers(for reader: Reader, _ node: inout NodeCore) {
         guard let (start, piece) = node.state.images[reader.id]?.piece(at: reader.offset) else {
             return reply(.absent, to: reader.connection, &node)
@@ -301,20 +305,20 @@ extension ImageAgent {
         ask(for: reader.id, start, piece.length, &node)
     }
 
-    /// Asks a member that has the piece.
+    /// Requests the piece from a member that has it.
     mutating func ask(
         for id: String, _ start: UInt64, _ length: UInt64, _ node: inout NodeCore
     ) {
         let holders = node.state.images[id]?.holders(of: start + length) ?? []
         let able = node.peering.accepted.filter(holders.contains)
         guard !able.isEmpty else {
-            // It holds up no other image.
+            // Release the fetch budget, so that this image does not block others.
             copies.update(TextKey(id)) { $0.fetching = 0 }
             return
         }
         var peer = able[node.prng.int(in: 0..<able.count)]
         copies.update(TextKey(id)) { copy in
-            // One that answers is asked again, and one that does not is not.
+            // Stay with a member that answers; otherwise try the next one.
             if let last = copy.asked, let place = able.firstIndex(of: last) {
                 peer = copy.hasAnswered ? last : able[(place + 1) % able.count]
             }

@@ -1,16 +1,16 @@
-/// What a node does for images: takes the pieces that clients send, has them put on the disks of all
-/// members, and serves what is there.
+/// A node's local part of the image service: receives pieces from clients, replicates them to the
+/// disks of all members, and serves reads.
 ///
 /// ```
 /// client ──piece──► node 2 ──store──► its own disk, nodes 1 and 3
 ///                     │ ◄──stored──── a majority
-///                     └─ add: from here to there, on these nodes ──► the log ──► the client may go on
+///                     └─ add: this range is on these nodes ──► the log ──► the client continues
 /// ```
 ///
-/// A member that missed pieces fetches them when the log says that they are safe. Each is checked
-/// against its hash before it is sent, and read again now and then.
+/// A member that missed pieces fetches them once the log records them as safe. Each piece is
+/// verified against its hash before it is sent, and scrubbed occasionally.
 public struct ImageAgent: Equatable, Sendable {
-    /// What a client sends.
+    /// An upload in progress on one connection.
     struct Upload: Equatable, Sendable {
         struct Piece: Equatable, Sendable {
             let offset: UInt64
@@ -22,33 +22,34 @@ public struct ImageAgent: Equatable, Sendable {
         }
 
         let id: String
-        /// The command that asks for its turn. The client may begin another upload over the same
+        /// The command that requests the lease. The client may begin another upload on the same
         /// connection before it is answered.
         let request: UInt64
-        /// Where the client wants to go on.
+        /// The offset at which the client wants to resume.
         let offset: UInt64
-        /// No piece counts before the client has sent all of them and found them right.
+        /// No piece is added until the client has sent all of them and the checksum matches.
         let isChecked: Bool
-        /// The client's caller at a closed node.
+        /// The client's identity, if access is `closed`.
         let caller: TextKey?
-        /// The caller, if it may only send bytes of its own images.
+        /// The caller, if it may upload only to its own images.
         let requiredOwner: TextKey?
         /// Nil until the node may add pieces.
         var turn: ImageTurn?
-        /// Those that the log has not taken, without a gap.
+        /// The consecutive pieces that are not yet in the log.
         var pieces: [Piece] = []
-        /// Up to here each member has it on disk.
+        /// The offset up to which each member has the image on disk.
         var stored = SortedMap<NodeID, UInt64>()
-        /// An entry is under way that makes the first of the pieces safe.
+        /// An `add` entry for the first pieces is in flight.
         var isAdding = false
-        /// The client waits until the next piece can come.
+        /// The client must wait before it sends the next piece.
         var isHeldBack = false
         var isFinished = false
-        /// When something of it was last stored.
+        /// When the upload last made progress.
         var movedAt: Instant
 
-        /// A majority of the members has everything up to here on disk. While some are to leave, a majority of
-        /// the others has it as well, unless one of them is too slow for that.
+        /// The offset up to which a majority has the image on disk. While members are leaving, a
+        /// majority of the remaining members is required as well, unless that stalls the upload for
+        /// `shortTimeout`.
         func through(_ node: NodeCore) -> UInt64 {
             func through(_ members: [NodeID]) -> UInt64 {
                 members.map { stored[$0] ?? 0 }.sorted(by: >)[members.count / 2]
@@ -61,57 +62,60 @@ public struct ImageAgent: Equatable, Sendable {
         var heldCount: Int { pieces.reversed().prefix { !$0.bytes.isEmpty }.count }
     }
 
-    /// What this node has on disk of an image that is being written.
+    /// The local copy of an image that is being written.
     struct Copy: Equatable, Sendable {
         var turn: UInt64 = 0
-        /// Everything up to here is on disk, or on its way there.
+        /// The offset up to which writes have been issued.
         var written: UInt64
-        /// Everything up to here is on disk.
+        /// The offset up to which the bytes are on disk.
         var through: UInt64
-        /// The member that sends pieces which this one could not take; it hears when it can.
+        /// The member whose pieces this node could not store. It is notified when this node has
+        /// caught up.
         var waitingWriter: NodeID?
-        /// When what is missing was last looked for, and how many bytes that are.
+        /// When the current fetch began, and its size in bytes.
         var fetchedAt: Instant?
         var fetching: UInt64 = 0
-        /// The member that was asked last, and whether it has answered.
+        /// The member that was last asked for a piece, and whether it answered.
         var asked: NodeID?
         var hasAnswered = false
-        /// How often writing has failed since it last worked.
+        /// The number of consecutive failed writes.
         var misses = 0
     }
 
-    /// What a step with a file was for.
+    /// Why a file operation was started.
     enum FilePurpose: Equatable, Sendable {
-        /// Bytes were written, in the turn of an upload at `writer`; nil if they were fetched.
+        /// A write of bytes that `writer` received under this lease; `writer` is nil for fetched
+        /// bytes.
         case copy(id: String, turn: UInt64, Range<UInt64>, writer: NodeID?)
         case client(Reader, start: UInt64)
         case member(NodeID, id: String, offset: UInt64)
         case check(id: String, start: UInt64)
-        /// What is missing may be there all the same: the disk could not be read for a while.
+        /// A read of a missing piece, which may be on disk after all if the disk was only
+        /// temporarily unreadable.
         case missing(id: String, start: UInt64, length: UInt64)
         case listing
         case nothing
     }
 
-    /// A client that reads.
+    /// A client's pending read.
     struct Reader: Equatable, Sendable {
         let connection: ConnectionID
         let id: String
         let offset: UInt64
         let count: UInt64
-        /// When the own disk, or then the others, were asked.
+        /// When the read was issued to the local disk or, later, to other members.
         var since: Instant
     }
 
-    /// What a command was for.
+    /// Why a command was submitted.
     enum Wish: Equatable, Sendable {
         case turn(ConnectionID)
         case add(ConnectionID, turn: UInt64, count: Int)
-        /// Whether there is an image of this id.
+        /// Checks whether the image of an unknown file exists.
         case stray(String)
-        /// That this node has nothing of an image.
+        /// Reports that this node has lost an image.
         case loss(String)
-        /// That this node has all of an image.
+        /// Reports that this node has all safe bytes of an image.
         case hold(String)
         case others
     }
@@ -119,43 +123,44 @@ public struct ImageAgent: Equatable, Sendable {
     var bully: Bully
     var uploads = OrderedMap<ConnectionID, Upload>()
     var copies = OrderedMap<TextKey, Copy>()
-    /// Images that this node has, and of which the log does not say so yet.
+    /// Images for which this node has submitted a `hold` that is not yet applied.
     var claimed = OrderedMap<TextKey, Nothing>()
     var files = OrderedMap<UInt64, FilePurpose>()
-    /// How many bytes are on their way to the own disk.
+    /// The number of bytes waiting to be written to the local disk.
     var writing = 0
     private var lastFile: UInt64 = 0
     private(set) var wishes = OrderedMap<UInt64, Wish>()
-    /// Clients that read what only other members have.
+    /// Clients that wait for a piece from another member.
     var readers: [Reader] = []
-    /// The last step for a client that took too long. Until it is done, the own disk counts as hung.
+    /// The last client read that timed out. The local disk is considered hung until it completes.
     var overdue: UInt64?
-    /// An appointment of this node is under way.
+    /// The pending command that appoints this node.
     private var appointing: UInt64?
-    /// The log has named this node since it took itself for the coordinator.
+    /// The log has appointed this node since it won the election.
     private var wasAppointed = false
-    /// The next image whose copy here is looked at, and the next one that is not whole here.
+    /// The next image to scrub, and the next entry of `copies` to reconcile.
     var nextChecked = TextKey("")
     var nextCopy = TextKey("")
-    /// The next image that may be missing here, and the next upload.
+    /// Where the scans for missing images and under-replicated uploads continue.
     var nextMissing = TextKey("")
     var nextUpload = TextKey("")
-    /// The files were compared with what the log says of this node.
+    /// The files have been compared with what the log records for this node.
     var hasListed = false
-    /// Files of which this node knows no image.
+    /// Files that belong to no known image.
     var orphanedLists: [String] = []
-    /// Images that this node is said to have, and of which it has no file.
+    /// Images that the log records for this node, but whose file is missing.
     var lost: [String] = []
 
-    /// The most pieces of one upload that are in memory.
+    /// The maximum number of pieces that one upload keeps in memory.
     static let mostPieces = 4
-    /// Among so many uploads the memory is shared; the pieces do not get smaller when there are more.
+    /// Memory is shared among at most this many uploads; beyond that, pieces get no smaller.
     static let mostSharers = 512
-    /// The most uploads of one caller at a node: with the smallest pieces they take half of the memory.
+    /// The maximum number of uploads per caller and node. With the smallest pieces, they use half
+    /// of the memory.
     static let uploadsPerCaller = mostSharers / 2
-    /// While so many images are written or fetched, no more are looked for.
+    /// Scanning for missing images pauses while this many are being written or fetched.
     static let mostCopies = 512
-    /// How long an upload or a fetch may stand still.
+    /// How long an upload or a fetch may go without progress.
     static let patience = Interval.seconds(5)
 
     public init(_ configuration: NodeConfiguration, _ now: Instant) {
@@ -186,14 +191,14 @@ public struct ImageAgent: Equatable, Sendable {
 
     // MARK: The coordinator
 
-    /// Others are to be heard from now on.
+    /// Restarts the election with the new members.
     public mutating func membersChanged(_ node: NodeCore) {
         let members = node.members
         guard bully.members != members else { return }
         bully = Bully(id: node.configuration.id, members: members)
     }
 
-    /// True for a member that votes, once all members understand what images need.
+    /// True for a voter, once the cluster version supports images.
     @inline(__always)
     func isActive(_ node: NodeCore) -> Bool {
         node.state.spokenVersion >= Images.since && node.raft.isVoter
@@ -211,7 +216,7 @@ public struct ImageAgent: Equatable, Sendable {
         appoint(&node)
     }
 
-    /// Asks the log to name this node as long as it takes itself for the coordinator.
+    /// Proposes this node as the coordinator for as long as it regards itself as elected.
     private mutating func appoint(_ node: inout NodeCore) {
         let own = node.configuration.id
         guard bully.coordinator == own else {
@@ -220,20 +225,19 @@ public struct ImageAgent: Equatable, Sendable {
         }
         let named = node.state.images.coordinator?.node
         guard named != own, appointing == nil, node.session != nil else { return }
-        // A higher one that took over from this node is there; only the link between the two is broken.
+        // A higher node has taken over and is alive; only the link between the two is down.
         if wasAppointed, let named, named > own, node.state.nodeSession(of: named) != nil { return }
         appointing = submit(.appoint(own), "coordinator", &node)
     }
 
     // MARK: Events
 
-    /// Does what is due; called after every event.
+    /// Advances the election when its deadline has passed.
     public mutating func act(_ node: inout NodeCore) {
         guard let due = bully.deadline, due <= node.now, isActive(node) else { return }
         elect(.tick, &node)
     }
 
-    /// Another member's agent says something.
     mutating func hear(_ message: ImageMessage, from peer: NodeID, _ node: inout NodeCore) {
         guard isActive(node) else { return }
         switch message {
@@ -252,7 +256,7 @@ public struct ImageAgent: Equatable, Sendable {
         }
     }
 
-    /// What became of a command; nil if that is unknown.
+    /// Handles the outcome of a command; nil means that it is unknown.
     mutating func onEnd(of number: UInt64, _ outcome: Outcome?, _ node: inout NodeCore) {
         if appointing == number {
             appointing = nil
@@ -280,11 +284,11 @@ public struct ImageAgent: Equatable, Sendable {
         }
     }
 
-    /// A step with a file is done.
     mutating func onFile(_ number: UInt64, _ result: ImageFileResult, _ node: inout NodeCore) {
         if overdue == number {
             overdue = nil
-            // The disk works again: clients that came meanwhile need not wait for other members.
+            // The disk has recovered, so reads that arrived meanwhile need not wait for other
+            // members.
             let waiting = readers
             readers = []
             for var reader in waiting {
@@ -308,14 +312,15 @@ public struct ImageAgent: Equatable, Sendable {
             send(.fetched(id: id, offset: offset, bytes: bytes), to: peer, &node)
         case .check(let id, let start)?:
             let isIntact = !soundBytes(result, of: id, at: start, &node).isEmpty
-            // A crash may have come between the last piece and the readable name.
+            // A crash may have happened after the last piece was written but before the file got
+            // its readable name.
             if isIntact, copies[TextKey(id)] == nil, let name = node.state.images[id]?.name {
                 use(.keep(id: id, name: name), &node)
             }
         case .missing(let id, let start, let length)?:
             guard let (_, piece) = node.state.images[id]?.piece(at: start) else { return }
             if case .bytes(let bytes, piece.hash) = result {
-                // They may never have been synced, so they are written again.
+                // The bytes may never have been synced, so write them again.
                 onFetched(id, start, bytes, &node)
             } else {
                 node.mark(.imagePieceFetched)
@@ -328,7 +333,7 @@ public struct ImageAgent: Equatable, Sendable {
             }
             let found = Set(names)
             lost = node.state.images.held(by: node.configuration.id).filter { !found.contains($0) }
-            // What lies behind a part that is gone may be on its way already: all of it is fetched.
+            // Later pieces of a lost file may already be in transit, so restart the copy from zero.
             for id in lost where copies[TextKey(id)] != nil {
                 copies[TextKey(id)] = Copy(written: 0, through: 0)
             }
@@ -342,7 +347,8 @@ public struct ImageAgent: Equatable, Sendable {
         }
     }
 
-    /// The bytes if they are what was once stored there; else none, and the others are asked for them.
+    /// Returns the bytes if they match the piece's hash. Otherwise returns none, and marks the
+    /// local copy as damaged so that it is fetched again.
     private mutating func soundBytes(
         _ result: ImageFileResult, of id: String, at start: UInt64, _ node: inout NodeCore
     ) -> [UInt8] {
@@ -350,7 +356,8 @@ public struct ImageAgent: Equatable, Sendable {
         if case .bytes(let bytes, let hash) = result, hash == piece.hash { return bytes }
         guard has(id, through: start + piece.length, node) else { return [] }
         node.mark(.imageRotten)
-        // If it cannot be read, all of the file may be gone. What is there is not fetched again.
+        // After a read error, the entire file may be gone. Pieces that turn out to be intact are
+        // not fetched again.
         let sound = result == .failed ? 0 : start
         copies[TextKey(id)] = Copy(written: sound, through: sound)
         _ = submit(.lose(node.configuration.id, from: sound), id, &node)
@@ -359,7 +366,7 @@ public struct ImageAgent: Equatable, Sendable {
 
     // MARK: Clients
 
-    /// The node's session is over, and all clients are gone.
+    /// Drops a client's state when the node's session ends.
     public mutating func forget(_ connection: ConnectionID) {
         uploads.removeValue(forKey: connection)
         readers.removeAll { $0.connection == connection }
@@ -369,7 +376,7 @@ public struct ImageAgent: Equatable, Sendable {
         if node.clients.isOpen(connection) { node.emit(.reply(connection, .images(reply))) }
     }
 
-    /// The client hears how its upload ended.
+    /// Removes the upload and sends the client its final reply.
     mutating func end(
         _ connection: ConnectionID, _ last: ImageReply, _ node: inout NodeCore
     ) {

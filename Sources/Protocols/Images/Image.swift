@@ -1,6 +1,6 @@
-/// What the log knows of an image: a whole one, or an unfinished upload.
+/// The replicated metadata of an image or an unfinished upload.
 public struct Image: EndingValue {
-    /// The length of the whole image in bytes.
+    /// The total length in bytes.
     package let length: UInt64
     package let name: String
     let metadata: String
@@ -9,20 +9,19 @@ public struct Image: EndingValue {
     package var pieces: [ImagePiece] = []
     /// The number of safe bytes: the length of all `pieces`.
     package var offset: UInt64 = 0
-    /// The latest turn: only its node may add pieces.
+    /// The latest upload lease. Only the node that holds it may add pieces.
     package var turn: UInt64 = 0
     /// How many bytes each node has, from the start of the image.
     package var holders = SortedMap<NodeID, UInt64>()
-    /// When an upload without progress is removed; nil if the image is whole.
+    /// When a stalled upload is removed; nil if the image is complete.
     package var until: ClusterTime?
-    /// The caller that began the upload, if it had a token. Snapshots have it in a part of its own.
+    /// The caller that began the upload, if it had a token. Snapshots store it as a separate part.
     var owner: String?
 
     /// All bytes are safe.
     public var isWhole: Bool { offset == length }
-    /// When an upload without progress is removed; nil if the image is whole.
     public var end: ClusterTime? { until }
-    /// An estimate of the memory in use. The content is in files.
+    /// Estimated memory use. The content itself is in files.
     public var weight: Int {
         400 + name.utf8.count + metadata.utf8.count + pieces.count * 80 + holders.count * 16
             + (owner?.utf8.count ?? 0)
@@ -44,7 +43,7 @@ public struct Image: EndingValue {
 
     package func isOwned(by caller: TextKey) -> Bool { owner.map { TextKey($0) } == caller }
 
-    /// The piece with the byte at this offset, and where it starts; nil if that byte is not safe yet.
+    /// The piece that contains this offset, and where it starts; nil if that byte is not safe yet.
     package func piece(at offset: UInt64) -> (start: UInt64, piece: ImagePiece)? {
         var start: UInt64 = 0
         for piece in pieces {
@@ -64,7 +63,7 @@ public struct Image: EndingValue {
         members.count { holders[$0] ?? 0 >= offset } > members.count / 2
     }
 
-    /// Writes all fields but the owner.
+    /// Writes all fields except the owner.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: length, name, metadata, at, pieces, turn, until)
         writer.write(count: holders.count)
@@ -73,7 +72,6 @@ public struct Image: EndingValue {
         }
     }
 
-    /// Reads an image.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         length = try reader.read()
         name = try reader.read()

@@ -2,7 +2,7 @@
 public enum ImageCommand: Wire {
     /// Begins an upload.
     case make(NewImage)
-    /// Gives the node that asks the turn. From now on no other node can add pieces.
+    /// Gives the upload lease to the requesting node. From then on, no other node can add pieces.
     case take
     /// Adds pieces that a majority has on disk.
     case add(AddedPieces)
@@ -14,10 +14,11 @@ public enum ImageCommand: Wire {
     case remove
     /// Makes this node the coordinator.
     case appoint(NodeID)
-    /// Begins an upload, unless all images would exceed the quota, or the caller its share of it (`Reserve`).
+    /// Begins an upload, unless it would exceed the quota or the caller's share of it (see
+    /// `Reserve`).
     case makeWithin(NewImage, quota: UInt64)
 
-    /// The image that the command makes; nil if it makes none.
+    /// The image that the command creates, if any.
     public var newImage: NewImage? {
         switch self {
         case .make(let new), .makeWithin(let new, _): new
@@ -25,7 +26,6 @@ public enum ImageCommand: Wire {
         }
     }
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .make(let new): writer.write(kind: 0, new)
@@ -39,7 +39,6 @@ public enum ImageCommand: Wire {
         }
     }
 
-    /// Reads a command.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .make(try reader.read())
@@ -66,7 +65,6 @@ public struct NewImage: Wire {
     /// When the upload began, for display.
     public var at: WallTime
 
-    /// Makes an image.
     public init(length: UInt64, name: String, metadata: String, at: WallTime) {
         self.length = length
         self.name = name
@@ -74,7 +72,7 @@ public struct NewImage: Wire {
         self.at = at
     }
 
-    /// The values in an `Upload-Metadata` field by their keys (tus 1.0, Creation); nil if it is malformed.
+    /// Parses an `Upload-Metadata` field (tus 1.0, Creation); nil if it is malformed.
     public static func values(inMetadata metadata: String) -> [String: String]? {
         guard !TextRules.hasASCIIControl(metadata) else { return nil }
         var values: [String: String] = [:]
@@ -89,12 +87,10 @@ public struct NewImage: Wire {
         return values
     }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: length, name, metadata, at)
     }
 
-    /// Reads an image.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             length: try reader.read(), name: try reader.read(), metadata: try reader.read(),
@@ -116,10 +112,8 @@ public struct ImagePiece {
 }
 
 extension ImagePiece: Wire {
-    /// Writes length and hash.
     public func write(to writer: inout ByteWriter) { writer.write(fields: length, hash) }
 
-    /// Reads a piece.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(length: try reader.read(), hash: try reader.read())
     }
@@ -129,11 +123,10 @@ extension ImagePiece: Wire {
 public struct AddedPieces {
     /// The offset of the first piece.
     public var start: UInt64
-    /// The pieces, without gaps.
     public var pieces: [ImagePiece]
     /// The nodes that have them.
     public var holders: [NodeID]
-    /// The turn in which the client sent them.
+    /// The upload lease under which the client sent them.
     public var turn: UInt64
     /// The coordinator's epoch as the node knows it.
     public var epoch: UInt64
@@ -150,12 +143,10 @@ public struct AddedPieces {
 }
 
 extension AddedPieces: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: start, pieces, holders, turn, epoch)
     }
 
-    /// Reads pieces.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             start: try reader.read(), pieces: try reader.read(), holders: try reader.read(),
@@ -167,9 +158,9 @@ extension AddedPieces: Wire {
 public enum ImageQuery: UInt8, WireCase {
     /// The progress of one image.
     case state = 0
-    /// All whole images, from this id on.
+    /// Complete images, starting at this id.
     case list = 1
-    /// All unfinished uploads, from this id on.
+    /// Unfinished uploads, starting at this id.
     case uploads = 2
 }
 
@@ -181,16 +172,16 @@ public enum ImageAnswer: Wire {
     case exists
     /// There is no image with this id.
     case absent
-    /// The node has the turn, and may add pieces.
+    /// The node holds the upload lease and may add pieces.
     case taken(ImageTurn)
     /// The pieces were added; this many bytes of the image are safe now.
     case added(UInt64)
-    /// Another node has the turn now.
+    /// Another node holds the upload lease now.
     case superseded
-    /// Nothing was added: another coordinator was appointed, or the members have changed. The node
-    /// must count again which members have the pieces, and repeat the command with this epoch.
+    /// Nothing was added, because another coordinator was appointed or the membership changed. The
+    /// node must recount which members have the pieces, and retry with this epoch.
     case otherEpoch(UInt64)
-    /// The state of the node's copy was noted.
+    /// The state of the node's copy was recorded.
     case noted
     /// The image was removed.
     case removed
@@ -198,14 +189,13 @@ public enum ImageAnswer: Wire {
     case appointed(Coordinator)
     /// The progress of the image.
     case state(ImageView)
-    /// Whole images in order of their ids. `next` is the first that did not fit.
+    /// Complete images, ordered by id. `next` is the first that did not fit.
     case list([NamedImage], next: String?)
-    /// Unfinished uploads in order of their ids. `next` is the first that did not fit.
+    /// Unfinished uploads, ordered by id. `next` is the first that did not fit.
     case uploads([NamedUpload], next: String?)
-    /// The upload has not begun: the quota, or the caller's share of it, has no room for it.
+    /// The upload was rejected because it would exceed the quota or the caller's share of it.
     case overQuota
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .made: writer.write(byte: 0)
@@ -225,7 +215,6 @@ public enum ImageAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .made
@@ -247,25 +236,23 @@ public enum ImageAnswer: Wire {
     }
 }
 
-/// A node's right to add pieces to an image.
+/// A node's exclusive right to add pieces to an image. It lasts until the next lease is granted.
 public struct ImageTurn {
-    /// Identifies the turn. Greater than the numbers of all earlier turns.
+    /// Greater than the number of every earlier lease.
     public var number: UInt64
     /// The offset at which the next piece must begin.
     public var start: UInt64
-    /// The length of the whole image in bytes.
+    /// The total length of the image in bytes.
     public var length: UInt64
     /// The coordinator's epoch.
     public var epoch: UInt64
 }
 
 extension ImageTurn: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: number, start, length, epoch)
     }
 
-    /// Reads a turn.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             number: try reader.read(), start: try reader.read(), length: try reader.read(),
@@ -275,17 +262,14 @@ extension ImageTurn: Wire {
 
 /// The coordinator of uploads.
 public struct Coordinator {
-    /// The node.
     public var node: NodeID
-    /// Identifies the appointment: grows with each log entry that appoints a coordinator.
+    /// Increases with each log entry that appoints a coordinator.
     public var epoch: UInt64
 }
 
 extension Coordinator: Wire {
-    /// Writes both.
     public func write(to writer: inout ByteWriter) { writer.write(fields: node, epoch) }
 
-    /// Reads a coordinator.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(node: try reader.read(), epoch: try reader.read())
     }
@@ -293,7 +277,7 @@ extension Coordinator: Wire {
 
 /// The properties and progress of one image.
 public struct ImageView: Wire {
-    /// The length of the whole image in bytes.
+    /// The total length in bytes.
     public var length: UInt64
     /// The number of safe bytes.
     public var offset: UInt64
@@ -305,7 +289,7 @@ public struct ImageView: Wire {
     public var at: WallTime
     /// A digest of the safe content, for the `ETag`.
     public var tag: UInt64
-    /// The time until an unfinished upload without progress is removed; nil if the image is whole.
+    /// The time until a stalled upload is removed; nil if the image is complete.
     public var left: Interval?
 
     /// True if all bytes are safe.
@@ -321,12 +305,10 @@ public struct ImageView: Wire {
         left = image.until.map { max(.zero, $0 - stamp) }
     }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: length, offset, name, metadata, at, tag, left)
     }
 
-    /// Reads a view.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         length = try reader.read()
         offset = try reader.read()
@@ -340,7 +322,6 @@ public struct ImageView: Wire {
 
 /// An image in a list.
 public struct NamedImage {
-    /// Its id.
     public var id: String
     /// The file name that the client gave.
     public var name: String
@@ -351,10 +332,8 @@ public struct NamedImage {
 }
 
 extension NamedImage: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) { writer.write(fields: id, name, length, at) }
 
-    /// Reads an image.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             id: try reader.read(), name: try reader.read(), length: try reader.read(),
@@ -364,7 +343,6 @@ extension NamedImage: Wire {
 
 /// An unfinished upload in a list.
 public struct NamedUpload {
-    /// Its id.
     public var id: String
     /// Its properties and progress.
     public var view: ImageView
@@ -373,22 +351,19 @@ public struct NamedUpload {
 }
 
 extension NamedUpload: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) { writer.write(fields: id, view, holders) }
 
-    /// Reads an upload.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(id: try reader.read(), view: try reader.read(), holders: try reader.read())
     }
 }
 
 extension ServiceMessage {
-    /// Makes a command to the image with this id.
     public static func image(_ id: String, _ command: ImageCommand) -> ServiceMessage {
         ServiceMessage(Images.self, id, command: command)
     }
 
-    /// Makes a query about the image with this id, or about all from this id on.
+    /// A query about the image with this id, or a list that starts at this id.
     public static func images(_ query: ImageQuery, _ id: String) -> ServiceMessage {
         ServiceMessage(Images.self, id, query: query)
     }

@@ -2,61 +2,54 @@
 ///
 /// ```
 /// ann makes image 3f2a of 5 MB                ──► made
-/// node 2 takes it on for her                  ──► turn 88, from byte 0
+/// node 2 takes the upload lease               ──► lease 88, from byte 0
 /// 1 MB is on the disks of nodes 1 and 2       ──► added: 1 MB are safe
-/// the connection breaks; she is at node 3 now ──► turn 95, from 1 MB; node 2 adds nothing more
+/// the connection breaks; she is at node 3 now ──► lease 95, from 1 MB; node 2 is fenced off
 /// ```
 ///
-/// A piece is safe when a majority has it on disk and an `add` entry in the log says so.
-/// Each such entry names the coordinator's epoch. If another coordinator was appointed
-/// since, the entry is refused, and the node repeats it.
+/// A piece is *safe* when a majority has it on disk and an `add` entry in the log records that.
+/// Each such entry carries the coordinator's epoch. If another coordinator has been appointed
+/// since, the entry is rejected and the node retries.
 public struct Images: Service {
-    /// The images by their ids.
     package private(set) var table = EndingTable<Image>()
-    /// The coordinator that the log has appointed.
+    /// The coordinator appointed by the log.
     public private(set) var coordinator: Coordinator?
-    /// The lengths of all images together.
+    /// The combined length of all images.
     public private(set) var totalLength: UInt64 = 0
-    /// The same for each owner.
+    /// The combined length of each owner's images.
     package private(set) var lengthByOwner = OwnerTotals()
-    /// How many images are whole, and how many of these each node has. Empty images do not
-    /// count, since they have no file.
+    /// How many images are complete, and how many of those each node has. Empty images have no file
+    /// and are not counted.
     private var wholeCount = 0
     private var heldCounts = SortedMap<NodeID, Int>()
     /// The ids of the unfinished uploads.
     private var unfinished = OrderedMap<TextKey, Nothing>()
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 7
-    /// The name in metrics.
     public static let name = "image"
-    /// Images came with cluster version 4.
     public static let since: UInt32 = 4
-    /// The longest image, in bytes: 64 GiB.
+    /// The maximum length of an image: 64 GiB.
     public static let longestImage: UInt64 = 1 << 36
-    /// The most pieces that one entry adds.
     public static let mostPieces = 64
-    /// An upload without progress is removed after this time.
+    /// An upload that makes no progress for this long is removed.
     public static let life = Interval.seconds(24 * 3_600)
     private static let listLimit = 500
 
-    /// Makes a state without images.
     public init() {}
 
     /// How many images there are, including unfinished ones.
     public var count: Int { table.count }
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public var byteCount: Int { table.byteCount }
-    /// The state of an image.
     public subscript(id: String) -> Image? { table[TextKey(id)] }
     /// How many bytes of an image are safe.
     public func offset(of id: String) -> UInt64 { self[id]?.offset ?? 0 }
-    /// All images from an id on.
+    /// The images, starting at an id.
     package func images(from id: TextKey) -> OrderedMap<TextKey, Image>.Iterator {
         table.values.elements(from: id)
     }
 
-    /// True for lengths and names within their bounds.
+    /// Checks the id and the bounds of lengths and names.
     public static func isSound(_ command: ImageCommand, for id: String) -> Bool {
         switch command {
         case .make(let new), .makeWithin(let new, _):
@@ -71,13 +64,14 @@ public struct Images: Service {
         }
     }
 
-    /// Clients begin and remove images, and nodes do the rest. The metadata is sent back as a header field.
+    /// Clients may only create and remove images; the other commands come from nodes. The metadata
+    /// must be well formed, because it is returned in a header.
     public static func isAdmissible(_ command: ImageCommand, for id: String) -> Bool {
         guard let new = command.newImage else { return command == .remove }
         return NewImage.values(inMetadata: new.metadata) != nil
     }
 
-    /// The id is a part of the file's name: it has letters, digits and hyphens.
+    /// The id becomes part of a file name, so it may contain only letters, digits and hyphens.
     private static func isFileName(_ id: String) -> Bool {
         (1...64).contains(id.utf8.count)
             && id.utf8.allSatisfy { byte in
@@ -88,7 +82,6 @@ public struct Images: Service {
             }
     }
 
-    /// True if the command was carried out.
     public static func isDone(_ answer: ImageAnswer) -> Bool {
         switch answer {
         case .made, .taken, .added, .noted, .removed, .appointed: true
@@ -96,7 +89,7 @@ public struct Images: Service {
         }
     }
 
-    /// Finishing and removing an image work even when the state is full.
+    /// Images can be finished and removed even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
         if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
         return CommandTraits(adds: command.newImage != nil)
@@ -138,8 +131,8 @@ public struct Images: Service {
         return .done(answer ?? .absent)
     }
 
-    /// True if the quota has room for more bytes, of which its last tenth is reserved for owners who hold
-    /// little. An upload counts with its announced length, so that it can always be finished.
+    /// True if `length` more bytes fit in the quota, whose last tenth is reserved for owners who
+    /// use little. An upload counts with its declared length, so that it can always be finished.
     package func hasRoom(for length: UInt64, of owner: String?, within quota: UInt64) -> Bool {
         guard totalLength + length <= quota else { return false }
         guard let owner else { return true }
@@ -166,8 +159,8 @@ public struct Images: Service {
             guard let coordinator, new.epoch == coordinator.epoch else {
                 return .otherEpoch(coordinator?.epoch ?? 0)
             }
-            // The members may have changed since the node counted which of them have the
-            // pieces. Then it must count again.
+            // The membership may have changed since the node counted the holders. If they are no
+            // longer a majority, the node must recount.
             let holders = entry.members.count { new.holders.contains($0.id) }
             guard entry.version < 8 || holders > entry.members.count / 2 else {
                 return .otherEpoch(coordinator.epoch)
@@ -208,8 +201,8 @@ public struct Images: Service {
         lengthByOwner.add(-Int(image.length), to: image.owner)
     }
 
-    /// Updates the counts of whole and unfinished images. Called with -1 before and 1 after
-    /// each change of an image.
+    /// Updates the counts of complete and unfinished images. Call with -1 before and 1 after each
+    /// change to an image.
     private mutating func updateCounts(_ key: TextKey, by change: Int) {
         let isWhole = table.values.read(key) { $0.isWhole }
         if change > 0, (isWhole == false) != unfinished.contains(key) {
@@ -226,10 +219,10 @@ public struct Images: Service {
         }
     }
 
-    /// When the next upload without progress is removed.
+    /// When the next stalled upload is removed.
     public var nextExpiry: ClusterTime? { table.nextEnd }
 
-    /// Removes uploads without progress.
+    /// Removes stalled uploads.
     public mutating func expire(_ entry: inout Applied) {
         for (key, image) in table.expire(through: entry.stamp) {
             release(image)
@@ -238,17 +231,18 @@ public struct Images: Service {
         }
     }
 
-    /// The images that the others still have to fetch before this member may leave: it has
-    /// all safe bytes, but no majority of the others has.
+    /// The images that the other members must fetch before `member` may leave: it has all their
+    /// safe bytes, but a majority of the others does not.
     package func needed(from member: NodeID, by others: [NodeID]) -> [String] {
         table.values.filter { _, image in
             image.holders[member] ?? 0 >= image.offset && !image.isHeld(by: others)
         }.map(\.key.text)
     }
 
-    /// True if there are such images.
+    /// True if `needed(from:by:)` would return any image.
     func areNeeded(from member: NodeID, by others: [NodeID]) -> Bool {
-        // Usually the others have all whole images. Then only the unfinished uploads must be searched.
+        // Usually the others have every complete image, so only unfinished uploads need to be
+        // searched.
         let areComplete = others.allSatisfy { missingCount(at: $0) == 0 }
         func isNeeded(_ image: Image) -> Bool {
             image.holders[member] ?? 0 >= image.offset && !image.isHeld(by: others)
@@ -258,29 +252,29 @@ public struct Images: Service {
             : table.values.contains { isNeeded($0.value) }
     }
 
-    /// The others must get the images that only this member has. Counting them takes long, and is left to
-    /// `Node.memberObstacle`.
+    /// A member cannot leave while the others still need its images. Counting those is slow and is
+    /// left to the node.
     public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? {
         areNeeded(from: member, by: others) ? .images(leaver: member, count: 0) : nil
     }
 
-    /// The unfinished uploads, from an id on.
+    /// The unfinished uploads, starting at an id.
     package func uploads(from id: TextKey) -> OrderedMap<TextKey, Nothing>.Iterator {
         unfinished.elements(from: id)
     }
 
-    /// The whole images that a member lacks.
+    /// The complete images that a member lacks.
     public func missing(at member: NodeID) -> [String] {
         table.values.filter { _, image in
             image.isWhole && image.holders[member] ?? 0 < image.length
         }.map(\.key.text)
     }
 
-    /// How many whole images a member lacks. Takes constant time.
+    /// How many complete images a member lacks, in constant time.
     public func missingCount(at member: NodeID) -> Int { wholeCount - (heldCounts[member] ?? 0) }
 
-    /// How many images each of these members has to fetch: whole images, and uploads whose
-    /// safe bytes no majority has.
+    /// How many images each member has to fetch: complete images, and uploads whose safe bytes are
+    /// not on a majority.
     package func missingCounts(among members: [NodeID]) -> [(id: NodeID, count: Int)] {
         let endangered = unfinished.compactMap { self[$0.key.text] }
             .filter { !$0.isHeld(by: members) }
@@ -295,8 +289,8 @@ public struct Images: Service {
         table.values.filter { $0.value.holders[member] ?? 0 > 0 }.map(\.key.text)
     }
 
-    /// For a cluster that starts from a backup: keeps only the images whose files exist,
-    /// and notes that all these nodes have them.
+    /// For a cluster restored from a backup: keeps only the images whose files exist, and records
+    /// that all of `nodes` have them.
     package mutating func keep(_ ids: Set<String>, at nodes: [NodeID]) {
         coordinator = nil
         for (key, image) in table.values {
@@ -311,12 +305,10 @@ public struct Images: Service {
         }
     }
 
-    // MARK: - Questions
+    // MARK: - Queries
 
-    /// True for lists.
     public static func isList(_ query: ImageQuery) -> Bool { query != .state }
 
-    /// Describes one image, or lists whole images or unfinished uploads from an id on.
     public func answer(_ query: ImageQuery, of id: String, at time: ClusterTime) -> ImageAnswer {
         switch query {
         case .state: return self[id].map { .state(ImageView($0, at: time)) } ?? .absent
@@ -367,12 +359,11 @@ public struct Images: Service {
         }
     }
 
-    /// The coordinator and all images.
     public func makeParts() -> Parts {
         Parts(coordinator: coordinator, images: table.values.makeIterator())
     }
 
-    /// Restores the coordinator, appends an image, or gives the last one its owner.
+    /// Restores the coordinator, the next image, or the owner of the previous image.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {

@@ -7,7 +7,6 @@ public enum LockCommand: Wire {
     /// Releases the lock. Without a fence, releases the first grant to an anonymous client.
     case release(fence: UInt64?)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .acquire(let wish): writer.write(kind: 0, wish)
@@ -16,7 +15,6 @@ public enum LockCommand: Wire {
         }
     }
 
-    /// Reads a command.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .acquire(try reader.read())
@@ -27,18 +25,17 @@ public enum LockCommand: Wire {
     }
 }
 
-/// How a client wants to hold a lock.
+/// Options for acquiring a lock.
 public struct LockWish: Wire {
-    /// The name that the client gave itself; empty if it is anonymous.
+    /// The name that the client chose for itself; empty if it is anonymous.
     public var owner: String
-    /// True for a shared lock, which others may hold at the same time if theirs is shared, too.
+    /// A shared lock can have several holders at once, provided that all of them share it.
     public var isShared: Bool
     /// The lock is released after this time, unless it is renewed.
     public var lease: Interval
-    /// How long the client waits if others hold the lock; zero for an answer at once.
+    /// How long to wait if the lock is held; zero to fail immediately.
     public var wait: Interval
 
-    /// Makes a wish.
     public init(owner: String, isShared: Bool, lease: Interval, wait: Interval) {
         self.owner = owner
         self.isShared = isShared
@@ -46,12 +43,10 @@ public struct LockWish: Wire {
         self.wait = wait
     }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: owner, isShared, lease, wait)
     }
 
-    /// Reads a wish.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             owner: try reader.read(), isShared: try reader.read(), lease: try reader.read(),
@@ -71,9 +66,9 @@ public enum LockQuery: UInt8, WireCase {
 public enum LockAnswer: Wire {
     /// The client holds the lock.
     case granted(LockGrant)
-    /// Others hold it: the client did not want to wait, or its wait timed out.
+    /// The lock is held by others, and the client chose not to wait or its wait timed out.
     case held(LockView)
-    /// Waiting would be a deadlock. These owners form the cycle; the client is one of them.
+    /// Waiting would deadlock. These owners, including the client, form the cycle.
     case deadlock([String])
     /// The lease was renewed.
     case renewed(LockGrant)
@@ -81,14 +76,13 @@ public enum LockAnswer: Wire {
     case released(by: String, to: [String])
     /// The lock is not held.
     case free
-    /// No holder has this fence, for example because its lease has ended.
+    /// No holder has this fence, for example because its lease has expired.
     case stale
     /// The holders and waiters of the lock.
     case state(LockView)
     /// Locks in order of their names. `next` is the first that did not fit.
     case list([NamedLock], next: String?)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .granted(let grant): writer.write(kind: 0, grant)
@@ -103,7 +97,6 @@ public enum LockAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .granted(try reader.read())
@@ -126,12 +119,12 @@ public struct LockGrant {
     public var owner: String
     /// True if others may hold the lock at the same time.
     public var isShared: Bool
-    /// Greater than the fence of every earlier grant. Identifies this grant when it is renewed or released.
+    /// The fencing token, greater than that of every earlier grant. Identifies the grant in `renew`
+    /// and `release`.
     public var fence: UInt64
-    /// How long the grant still lasts.
+    /// The remaining time of the lease.
     public var lease: Interval
 
-    /// Makes a grant.
     public init(owner: String, isShared: Bool, fence: UInt64, lease: Interval) {
         self.owner = owner
         self.isShared = isShared
@@ -141,12 +134,10 @@ public struct LockGrant {
 }
 
 extension LockGrant: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: owner, isShared, fence, lease)
     }
 
-    /// Reads a grant.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             owner: try reader.read(), isShared: try reader.read(), fence: try reader.read(),
@@ -154,18 +145,17 @@ extension LockGrant: Wire {
     }
 }
 
-/// The holders and waiters of a lock; long lists are cut.
+/// The holders and waiters of a lock. Long lists are truncated.
 public struct LockView {
     /// The first holders, by fence.
     public var holders: [LockGrant]
-    /// The number of all holders.
+    /// The total, including holders that are not listed.
     public var holderCount: Int
     /// The owners of the first waiters, in order of arrival.
     public var waiters: [String]
-    /// The number of all waiters.
+    /// The total, including waiters that are not listed.
     public var waiterCount: Int
 
-    /// Makes a view.
     public init(
         holders: [LockGrant], holderCount: Int, waiters: [String], waiterCount: Int
     ) {
@@ -177,12 +167,10 @@ public struct LockView {
 }
 
 extension LockView: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: holders, holderCount, waiters, waiterCount)
     }
 
-    /// Reads a view.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             holders: try reader.read(), holderCount: try reader.read(), waiters: try reader.read(),
@@ -192,12 +180,9 @@ extension LockView: Wire {
 
 /// A lock in a list.
 public struct NamedLock {
-    /// Its name.
     public var name: String
-    /// Its holders and waiters.
     public var view: LockView
 
-    /// Makes a lock.
     public init(name: String, view: LockView) {
         self.name = name
         self.view = view
@@ -205,22 +190,20 @@ public struct NamedLock {
 }
 
 extension NamedLock: Wire {
-    /// Writes name and view.
     public func write(to writer: inout ByteWriter) { writer.write(fields: name, view) }
 
-    /// Reads a lock.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(name: try reader.read(), view: try reader.read())
     }
 }
 
 extension ServiceMessage {
-    /// Makes a command to the lock of this name.
+    /// A command to the named lock.
     public static func lock(_ name: String, _ command: LockCommand) -> ServiceMessage {
         ServiceMessage(Locks.self, name, command: command)
     }
 
-    /// Makes a query about the lock of this name, or about all from this name on.
+    /// A query about the named lock, or a list that starts at this name.
     public static func locks(_ query: LockQuery, _ name: String) -> ServiceMessage {
         ServiceMessage(Locks.self, name, query: query)
     }

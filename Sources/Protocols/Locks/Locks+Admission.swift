@@ -1,8 +1,8 @@
 extension Locks {
-    /// The shortest lease that a client may ask for.
+    /// The shortest lease that a client may request.
     public static let shortestLease = Interval.milliseconds(100)
 
-    /// A lease is long enough for its holder to hear of it.
+    /// Rejects leases that could expire before the grant reaches the client.
     public static func isAdmissible(_ command: LockCommand, for name: String) -> Bool {
         switch command {
         case .acquire(let wish): wish.lease >= shortestLease

@@ -7,47 +7,42 @@
 /// alice writes to the archive, fence 17: it has seen 23, and refuses her
 /// ```
 ///
-/// A lease ends on time, even if its holder was paused and still believes that it has the
-/// lock. So each grant has a fence, a number greater than all before it. The resource that
-/// the lock protects remembers the greatest fence it has seen, and refuses lower ones.
+/// A lease expires on time, even if its holder was paused and still believes that it has the lock.
+/// Each grant therefore carries a fence (fencing token), a number greater than all earlier ones.
+/// The protected resource remembers the greatest fence it has seen and rejects lower ones.
 public struct Locks: Service {
     /// The locks that are held.
     private(set) var table = OrderedMap<TextKey, Lock>()
-    /// The places of each named owner, to find deadlocks.
+    /// The claims of each named owner, for deadlock detection.
     private var seats = OrderedMap<Pair<TextKey, LockPlaceID>, Nothing>()
-    /// The places by the command that asked for them.
+    /// The claims by the command that created them.
     private var asked = OrderedMap<Pair<Ticket, LockPlaceID>, Nothing>()
-    /// When leases end and waits time out.
+    /// When leases expire and waits time out.
     private var ends = TimerHeap<ClusterTime, LockPlaceID>()
-    /// The last number given to a place. A holder's number is its fence.
+    /// The last number assigned to a claim. A holder's number is its fence.
     private(set) var lastNumber: UInt64 = 0
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public private(set) var byteCount = 0
 
     /// How many locks are held.
     public var count: Int { table.count }
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 3
-    /// The name in metrics.
     public static let name = "lock"
-    /// Locks came with cluster version 3.
     public static let since: UInt32 = 3
     /// `complete` would answer `stale` for a lock that the same batch has granted and released.
     public static let canUndoInBatch = true
-    /// The longest lease.
     public static let longestLease = Interval.seconds(24 * 3_600)
-    /// The longest that a client may wait for a lock.
     public static let longestWait = Interval.seconds(3_600)
-    /// The most leases and waits that one entry ends. The next entry ends the rest.
+    /// The maximum number of leases and waits that one entry expires. Later entries expire the
+    /// rest.
     private static let endsPerEntry = 1_000
-    /// The most places that one search for a deadlock looks at.
+    /// The maximum number of claims that one deadlock search visits.
     private static let ringReach = 10_000
 
-    /// Makes a state in which no lock is held.
     public init() {}
 
-    /// True for leases and waits within their bounds.
+    /// Checks the owner's name and the bounds of the lease and the wait.
     public static func isSound(_ command: LockCommand, for name: String) -> Bool {
         func isLease(_ lease: Interval) -> Bool { lease > .zero && lease <= longestLease }
         return switch command {
@@ -67,7 +62,8 @@ public struct Locks: Service {
         }
     }
 
-    /// The lock is free, or is held with this fence.
+    /// True if the lock to acquire is free, or the lock to renew or release is held with this
+    /// fence.
     public func isSure(_ command: LockCommand, of name: String, isFirst: Bool) -> Bool {
         switch command {
         case .acquire: isFirst && !table.contains(TextKey(name))
@@ -77,8 +73,9 @@ public struct Locks: Service {
         }
     }
 
-    /// A new lock is taken back if the client has gone before it heard of it; otherwise it would
-    /// stay held until its lease ends. Renewing and releasing work even when the state is full.
+    /// A grant is revoked if the client disconnects before receiving it; otherwise the lock would
+    /// stay held until its lease expires. Renewals and releases are accepted even when the state is
+    /// full.
     public static func traits(of command: LockCommand) -> CommandTraits {
         guard case .acquire(let wish) = command else { return CommandTraits(adds: false) }
         return CommandTraits(gives: true, patience: wish.wait)
@@ -86,7 +83,6 @@ public struct Locks: Service {
 
     // MARK: - Commands
 
-    /// Acquires, renews or releases a lock.
     public mutating func apply(
         _ command: LockCommand, to name: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<LockAnswer> {
@@ -100,9 +96,9 @@ public struct Locks: Service {
             let id = LockPlaceID(name: name, number: fence)
             holder.end = entry.stamp + lease
             if entry.version >= 6 {
-                // A client that renews the lock knows of it. So the lock must not be taken
-                // back because the answer to its first command was lost, nor together with
-                // a lock that was acquired in the same batch as this renewal.
+                // A renewal proves that the client knows about the lock. Detach the claim from its
+                // ticket, so that it is not revoked when the answer to the original command is
+                // lost, or along with a lock acquired in the same batch as this renewal.
                 asked.removeValue(forKey: Pair(holder.ticket, id))
                 holder.ticket = entry.version >= 7 ? .noCommand : entry.ticket
                 asked[Pair(holder.ticket, id)] = Nothing()
@@ -149,7 +145,7 @@ public struct Locks: Service {
         return lastNumber
     }
 
-    /// Makes the place a holder of the lock, and returns its fence.
+    /// Adds the claim to the lock's holders and returns its fence.
     private mutating func hold(
         _ name: TextKey, _ place: LockPlace, _ entry: inout Applied
     ) -> UInt64 {
@@ -159,8 +155,8 @@ public struct Locks: Service {
         return fence
     }
 
-    /// Grants the lock to the next waiters, as many as may hold it together. Returns the
-    /// owners of the first of them.
+    /// Grants the lock to as many of the next waiters as can hold it together. Returns their
+    /// owners, at most `commandViewLimit`.
     private mutating func grantToWaiters(_ name: TextKey, _ entry: inout Applied) -> [String] {
         var owners: [String] = []
         while let lock = table[name], let (number, waiter) = lock.waiters.first,
@@ -176,9 +172,10 @@ public struct Locks: Service {
         return owners
     }
 
-    // MARK: - Ends
+    // MARK: - Cancellation and expiry
 
-    /// Removes the place of a client that stopped waiting, or that has gone before it heard of its grant.
+    /// Removes the claim of a client that stopped waiting, or disconnected before receiving its
+    /// grant.
     public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout Applied) {
         let name = TextKey(name)
         guard let place = place(of: ticket, at: name) else { return }
@@ -193,10 +190,10 @@ public struct Locks: Service {
         return found.second
     }
 
-    /// When the next lease or wait ends.
+    /// When the next lease expires or wait times out.
     public var nextExpiry: ClusterTime? { ends.next }
 
-    /// Ends the leases and waits whose time is over.
+    /// Expires leases and times out waits that are due.
     public mutating func expire(_ entry: inout Applied) {
         for _ in 0..<Locks.endsPerEntry {
             guard let (id, _) = ends.popFirst(through: entry.stamp) else { return }
@@ -211,7 +208,7 @@ public struct Locks: Service {
         }
     }
 
-    // MARK: - Places
+    // MARK: - Claims
 
     private mutating func arrive(_ place: LockPlace, _ id: LockPlaceID) {
         ends.schedule(id, at: place.end)
@@ -240,25 +237,25 @@ public struct Locks: Service {
         400 + 2 * (place.owner.utf8.count + id.name.text.utf8.count)
     }
 
-    /// The cycle of owners that would wait for each other forever if this one waited for
-    /// the lock; nil if there is none.
+    /// Returns the owners that would deadlock if this claim waited for the lock, or nil. Searches
+    /// the wait-for graph depth first.
     private func ring(
         closedBy place: LockPlace, at lock: Lock, _ name: TextKey, _ version: UInt32
     ) -> [String]? {
         guard !place.owner.isEmpty, holdsOrWaits(place.owner) else { return nil }
         let owner = TextKey(place.owner)
-        // Each owner that was found, with an owner that waits for it.
+        // Maps each visited owner to an owner that waits for it.
         var found = OrderedMap<TextKey, TextKey>()
         var open: [TextKey] = []
         var budget = Locks.ringReach
-        /// The owner that waits for the asking one: the end of the cycle.
+        /// The owner that waits for the requester, which closes the cycle.
         var last: TextKey?
-        // A later waiter of a lock is blocked by the same places as an earlier one, and by
-        // a few more. Only those are looked at, since many may wait for one lock. The value
-        // is the waiter's number up to which that was done.
+        // A later waiter is blocked by the same claims as an earlier waiter of the same lock and
+        // mode, plus a few more. A lock may have many waiters, so only the additional claims are
+        // visited. The value is the waiter number up to which the search has got.
         var seen = OrderedMap<Pair<TextKey, Int>, UInt64>()
-        // The owner does not block itself by an earlier place among the waiters: the node
-        // where it asked may be dead.
+        // An owner's own earlier wait for this lock is not a deadlock: the node that submitted it
+        // may have died.
         let onlyWaits = version >= 7 && !lock.isHeld(by: owner)
         let asked = name
         func find(
@@ -309,17 +306,16 @@ public struct Locks: Service {
 
     // MARK: - Queries
 
-    /// The most owners in the answer to a command. Sessions remember these answers, so they must be short.
+    /// The maximum number of owners in the answer to a command. Sessions store these answers, so
+    /// they must be short.
     private static let shortView = 10
-    /// The most owners in the answer to a query.
+    /// The maximum number of owners in the answer to a query.
     private static let longView = 100
-    /// The most locks in a list.
+    /// The maximum number of locks in a list.
     private static let listLimit = 500
 
-    /// True for lists.
     public static func isList(_ query: LockQuery) -> Bool { query == .list }
 
-    /// Describes one lock, or all from a name on.
     public func answer(_ query: LockQuery, of name: String, at time: ClusterTime) -> LockAnswer {
         switch query {
         case .state:
@@ -337,8 +333,9 @@ public struct Locks: Service {
         }
     }
 
-    /// Puts the remaining lease into a grant, since the client may hear of it late. Answers `stale` if
-    /// the lease may have ended. If the lock is still held then, it becomes free when its lease ends.
+    /// Updates a grant with the remaining lease, because the answer may be sent late. Answers
+    /// `stale` if the lease may have expired; a lock that is in fact still held is freed when it
+    /// does expire.
     public func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         func told(_ grant: LockGrant, _ make: (LockGrant) -> LockAnswer) -> ServiceMessage {
             guard let holder = table[TextKey(answer.key)]?.holders[grant.fence], holder.end > time
@@ -370,7 +367,7 @@ public struct Locks: Service {
 
     // MARK: - Snapshots
 
-    /// One place after the other, in order of the names.
+    /// Writes one claim at a time, ordered by lock name.
     public struct Parts: SnapshotParts {
         fileprivate var lastNumber: UInt64?
         fileprivate var locks: OrderedMap<TextKey, Lock>.Iterator
@@ -378,7 +375,6 @@ public struct Locks: Service {
         fileprivate var holders: OrderedMap<UInt64, LockPlace>.Iterator
         fileprivate var waiters: OrderedMap<UInt64, LockPlace>.Iterator
 
-        /// Writes the next holder or waiter.
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let number = lastNumber {
                 lastNumber = nil
@@ -402,7 +398,7 @@ public struct Locks: Service {
         }
     }
 
-    /// All places; nothing if there never was one.
+    /// Produces no parts if no lock was ever claimed.
     public func makeParts() -> Parts {
         let none = OrderedMap<UInt64, LockPlace>().makeIterator()
         return Parts(
@@ -410,7 +406,7 @@ public struct Locks: Service {
             holders: none, waiters: none)
     }
 
-    /// Adds a place behind those that are there.
+    /// Appends a claim; throws if it is out of order.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
@@ -441,10 +437,10 @@ struct Lock: Equatable, Sendable {
     /// By number, in order of arrival.
     var waiters = OrderedMap<UInt64, LockPlace>()
 
-    /// True if this place gets the lock without waiting.
+    /// True if the claim can be granted without waiting.
     func admits(_ place: LockPlace) -> Bool { waiters.isEmpty && mayHold(place) }
 
-    /// True if the lock is free, or if its holders and this place would all share it.
+    /// True if the lock is free, or if both its holders and the claim are shared.
     func mayHold(_ place: LockPlace) -> Bool {
         guard let holder = holders.first else { return true }
         return holder.value.isShared && place.isShared
@@ -454,8 +450,8 @@ struct Lock: Equatable, Sendable {
         holders.contains { TextKey($0.value.owner) == owner }
     }
 
-    /// The owners that block this place: the holders, and the waiters with a lower number than `number`.
-    /// With `start`, only the waiters from that number on. `budget` is how many places may be looked at.
+    /// The owners that block the claim: the holders, and the waiters numbered below `number`. With
+    /// `start`, only the waiters from that number on. `budget` limits how many claims are visited.
     func blockers(
         of place: LockPlace, from start: UInt64?, before number: UInt64, _ budget: inout Int
     ) -> [TextKey] {
@@ -492,9 +488,9 @@ struct LockPlace: Wire {
     let owner: String
     let isShared: Bool
     let lease: Interval
-    /// The command that asked for it; none once it was renewed.
+    /// The command that created the claim; `noCommand` after a renewal.
     var ticket: Ticket
-    /// When the lease ends, or the wait times out.
+    /// When the lease expires or the wait times out.
     var end = ClusterTime.zero
 
     init(_ wish: LockWish, _ ticket: Ticket) {

@@ -1,8 +1,8 @@
 extension NodeID {
-    /// The home node of something with this name, such as a queue (rendezvous hashing).
+    /// The home node of a named object, such as a queue, by rendezvous hashing.
     ///
-    /// Each member has a weight for the name, and the greatest wins. So every node computes
-    /// the same home, and when a member leaves, only the names whose home it was move.
+    /// Each member has a weight for the name, and the greatest weight wins. Every node computes the
+    /// same home, and when a member leaves, only its own names move.
     public static func home(of name: String, among members: [NodeID]) -> NodeID? {
         members.max { weight(name, $0) < weight(name, $1) }
     }

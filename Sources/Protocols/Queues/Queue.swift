@@ -3,20 +3,20 @@ struct Queue: Equatable, Sendable {
     private(set) var messages = OrderedMap<UInt64, QueuedMessage>()
     /// By number, in order of arrival.
     private(set) var consumers = OrderedMap<UInt64, Consumer>()
-    /// The message that was sent with each recent key, to recognise duplicates.
+    /// Recent deduplication keys, each with the message that was sent with it.
     private var keys = OrderedMap<TextKey, SentKey>()
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     private(set) var byteCount = 0
 
-    // Indexes. All that follows is derived from the three tables above.
+    // Indexes, all derived from the three tables above.
 
     /// The messages that can be received, in order.
     private var ready = OrderedMap<Turn, Nothing>()
     private var dead = OrderedMap<UInt64, Nothing>()
     private var takenCount = 0
-    /// When delays, deliveries, waits and keys end.
+    /// When delays, deliveries, waits and deduplication keys expire.
     private var ends = OrderedMap<End, Nothing>()
-    /// The messages and consumers by the command that received or waits.
+    /// In-flight messages and waiting consumers, by the ticket of their `receive` command.
     private var asked = OrderedMap<Pair<Ticket, UInt64>, Nothing>()
 
     /// Higher priorities come first, then older messages.
@@ -31,7 +31,7 @@ struct Queue: Equatable, Sendable {
 
     private struct End: Comparable, Sendable {
         let time: ClusterTime
-        /// The number of a message or a consumer; with a key, that of the message that was sent with it.
+        /// The number of a message or consumer. For a key, the number of the message sent with it.
         let number: UInt64
         let key: TextKey?
 
@@ -44,7 +44,7 @@ struct Queue: Equatable, Sendable {
         a.messages == b.messages && a.consumers == b.consumers && a.keys == b.keys
     }
 
-    /// True if nothing is lost when the queue is removed. A remembered key keeps it.
+    /// True if the queue can be removed without losing anything, including deduplication keys.
     var isEmpty: Bool { messages.isEmpty && consumers.isEmpty && keys.isEmpty }
 
     /// True if a message can be received.
@@ -52,10 +52,10 @@ struct Queue: Equatable, Sendable {
 
     var deadCount: Int { dead.count }
 
-    /// When the next delay, delivery, wait or key ends.
+    /// When the next delay, delivery, wait or key expires.
     var nextEnd: ClusterTime? { ends.first?.key.time }
 
-    /// The numbers for `stats`.
+    /// The counts reported by `stats`.
     func view(at stamp: ClusterTime) -> QueueView {
         var view = QueueView()
         view.ready = ready.count
@@ -90,8 +90,8 @@ struct Queue: Equatable, Sendable {
             return apply(.giveBack(receipt, delay: delay), &entry, &numbers)
         case .extend(let receipt, let time):
             guard holds(receipt) else { return .done(.stale) }
-            // The worker knows that it has this message. So the message must not be taken
-            // back together with others that the same batch received.
+            // The worker evidently has this message. Detach it from its ticket, so that it is not
+            // revoked along with other messages that the same batch received.
             let ticket = entry.version >= 7 ? Ticket.noCommand : entry.ticket
             move(receipt.message) { message in
                 message.place = .taken(receipt.delivery, ticket, until: entry.stamp + time)
@@ -149,7 +149,7 @@ struct Queue: Equatable, Sendable {
         return .waiting
     }
 
-    /// Delivers the next messages, as many as the consumer wants and as fit one answer.
+    /// Takes the next ready messages, up to the requested count and the size limit of an answer.
     private mutating func take(
         _ wish: QueueWish, for ticket: Ticket, _ entry: inout Applied, _ numbers: inout UInt64
     ) -> [Delivery] {
@@ -180,7 +180,7 @@ struct Queue: Equatable, Sendable {
         }
     }
 
-    /// True if the receipt is that of the latest delivery, and its time has not ended.
+    /// True if the receipt is for the latest delivery and its visibility timeout has not expired.
     func holds(_ receipt: QueueReceipt) -> Bool {
         guard case .taken(receipt.delivery, _, _)? = messages[receipt.message]?.place else {
             return false
@@ -188,8 +188,8 @@ struct Queue: Equatable, Sendable {
         return true
     }
 
-    /// Makes the message available again, at once or after the delay. After its last
-    /// attempt it becomes a dead letter.
+    /// Makes the message available again, immediately or after the delay. A message that has used
+    /// its last attempt becomes a dead letter.
     private mutating func giveBack(_ number: UInt64, delay: Interval, at stamp: ClusterTime) {
         move(number) { message in
             message.place =
@@ -198,10 +198,10 @@ struct Queue: Equatable, Sendable {
         }
     }
 
-    // MARK: - Ends
+    // MARK: - Cancellation and expiry
 
-    /// The client has gone before it got the answer: its messages are as if they had never
-    /// been delivered, and it waits no longer.
+    /// Undoes a `receive` whose client disconnected before the answer: ends its wait, and requeues
+    /// its messages without counting the delivery.
     mutating func cancel(_ ticket: Ticket, _ entry: inout Applied, _ numbers: inout UInt64) {
         for number in asked.partners(of: ticket, from: 0) {
             if consumers.contains(number) {
@@ -216,7 +216,7 @@ struct Queue: Equatable, Sendable {
         deliver(&entry, &numbers)
     }
 
-    /// Ends the delays, deliveries, waits and keys whose time has come, `budget` of them at the most.
+    /// Expires up to `budget` delays, deliveries, waits and keys that are due.
     mutating func expire(
         _ entry: inout Applied, _ numbers: inout UInt64, _ budget: inout Int
     ) {
@@ -296,9 +296,9 @@ struct Queue: Equatable, Sendable {
         ends.removeValue(forKey: End(time: sent.end, number: sent.message, key: key))
     }
 
-    // MARK: - Questions
+    // MARK: - Queries
 
-    /// Dead letters from a message on, as many as fit one answer.
+    /// The dead letters starting at `first`, as many as fit in one answer.
     func deadLetters(from first: UInt64) -> QueueAnswer {
         var found: [Delivery] = []
         var bytes = 0
@@ -340,13 +340,14 @@ struct QueuedMessage: Wire {
     var deliveries = 0
     var place = Place.ready
 
-    /// An estimate of its memory in bytes, without the body.
+    /// Estimated memory use in bytes, without the body.
     static let weight = 300
 
     enum Place: Wire {
         case ready
         case delayed(until: ClusterTime)
-        /// The delivery, and the command that received it; `noCommand` once the worker has extended its time.
+        /// The delivery number and the command that received it; `noCommand` once the worker has
+        /// extended the visibility timeout.
         case taken(UInt64, Ticket, until: ClusterTime)
         case dead
 
@@ -409,7 +410,8 @@ extension Consumer: Wire {
     }
 }
 
-/// The message that was sent with a key. Until `end`, another one with the same key is a duplicate.
+/// The message that was sent with a deduplication key. Until `end`, another message with the same
+/// key is a duplicate.
 struct SentKey {
     let message: UInt64
     let end: ClusterTime

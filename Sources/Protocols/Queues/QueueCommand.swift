@@ -4,13 +4,13 @@ public enum QueueCommand: Wire {
     case send(NewMessage)
     /// Receives messages, or waits for one.
     case receive(QueueWish)
-    /// Removes messages, since the work on them is done. If one receipt is stale, none is removed.
+    /// Removes messages that were processed. If any receipt is stale, none is removed.
     case acknowledge([QueueReceipt])
     /// Makes a received message available again after the delay.
     case giveBack(QueueReceipt, delay: Interval)
-    /// Gives the worker more time, counted from now, to acknowledge the message.
+    /// Resets the visibility timeout of a delivery, counted from now.
     case extend(QueueReceipt, Interval)
-    /// Makes up to 1,000 dead letters ordinary messages again.
+    /// Requeues up to 1,000 dead letters.
     case revive
     /// Removes all messages.
     case purge
@@ -19,7 +19,6 @@ public enum QueueCommand: Wire {
     /// Like `giveBack`, but the delivery does not count as an attempt.
     case refund(QueueReceipt, delay: Interval)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .send(let message): writer.write(kind: 0, message)
@@ -34,7 +33,6 @@ public enum QueueCommand: Wire {
         }
     }
 
-    /// Reads a command.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .send(try reader.read())
@@ -53,28 +51,25 @@ public enum QueueCommand: Wire {
 
 /// A message to send, with its options.
 public struct NewMessage: Wire {
-    /// The content.
     public var body: [UInt8]
     /// 0 to 9. Messages with a higher priority are delivered first.
     public var priority = 0
-    /// The message is not delivered before this time is over.
+    /// The message is not delivered until this time has passed.
     public var delay = Interval.zero
     /// After this many deliveries without an acknowledgement, the message becomes a dead letter.
     public var attempts = 5
-    /// The message is refused if the queue has this many already.
+    /// The message is rejected if the queue already holds this many.
     public var limit = Queues.longestQueue
-    /// For deduplication: another message with the same key within five minutes is not added. Empty for none.
+    /// The deduplication key, or empty. Another message with the same key within five minutes is
+    /// not added.
     public var key = ""
 
-    /// Makes an ordinary message.
     public init(_ body: [UInt8]) { self.body = body }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: body, priority, delay, attempts, limit, key)
     }
 
-    /// Reads a message.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         body = try reader.read()
         priority = try reader.read()
@@ -85,26 +80,25 @@ public struct NewMessage: Wire {
     }
 }
 
-/// How a client wants to receive messages.
+/// Options for receiving messages.
 public struct QueueWish: Wire {
-    /// The most messages at once.
+    /// The maximum number of messages.
     public var count = 1
-    /// The time to acknowledge them. After it they are delivered again.
+    /// The visibility timeout: messages not acknowledged within it are delivered again.
     public var visibility = Interval.seconds(30)
-    /// How long the client waits if there is no message; zero for an answer at once.
+    /// How long to wait if the queue has no message; zero to return immediately.
     public var wait = Interval.zero
-    /// Removes the messages on delivery, without an acknowledgement. They are lost if the answer is.
+    /// Removes the messages on delivery, without an acknowledgement. If the answer is lost, so are
+    /// the messages.
     public var isFinal = false
 
-    /// Asks for one message, without waiting.
+    /// Requests one message, without waiting.
     public init() {}
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: count, visibility, wait, isFinal)
     }
 
-    /// Reads a wish.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         count = try reader.read()
         visibility = try reader.read()
@@ -115,21 +109,17 @@ public struct QueueWish: Wire {
 
 /// Identifies one delivery of a message.
 public struct QueueReceipt: Wire, Hashable {
-    /// The message.
     public var message: UInt64
-    /// The delivery. Its number is greater than those of all earlier deliveries.
+    /// Greater than the number of every earlier delivery.
     public var delivery: UInt64
 
-    /// Makes a receipt.
     public init(message: UInt64, delivery: UInt64) {
         self.message = message
         self.delivery = delivery
     }
 
-    /// Writes both numbers.
     public func write(to writer: inout ByteWriter) { writer.write(fields: message, delivery) }
 
-    /// Reads a receipt.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(message: try reader.read(), delivery: try reader.read())
     }
@@ -139,12 +129,11 @@ public struct QueueReceipt: Wire, Hashable {
 public enum QueueQuery: Wire {
     /// The size of one queue.
     case state
-    /// All queues in order of their names, from this name on.
+    /// All queues in name order, starting at this name.
     case list
-    /// Dead letters, from this message on.
+    /// Dead letters, starting at this message.
     case dead(from: UInt64)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .state: writer.write(byte: 0)
@@ -153,7 +142,6 @@ public enum QueueQuery: Wire {
         }
     }
 
-    /// Reads a query.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .state
@@ -166,24 +154,24 @@ public enum QueueQuery: Wire {
 
 /// The result of a command or a query.
 public enum QueueAnswer: Wire {
-    /// The message is in the queue. If `isRepeated`, it is an earlier one with the same
-    /// key, and no new one was added.
+    /// The message is in the queue. If `isRepeated`, nothing was added, and the number is that of
+    /// an earlier message with the same key.
     case sent(UInt64, isRepeated: Bool)
-    /// The message was refused: the queue has as many as its sender allows, or more.
+    /// The message was rejected because the queue has reached the sender's `limit`.
     case full(Int)
-    /// The client has these messages until their time to acknowledge ends.
+    /// The client holds these messages until their visibility timeout expires.
     case received([Delivery])
     /// There is no message to receive.
     case empty
-    /// The messages are gone.
+    /// The messages were removed.
     case acknowledged
-    /// The message can be received again, or will be after the delay.
+    /// The message can be received again, now or after the delay.
     case givenBack
-    /// The client has more time to acknowledge the message.
+    /// The visibility timeout was extended.
     case extended
-    /// The time to acknowledge has ended, or the message is gone. Another worker may have it.
+    /// The visibility timeout has expired or the message was removed. Another worker may have it.
     case stale
-    /// This many dead letters are ordinary messages again.
+    /// This many dead letters were requeued.
     case revived(Int)
     /// This many messages were removed.
     case purged(Int)
@@ -194,7 +182,6 @@ public enum QueueAnswer: Wire {
     /// Dead letters. `next` is the first that did not fit.
     case dead([Delivery], next: UInt64?)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .sent(let message, let isRepeated): writer.write(kind: 0, message, isRepeated)
@@ -213,7 +200,6 @@ public enum QueueAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .sent(try reader.read(), isRepeated: try reader.read())
@@ -236,15 +222,13 @@ public enum QueueAnswer: Wire {
 
 /// A message as a worker receives it.
 public struct Delivery {
-    /// Names this delivery.
     public var receipt: QueueReceipt
-    /// How often the message was delivered, this time included.
+    /// How often the message has been delivered, including this delivery.
     public var count: Int
-    /// The content. Nil in the answers that sessions remember, to save memory;
-    /// `Queues.complete` puts it in when the client is answered.
+    /// Nil in the answers that sessions store, to save memory. `Queues.complete` fills it in when
+    /// the client is answered.
     public var body: [UInt8]?
 
-    /// Makes a delivery.
     public init(receipt: QueueReceipt, count: Int, body: [UInt8]?) {
         self.receipt = receipt
         self.count = count
@@ -253,10 +237,8 @@ public struct Delivery {
 }
 
 extension Delivery: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) { writer.write(fields: receipt, count, body) }
 
-    /// Reads a delivery.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(receipt: try reader.read(), count: try reader.read(), body: try reader.read())
     }
@@ -266,7 +248,7 @@ extension Delivery: Wire {
 public struct QueueView {
     /// Messages that can be received now.
     public var ready = 0
-    /// Messages whose delay has not ended.
+    /// Messages whose delay has not passed.
     public var delayed = 0
     /// Messages that were delivered and not yet acknowledged.
     public var taken = 0
@@ -276,20 +258,17 @@ public struct QueueView {
     public var waiting = 0
     /// How long the oldest message has been in the queue.
     public var oldest = Interval.zero
-    /// An estimate of the memory in use, in bytes.
+    /// Estimated memory use.
     public var bytes = 0
 
-    /// Makes the view of an empty queue.
     public init() {}
 }
 
 extension QueueView: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: ready, delayed, taken, dead, waiting, oldest, bytes)
     }
 
-    /// Reads a view.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         ready = try reader.read()
         delayed = try reader.read()
@@ -303,12 +282,9 @@ extension QueueView: Wire {
 
 /// A queue in a list.
 public struct NamedQueue {
-    /// Its name.
     public var name: String
-    /// Its size.
     public var view: QueueView
 
-    /// Makes a queue.
     public init(name: String, view: QueueView) {
         self.name = name
         self.view = view
@@ -316,22 +292,20 @@ public struct NamedQueue {
 }
 
 extension NamedQueue: Wire {
-    /// Writes name and view.
     public func write(to writer: inout ByteWriter) { writer.write(fields: name, view) }
 
-    /// Reads a queue.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(name: try reader.read(), view: try reader.read())
     }
 }
 
 extension ServiceMessage {
-    /// Makes a command to the queue of this name.
+    /// A command to the named queue.
     public static func queue(_ name: String, _ command: QueueCommand) -> ServiceMessage {
         ServiceMessage(Queues.self, name, command: command)
     }
 
-    /// Makes a query about the queue of this name, or about all from this name on.
+    /// A query about the named queue, or a list that starts at this name.
     public static func queues(_ query: QueueQuery, _ name: String) -> ServiceMessage {
         ServiceMessage(Queues.self, name, query: query)
     }

@@ -5,31 +5,29 @@
 /// ```
 ///
 /// ## Overview
-/// The copy follows the replicated state; no client waits for it. Only a queue's home node
-/// copies it. The newest message is first, and a message stays until it is acknowledged.
+/// The copy trails the replicated state; no client waits for it. Only a queue's home node copies
+/// it. The newest message comes first, and a message stays until it is acknowledged.
 ///
 /// ## Function
-/// The changes of a queue are one transaction, which ends with the length of the list. If
-/// the length is wrong, or the connection was lost, the list is rebuilt. Contents are read
-/// back and compared, a part each time; a list that differs is rebuilt as well.
+/// Each update of a list is one transaction, which ends by reading the list's length. If the length
+/// is wrong or the connection was lost, the list is rebuilt. The contents are also read back
+/// periodically, one part at a time, and a list that differs is rebuilt.
 public struct QueueCopy: Machine {
-    /// The input of the machine.
     public enum Event: Sendable {
-        /// The deadline has come; with the present state of the queues.
+        /// The deadline has passed. Carries the current state of the queues.
         case tick(QueueSight)
         /// The connection is open.
         case connected
         /// The connection was closed, or could not be opened.
         case closed
-        /// The answer to the oldest command that was not answered yet.
+        /// The reply to the oldest unanswered command.
         case answered(RedisValue)
     }
 
-    /// The output of the machine.
     public enum Effect: Equatable, Sendable {
         /// Open a connection, then deliver `connected` or `closed`.
         case connect
-        /// Close the connection, and deliver no more events of it.
+        /// Close the connection and deliver no more of its events.
         case close
         /// Send one command.
         case send([[UInt8]])
@@ -37,15 +35,15 @@ public struct QueueCopy: Machine {
 
     private enum Link: UInt8 { case away, connecting, open }
 
-    /// What the next answer is expected to be about.
+    /// What the next reply from Redis should contain.
     private enum Awaited: Equatable, Sendable {
         case nothing
         case password
         /// The names of the queues that have a list.
         case names
-        /// The length of a list, which must equal the number: the last answer of a transaction.
+        /// The last reply of a transaction: the list's length, which must equal this number.
         case length(TextKey, Int)
-        /// The contents of a part of a list, which must equal the value.
+        /// A range of a list, which must equal this value.
         case contents(TextKey, RedisValue)
     }
 
@@ -56,38 +54,39 @@ public struct QueueCopy: Machine {
     private var wakeAt = Instant.zero
     private var sentAt = Instant.zero
     private var awaited: [Awaited] = []
-    /// The messages in each list that this node writes, ascending.
+    /// For each list that this node writes, the numbers of its messages, ascending.
     private var lists = OrderedMap<TextKey, [UInt64]>()
     /// Lists whose queue may be empty or gone.
     private var orphanedLists: [TextKey] = []
     private var live: [NodeID] = []
     private var checkAt = Instant.distantFuture
-    /// The list, and the message in it, up to which the contents were compared last.
+    /// The list and message at which the last comparison of contents stopped.
     private var compared: Pair<TextKey, UInt64>?
-    /// When all queues were last compared with their lists; nil if some were left for the next time.
+    /// When all queues were last compared with their lists; nil if some were deferred.
     private var allComparedAt: Instant?
-    /// The last error since the copy was complete.
+    /// The last error since the copy was last complete.
     public private(set) var complaint: String?
     /// When the copy was last complete; nil if it never was.
     public private(set) var completeAt: Instant?
 
     /// How often changes are copied.
     static let pause = Interval.milliseconds(100)
-    /// How long an answer or a connection may take.
+    /// How long to wait for a reply. Connecting may take twice as long.
     static let patience = Interval.seconds(5)
-    /// The pause after a failure.
+    /// The delay after a failure.
     static let retry = Interval.seconds(1)
-    /// How often the lengths of all lists are compared, and a part of the contents.
+    /// How often all lengths and a part of the contents are verified.
     static let checkPause = Interval.seconds(30)
-    /// About how many bytes are sent or read back at once.
+    /// The approximate number of bytes sent or read back at once.
     static let batchBytes = 1 << 20
     /// The key of the set with the names of all copied queues.
     static let names = Array("parley:queues".utf8)
-    /// Marks list elements for `LREM`. No message equals it.
+    /// Marks list elements for removal by `LREM`. No message can equal it.
     private static let gone = [UInt8(0)] + Array("gone".utf8)
     private static let zero = Array("0".utf8)
     private static let two = Array("2".utf8)
-    /// Starts an empty list. A key that no node has written may hold another program's jobs, so it is renamed.
+    /// Starts an empty list. An existing key that no node wrote may hold another program's jobs, so
+    /// it is renamed instead of deleted.
     static let beginList = Array(
         """
         local function rename(key)
@@ -104,19 +103,15 @@ public struct QueueCopy: Machine {
         return redis.call('DEL', KEYS[2])
         """.utf8)
 
-    /// Makes the copy of a node that is not connected.
     public init(node: NodeID, user: String = "", password: String = "") {
         self.node = node
         self.user = Array(user.utf8)
         self.password = Array(password.utf8)
     }
 
-    /// When the next tick is due.
     public var deadline: Instant? { wakeAt }
-    /// True while Redis is connected.
     public var isConnected: Bool { link == .open }
 
-    /// Takes one event.
     public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
         switch event {
         case .tick(let sight): if wakeAt <= now { wake(sight, now, &out) }
@@ -161,7 +156,8 @@ public struct QueueCopy: Machine {
         case .open:
             guard awaited.isEmpty else { return close("no answer in time", now, &out) }
             wakeAt = now + Self.pause
-            // A node without a leader may be cut off, and other nodes may copy its queues now.
+            // A node without a leader may be partitioned, and other nodes may have taken over its
+            // queues.
             guard sight.hasLeader else { return }
             look(sight, now, &out)
             guard !awaited.isEmpty else {
@@ -173,20 +169,21 @@ public struct QueueCopy: Machine {
         }
     }
 
-    // MARK: Answers
+    // MARK: Replies
 
     private mutating func take(
         _ value: RedisValue, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
         guard link == .open, !awaited.isEmpty else { return }
-        // After a failover the host name leads to the new primary, but this connection still to the old one.
+        // After a failover, the host name points to the new primary, but this connection is still
+        // to the old one.
         if let error = value.firstError, error.contains("READONLY") {
             return close(error, now, &out)
         }
         switch (awaited.removeFirst(), value) {
         case (.nothing, _): break
         case (.password, .error(let text)): return close(text, now, &out)
-        // Another program's key has the name of the set. `beginList` renames it.
+        // `WRONGTYPE` means that another program uses the set's key. `beginList` renames that key.
         case (.names, .error(let text)) where !text.hasPrefix("WRONGTYPE"):
             return close(text, now, &out)
         case (.password, _): break
@@ -209,7 +206,7 @@ public struct QueueCopy: Machine {
         wakeAt = now + (complaint == nil ? Self.pause : Self.retry)
     }
 
-    /// Forgets a list that is not as expected, so that it is rebuilt.
+    /// Forgets a list whose reply is wrong, so that it is rebuilt.
     private mutating func judge(_ name: TextKey, _ value: RedisValue, isRight: Bool) {
         let error = value.firstError
         guard error != nil || !isRight else { return }
@@ -226,10 +223,10 @@ public struct QueueCopy: Machine {
         if live != sight.live {
             live = sight.live
             for (name, _) in lists where !isHome(of: name) { lists.removeValue(forKey: name) }
-            // Until the other nodes know it, too, two nodes may write to one list. So check
-            // the lists soon after.
+            // Until all nodes agree on who is live, two of them may write to the same list, so
+            // verify the lists soon.
             checkAt = min(checkAt, now + Self.patience)
-            // This node may now be the home of queues that have no messages left, but still a list.
+            // This node may now be the home of queues that are empty but still have a list.
             send("SMEMBERS", [Self.names], .names, &out)
         }
         var budget = Self.batchBytes
@@ -244,7 +241,7 @@ public struct QueueCopy: Machine {
         for name in orphanedLists + lists.map(\.key)
         where isHome(of: name) && sight.queues.table[name]?.messages.isEmpty ?? true {
             let text = Array(name.text.utf8)
-            // In one transaction, since another node may write to the list at this moment.
+            // Use a transaction, because another node may be writing to the list.
             send("MULTI", [], .nothing, &out)
             send("DEL", [text], .nothing, &out)
             send("SREM", [Self.names, text], .nothing, &out)
@@ -260,7 +257,7 @@ public struct QueueCopy: Machine {
         if allComparedAt != nil { compareContents(sight.queues, &out) }
     }
 
-    /// Reads back the next part of the contents; after the last list, it starts again with the first.
+    /// Reads back the next part of the contents, wrapping around after the last list.
     private mutating func compareContents(_ queues: Queues, _ out: inout Outbox<Effect>) {
         var budget = Self.batchBytes
         let last = compared
@@ -290,12 +287,12 @@ public struct QueueCopy: Machine {
         NodeID.home(of: name.text, among: live) == node && Array(name.text.utf8) != Self.names
     }
 
-    /// Updates a list to the queue's messages, as far as the budget goes.
+    /// Brings a list up to date with the queue's messages, within the budget.
     private mutating func update(
         _ name: TextKey, _ messages: OrderedMap<UInt64, QueuedMessage>, _ budget: inout Int,
         _ out: inout Outbox<Effect>
     ) {
-        // Numbers only grow. So if the count and the last number are equal, all messages are.
+        // Message numbers only grow, so equal counts and last numbers imply equal contents.
         if let list = lists[name], list.count == messages.count, list.last == messages.last?.key {
             return
         }
@@ -339,7 +336,8 @@ public struct QueueCopy: Machine {
             if next == number { left.append(number) } else { missing.append(place) }
         }
         guard !missing.isEmpty else { return }
-        // Most removed messages are the oldest, at the end of the list: one `LTRIM` removes these.
+        // Removed messages are usually the oldest, at the tail of the list, where one `LTRIM`
+        // removes them all.
         let oldest = missing.enumerated().prefix { $0.offset == $0.element }.count
         for place in missing.dropFirst(oldest) {
             let fromLeft = Array("\(list.count - 1 - place)".utf8)
@@ -362,7 +360,7 @@ public struct QueueCopy: Machine {
     }
 }
 
-/// What the copy reads of a node.
+/// The part of a node's state that `QueueCopy` reads.
 public struct QueueSight: Sendable {
     let queues: Queues
     let live: [NodeID]
@@ -375,20 +373,18 @@ public struct QueueSight: Sendable {
     }
 }
 
-/// An answer of Redis.
+/// A reply from Redis.
 public indirect enum RedisValue: Equatable, Sendable {
-    /// A text, or a status such as OK.
+    /// A string, or a status such as OK.
     case text([UInt8])
-    /// A number.
     case number(Int)
-    /// Several values.
     case list([RedisValue])
-    /// Null: there is no such value.
+    /// The null reply.
     case missing
-    /// An error, as Redis words it.
+    /// An error, with Redis's own message.
     case error(String)
 
-    /// The number, or the one at the end of a list.
+    /// The number itself, or the last element of a list if that is a number.
     fileprivate var lastNumber: Int? {
         switch self {
         case .number(let number): number

@@ -8,56 +8,51 @@
 /// worker 2 acknowledges delivery 14           ──► done, the message is gone
 /// ```
 ///
-/// So each message is delivered at least once. After too many deliveries without an
-/// acknowledgement it becomes a dead letter: it is kept, but not delivered until a `revive`.
+/// Delivery is therefore at least once. After too many unacknowledged deliveries, a message becomes
+/// a dead letter: it is kept, but not delivered until a `revive`.
 public struct Queues: Service {
     /// The queues that are not empty.
     private(set) var table = OrderedMap<TextKey, Queue>()
-    /// When the next thing ends in each of them.
+    /// The next expiry of each queue.
     private var ends = TimerHeap<ClusterTime, TextKey>()
-    /// The last number of a message, a delivery or a consumer.
+    /// The last number assigned to a message, delivery or consumer.
     private(set) var lastNumber: UInt64 = 0
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public private(set) var byteCount = 0
-    /// The dead letters of all queues.
+    /// The number of dead letters in all queues.
     public private(set) var deadCount = 0
 
     /// How many queues are not empty.
     public var count: Int { table.count }
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 4
-    /// The name in metrics.
     public static let name = "queue"
-    /// Queues came with cluster version 3.
     public static let since: UInt32 = 3
-    /// The first cluster version that knows `purgeDead`.
+    /// The first cluster version that supports `purgeDead`.
     public static let purgeDeadSince: UInt32 = 10
-    /// The first cluster version that knows `refund`.
+    /// The first cluster version that supports `refund`.
     public static let refundSince: UInt32 = 11
-    /// The shortest time to acknowledge a message.
+    /// The shortest visibility timeout that a client may request.
     public static let shortestVisibility = Interval.milliseconds(100)
-    /// The most messages in a queue.
+    /// The maximum number of messages in a queue.
     public static let longestQueue = 1_000_000
-    /// The longest delay of a message, and the longest time to acknowledge it.
+    /// The upper bound of both delays and visibility timeouts.
     public static let longestDelay = Interval.seconds(7 * 24 * 3_600)
-    /// The longest that a client may wait for a message.
     public static let longestWait = Interval.seconds(3_600)
-    /// The most messages in one `receive` or `acknowledge`.
+    /// The maximum number of messages in one `receive` or `acknowledge`.
     public static let mostAtOnce = 100
-    /// How long a key is remembered, to recognise duplicates.
+    /// How long a deduplication key is kept.
     static let keyLife = Interval.seconds(300)
-    /// The most delays, deliveries, waits and keys that one entry ends, and the most dead
+    /// The maximum number of delays, deliveries, waits and keys that one entry expires, and of dead
     /// letters that it revives or removes.
     static let stepLimit = 1_000
-    /// An answer is full when its messages have this many bytes. The last one may exceed it.
+    /// An answer is full once its messages reach this size. The last message may exceed it.
     static let answerBytes = 1 << 20
     private static let queueBytes = 400
 
-    /// Makes a state without queues.
     public init() {}
 
-    /// True for times, counts and sizes within their bounds.
+    /// Checks the bounds of times, counts and sizes.
     public static func isSound(_ command: QueueCommand, for name: String) -> Bool {
         func isTime(_ time: Interval, _ most: Interval) -> Bool { time >= .zero && time <= most }
         return switch command {
@@ -79,7 +74,8 @@ public struct Queues: Service {
         }
     }
 
-    /// A message is a JSON object, and a worker has time to receive it.
+    /// A message must be a JSON object, and a visibility timeout long enough for the delivery to
+    /// reach the worker.
     public static func isAdmissible(_ command: QueueCommand, for name: String) -> Bool {
         switch command {
         case .send(let message): JSONSyntax.isObject(message.body)
@@ -89,7 +85,7 @@ public struct Queues: Service {
         }
     }
 
-    /// True if the command did what it says; false for example if there was no message.
+    /// False if the command had no effect, for example because there was no message.
     public static func isDone(_ answer: QueueAnswer) -> Bool {
         switch answer {
         case .sent, .received, .acknowledged, .givenBack, .extended, .revived, .purged: true
@@ -97,7 +93,8 @@ public struct Queues: Service {
         }
     }
 
-    /// There is room for all that a batch can send, or the receipts are those of the latest deliveries.
+    /// True if the queue has room for a full batch, the receipts are current, or a message is
+    /// ready, depending on the command.
     public func isSure(_ command: QueueCommand, of name: String, isFirst: Bool) -> Bool {
         switch command {
         case .send(let new):
@@ -112,8 +109,8 @@ public struct Queues: Service {
         }
     }
 
-    /// A message whose client has gone before it heard of it becomes available again at
-    /// once. Only `send` needs room, so queues can be emptied while the state is full.
+    /// A delivery is revoked if the client disconnects before receiving it. Only `send` needs
+    /// space, so queues can be drained while the state is full.
     public static func traits(of command: QueueCommand) -> CommandTraits {
         switch command {
         case .send: CommandTraits()
@@ -124,7 +121,6 @@ public struct Queues: Service {
         }
     }
 
-    /// Changes one queue.
     public mutating func apply(
         _ command: QueueCommand, to name: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<QueueAnswer> {
@@ -132,15 +128,15 @@ public struct Queues: Service {
         return change(TextKey(name), &entry) { $0.apply(command, &$1, &$2) }
     }
 
-    /// Takes back what the command received, since its client has gone.
+    /// Revokes what the command received, because its client has disconnected.
     public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout Applied) {
         change(TextKey(name), &entry) { $0.cancel(ticket, &$1, &$2) }
     }
 
-    /// When the next delay, delivery, wait or key ends.
+    /// When the next delay, delivery, wait or key expires.
     public var nextExpiry: ClusterTime? { ends.next }
 
-    /// Ends the delays, deliveries, waits and keys whose time has come.
+    /// Expires the delays, deliveries, waits and keys that are due.
     public mutating func expire(_ entry: inout Applied) {
         var budget = Queues.stepLimit
         while budget > 0, let (name, _) = ends.popFirst(through: entry.stamp) {
@@ -173,13 +169,11 @@ public struct Queues: Service {
 
     // MARK: - Queries
 
-    /// The most queues in a list.
+    /// The maximum number of queues in a list.
     private static let listLimit = 500
 
-    /// True for lists.
     public static func isList(_ query: QueueQuery) -> Bool { query == .list }
 
-    /// Describes one queue, or all from a name on.
     public func answer(
         _ query: QueueQuery, of name: String, at stamp: ClusterTime
     ) -> QueueAnswer {
@@ -197,13 +191,12 @@ public struct Queues: Service {
         }
     }
 
-    /// True while a message is in a queue.
     public func contains(_ message: UInt64, in name: String) -> Bool {
         table[TextKey(name)]?.messages.contains(message) ?? false
     }
 
-    /// Puts in the messages' contents, which sessions do not keep. Leaves out messages that
-    /// the client has lost since.
+    /// Fills in the message bodies, which sessions do not store. Omits messages that the client no
+    /// longer holds.
     public func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         guard case .received(let found)? = answer.answer(of: Queues.self) else { return answer }
         let queue = table[TextKey(answer.key)]
@@ -222,14 +215,13 @@ public struct Queues: Service {
 
     // MARK: - Snapshots
 
-    /// Writes one message, consumer or key at a time, in order of the queues' names.
+    /// Writes one message, consumer or key at a time, ordered by queue name.
     public struct Parts: SnapshotParts {
         fileprivate var lastNumber: UInt64?
         fileprivate var queues: OrderedMap<TextKey, Queue>.Iterator
         fileprivate var name = ""
         fileprivate var queue = Queue().parts
 
-        /// Writes the next message, consumer or key.
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let number = lastNumber {
                 lastNumber = nil
@@ -254,12 +246,12 @@ public struct Queues: Service {
         }
     }
 
-    /// All queues; nothing if there never was one.
+    /// Produces no parts if no queue was ever used.
     public func makeParts() -> Parts {
         Parts(lastNumber: lastNumber > 0 ? lastNumber : nil, queues: table.makeIterator())
     }
 
-    /// Appends a message, consumer or key; throws if it is not in order.
+    /// Appends a message, consumer or key; throws if it is out of order.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
@@ -271,7 +263,7 @@ public struct Queues: Service {
         guard table.last?.key ?? name <= name else { throw .malformed }
         var queue = table[name] ?? Queue()
         let before = queue.isEmpty ? 0 : Queues.weight(queue)
-        // The table must not share the queue's memory, or changing the queue would copy it.
+        // Drop the table's reference, so that changing the queue does not copy it.
         table[name] = Queue()
         switch kind {
         case 2:

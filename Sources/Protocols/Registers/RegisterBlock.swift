@@ -4,25 +4,24 @@
 /// register = key length 4, value length 4, version 8, key, value
 /// ```
 ///
-/// All registers of a block are in one array. So copying the state copies only a reference,
-/// and the first write after that copies the block's bytes once.
+/// A block keeps all its registers in one array. Copying the state therefore copies only a
+/// reference, and the next write copies the block's bytes once.
 package struct RegisterBlock: Equatable, Sendable {
-    /// The registers, one after the other.
+    /// The encoded registers, concatenated.
     package private(set) var bytes: [UInt8] = []
     /// Where each register begins in `bytes`.
     private var offsets: [UInt32] = []
 
-    /// How many registers are in it.
     package var count: Int { offsets.count }
 
     private static let headBytes = 16
     private static let fullBytes = 64 << 10
-    /// An estimate of the memory that a register takes besides its bytes, including spare capacity of arrays.
+    /// Estimated memory use per register beyond its encoding, including spare array capacity.
     private static let overhead = 80
 
     package init() {}
 
-    /// An estimate of the memory in use; follows from the registers alone.
+    /// Estimated memory use. Depends only on the registers, not on actual capacity.
     var byteCount: Int { bytes.count + offsets.count * RegisterBlock.overhead }
 
     /// The content of a register; nil if it is not in this block.
@@ -41,7 +40,6 @@ package struct RegisterBlock: Equatable, Sendable {
         return place.isFound ? version(at: Int(offsets[place.number])) : 0
     }
 
-    /// Writes a register.
     package mutating func write(_ value: [UInt8], _ version: UInt64, to key: TextKey) {
         let (number, isFound) = place(of: key)
         let start = number < offsets.count ? Int(offsets[number]) : bytes.count
@@ -54,7 +52,7 @@ package struct RegisterBlock: Equatable, Sendable {
         register.bytes.append(contentsOf: key.text.utf8)
         register.bytes.append(contentsOf: value)
         let growth = register.bytes.count - old.count
-        // An array that grows by itself doubles its capacity; an eighth is enough here.
+        // An array would double its capacity on its own; growing by an eighth is enough here.
         let size = bytes.count + growth
         if size > bytes.capacity { bytes.reserveCapacity(size + size / 8) }
         bytes.replaceSubrange(old, with: register.bytes)
@@ -66,11 +64,11 @@ package struct RegisterBlock: Equatable, Sendable {
         }
     }
 
-    /// True when the block has grown so large that it should be split.
+    /// True when the block should be split.
     package var isFull: Bool { bytes.count > RegisterBlock.fullBytes && offsets.count > 1 }
 
-    /// Removes about the upper half and returns it. The size of a register is bounded, so
-    /// each half fits in a chunk of a snapshot.
+    /// Removes and returns roughly the upper half. Registers are bounded in size, so each half fits
+    /// in a snapshot chunk.
     mutating func split() -> RegisterBlock {
         let half = UInt32(bytes.count / 2)
         let number = offsets.firstIndex { $0 > half } ?? offsets.count - 1
@@ -83,7 +81,7 @@ package struct RegisterBlock: Equatable, Sendable {
         return upper
     }
 
-    // MARK: - Places
+    // MARK: - Lookup
 
     var firstKey: TextKey { key(of: 0) }
     var lastKey: TextKey { key(of: offsets.count - 1) }
@@ -108,7 +106,7 @@ package struct RegisterBlock: Equatable, Sendable {
         number + 1 < offsets.count ? Int(offsets[number + 1]) : bytes.count
     }
 
-    /// Where a register is, or where it would be inserted.
+    /// The index of a register, or the index at which it would be inserted.
     private func place(of key: TextKey) -> (number: Int, isFound: Bool) {
         bytes.withUnsafeBytes { bytes in
             var low = 0
@@ -125,7 +123,7 @@ package struct RegisterBlock: Equatable, Sendable {
 }
 
 extension RegisterBlock {
-    /// Makes a block of bytes from a snapshot, after checking every register.
+    /// Creates a block from snapshot bytes, validating every register.
     init(checking bytes: [UInt8]) throws(DecodeError) {
         self.bytes = bytes
         var reader = ByteReader(bytes)

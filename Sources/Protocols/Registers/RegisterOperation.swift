@@ -5,7 +5,6 @@ public enum RegisterOperation: Wire {
     /// Replaces the value if the version is the expected one; version 0 means absent.
     case compareAndSet(expectedVersion: UInt64, value: [UInt8])
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .set(let value): writer.write(kind: 0, value)
@@ -13,7 +12,6 @@ public enum RegisterOperation: Wire {
         }
     }
 
-    /// Reads an operation.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .set(value: try reader.read())
@@ -30,16 +28,14 @@ public struct RegisterValue: Wire {
     /// Grows with each write; 0 if the register was never written.
     public var version: UInt64
 
-    /// Makes a content; by default that of a register never written.
+    /// The defaults describe a register that was never written.
     public init(value: [UInt8] = [], version: UInt64 = 0) {
         self.value = value
         self.version = version
     }
 
-    /// Writes version and value.
     public func write(to writer: inout ByteWriter) { writer.write(fields: version, value) }
 
-    /// Reads a content.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         version = try reader.read()
         value = try reader.read()
@@ -48,14 +44,13 @@ public struct RegisterValue: Wire {
 
 /// The result of a command or a query.
 public enum RegisterAnswer: Wire {
-    /// The content that was asked for.
     case value(RegisterValue)
     /// The register was written and has this version.
     case written(version: UInt64)
-    /// The register was not written, since it does not have the expected version. This is its content.
+    /// The register was not written, because its version differs from the expected one. Carries its
+    /// current content.
     case mismatch(RegisterValue)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .value(let content): writer.write(kind: 0, content)
@@ -64,7 +59,6 @@ public enum RegisterAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .value(try reader.read())

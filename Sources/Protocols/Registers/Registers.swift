@@ -1,28 +1,24 @@
 /// Named values, each with a version that grows with each write.
 ///
-/// The simulator uses them to check linearizability from end to end. They are stored in
-/// blocks of binary form, which snapshots share by reference, as they do the blocks of
-/// histories. After a snapshot, the first write to a block copies that block.
+/// The simulator uses them to check linearizability end to end. They are stored in encoded blocks,
+/// which snapshots share by reference, like the blocks of chat histories. After a snapshot, the
+/// first write to a block copies it.
 public struct Registers: Service {
-    /// The blocks by the lowest key that they may contain. For the first block that is the empty key.
+    /// The blocks, by the lowest key that each may contain. The first block has the empty key.
     package private(set) var blocks = OrderedMap<TextKey, RegisterBlock>()
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public private(set) var byteCount = 0
     /// How many registers were written.
     public var count: Int { blocks.reduce(0) { $0 + $1.value.count } }
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 1
-    /// The name in metrics.
     public static let name = "register"
-    /// All versions know them.
     public static let since: UInt32 = 1
-    /// Nodes answer from their own copy.
+    /// Nodes answer queries from their local copy.
     public static let isReadAlone = true
-    /// The most bytes of key and value together.
+    /// The maximum combined size of key and value, in bytes.
     public static let registerLimit = 64 << 10
 
-    /// Makes an empty table.
     public init() {}
 
     /// The content of a register; version 0 when it was never written.
@@ -46,14 +42,14 @@ public struct Registers: Service {
         }
     }
 
-    /// A value is a string.
+    /// A value must be valid UTF-8.
     public static func isAdmissible(_ command: RegisterOperation, for key: String) -> Bool {
         switch command {
         case .set(let value), .compareAndSet(_, let value): UTF8Validator.isValid(value)
         }
     }
 
-    /// Writes a register, unless it has another version than the command expects.
+    /// Writes a register, unless its version differs from the expected one.
     public mutating func apply(
         _ command: RegisterOperation, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<RegisterAnswer> {
@@ -69,7 +65,7 @@ public struct Registers: Service {
         return .done(.written(version: next))
     }
 
-    /// A mismatch stops a batch.
+    /// A mismatch aborts a batch.
     public static func isDone(_ answer: RegisterAnswer) -> Bool {
         if case .mismatch = answer { false } else { true }
     }
@@ -102,11 +98,10 @@ public struct Registers: Service {
 
     // MARK: - Snapshots
 
-    /// Writes the blocks as they are in memory, in order of their keys.
+    /// Writes the blocks in key order, without re-encoding them.
     public struct Parts: SnapshotParts {
         fileprivate var blocks: OrderedMap<TextKey, RegisterBlock>.Iterator
 
-        /// Writes the next block.
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             guard let block = blocks.next()?.value else { return false }
             writer.item { $0.write(byte: 1) }
@@ -115,7 +110,6 @@ public struct Registers: Service {
         }
     }
 
-    /// The registers in blocks.
     public func makeParts() -> Parts { Parts(blocks: blocks.makeIterator()) }
 
     /// Appends a block.

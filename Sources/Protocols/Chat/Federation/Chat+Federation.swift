@@ -1,5 +1,5 @@
-// What entries do to rooms that several clusters share. Chat itself calls `execute`, `join`, `forgetJoins`,
-// `decideDeletion` and `tellClusters`; all else serves these.
+// Applies log entries to rooms that several clusters share. The entry points are `execute`, `join`,
+// `clearJoinRequesters`, `decideDeletion` and `notifyClusters`.
 extension Chat {
     mutating func execute(
         _ operation: FederationOperation, _ entry: inout Applied
@@ -50,7 +50,7 @@ extension Chat {
         return .done
     }
 
-    /// The leader found that a cluster is away, or back.
+    /// Applies the leader's finding that a cluster is away (unreachable) or back.
     private mutating func setAway(
         _ cluster: ClusterName, _ isAway: Bool, at: WallTime, _ entry: inout Applied
     ) {
@@ -65,19 +65,20 @@ extension Chat {
         }
     }
 
-    /// A new number means that the cluster has removed our users since, so they join again.
+    /// A new visit number means that the other cluster has removed the local users, so they rejoin.
     private mutating func noteVisit(_ visit: UInt64, to cluster: ClusterName) {
         clusters.meet(cluster)
         guard let known = clusters.table[cluster]?.ownVisit, visit > known else { return }
         clusters.table.update(cluster) { $0.ownVisit = visit }
-        // A join under way may have been done before the host removed our users.
+        // A join in flight may have been applied before the host removed the users.
         askAnew(cluster)
         rejoinAll(of: cluster)
     }
 
     // MARK: - As the host
 
-    /// The seat that a cluster's users share in a room hosted here. Throws for an echo, and if there is no such room.
+    /// Returns the placeholder connection that all users of the calling cluster share in a room
+    /// hosted here. Throws if the call is a duplicate or the room does not exist.
     private mutating func admit(
         _ place: CallPlace, to room: UniqueID, at: WallTime,
         _ entry: inout Applied
@@ -86,7 +87,7 @@ extension Chat {
         if let heard = clusters.table[place.caller]?.heard.stream, heard != 0, place.stream != 0,
             heard != place.stream
         {
-            // The cluster has lost its data, and does not know the users that it had here.
+            // The cluster has lost its data and no longer knows which users it had here.
             beginVisit(of: place.caller, at: at, &entry)
         }
         let isHosted = rooms.table.read(room) { $0.host == nil } == true
@@ -100,10 +101,11 @@ extension Chat {
         return MemberConnection(session: visit, connection: .guest)
     }
 
-    /// Forgets the news of a room that a cluster has not received when it enters the room anew. The answer to
-    /// its join includes them, and older news would undo that answer.
+    /// Discards a room's undelivered events when a cluster enters the room again. The answer to its
+    /// join already reflects them, and older events would undo that answer.
     ///
-    /// One item may already be on its way. So the present state follows for each user in the forgotten news.
+    /// One item may already be in flight, so the current membership of each affected user is queued
+    /// afterward.
     private mutating func forgetEarlierStay(
         of name: ClusterName, in room: UniqueID, _ entry: Applied
     ) {
@@ -138,14 +140,15 @@ extension Chat {
         }.map(\.key)
     }
 
-    /// A cluster's users in a room hosted here, in order of name.
+    /// A cluster's users in a room hosted here, ordered by name.
     public func guests(of room: UniqueID, from name: ClusterName) -> [String] {
         guard let visit = clusters.table[name]?.visit else { return [] }
         let seat = MemberConnection(session: visit, connection: .guest)
         return rooms.members(of: room).filter { rooms.isMember($0, of: room, via: seat) }
     }
 
-    /// Removes the users of a cluster that is away. Its outbox keeps what must reach it when it comes back.
+    /// Removes the users of a cluster that is away. Its outbox keeps the items that it must still
+    /// receive when it returns.
     private mutating func part(
         from name: ClusterName, at: WallTime, _ entry: inout Applied
     ) {
@@ -165,13 +168,14 @@ extension Chat {
                 entry.tell(
                     .foreignJoin(by: asked, room: room, user: user, refused: .hostUnavailable))
             }
-            // The host may have done it.
+            // The host may have applied the join.
             undoJoin(of: user, to: room, at: name)
         }
         beginVisit(of: name, at: at, &entry)
     }
 
-    /// Removes all users of a cluster from the rooms here. Those who join later belong to another visit.
+    /// Removes all users of a cluster from the rooms hosted here. Users who join later belong to a
+    /// new visit.
     private mutating func beginVisit(
         of name: ClusterName, at: WallTime, _ entry: inout Applied
     ) {
@@ -181,13 +185,15 @@ extension Chat {
         rooms.end(rooms.memberships(of: visit), reason: .nodeUnreachable, at: at, &entry)
     }
 
-    /// Has the host remove a user who is not in the room here, although a join may have been done.
+    /// Tells the host to remove a user who is not in the local mirror, in case the join was applied
+    /// there.
     private mutating func undoJoin(of user: String, to room: UniqueID, at host: ClusterName) {
         guard rooms.table[room]?.members[TextKey(user)] ?? 0 <= 0 else { return }
         clusters.push(.leave(room: room, user: user, reason: .disconnected), to: host)
     }
 
-    /// Decides a deletion, and tells the clusters that voted or have users in the room.
+    /// Commits or aborts a deletion, and notifies the clusters that take part in the vote or have
+    /// users in the room.
     mutating func decideDeletion(
         of room: UniqueID, _ transaction: UniqueID, _ verdict: DeletionVerdict,
         _ entry: inout Applied
@@ -208,7 +214,7 @@ extension Chat {
         for cluster in told { clusters.push(item, to: cluster) }
     }
 
-    /// Puts the news of an entry into the outboxes of the clusters that they concern.
+    /// Queues the entry's events in the outboxes of the affected clusters.
     mutating func tellClusters(from start: Int, _ entry: inout Applied) {
         guard clusters.table.count > 0 else { return }
         for effect in entry.effects[start...] {
@@ -231,9 +237,9 @@ extension Chat {
         for guest in guests(of: room) { clusters.push(item, to: guest) }
     }
 
-    /// A cluster whose outbox is full counts as away, and loses its oldest items.
+    /// Marks a cluster whose outbox is full as away, and drops its oldest items.
     private mutating func boundOutboxes(_ entry: inout Applied) {
-        // When a cluster comes back, all users in its rooms join again at once.
+        // Allow for the burst of joins when a cluster returns and all users of its rooms rejoin.
         let joins = entry.version >= 7 ? rooms.membershipCount : 0
         let limit = ForeignClusters.outboxLimit + joins
         for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
@@ -250,7 +256,7 @@ extension Chat {
         }
     }
 
-    /// The wall time of an entry, which only its news have.
+    /// The wall time of an entry, taken from its events because the entry itself has none.
     private func displayTime(of entry: Applied) -> WallTime {
         for news in entry.effects[entry.firstEffect...].compactMap(\.chatNews) {
             switch news {
@@ -266,8 +272,8 @@ extension Chat {
 
     // MARK: - As a cluster with a mirror
 
-    /// Makes a user of this cluster a member. In another cluster's room that takes the host's consent, unless
-    /// the user is a member already.
+    /// Adds a local user to a room. A room of another cluster requires the host's consent, unless
+    /// the user is already a member.
     mutating func join(
         _ room: UniqueID, host: ClusterName?, user: String, via connection: MemberConnection,
         at: WallTime, _ entry: inout Applied
@@ -292,7 +298,7 @@ extension Chat {
         return .joinPending
     }
 
-    /// Takes the host's answer to a join.
+    /// Applies the host's answer to a join.
     private mutating func joinAnswered(
         _ name: ClusterName, _ number: UInt64, _ answer: FederationAnswer, since: UInt64?,
         at: WallTime, _ entry: inout Applied
@@ -302,7 +308,8 @@ extension Chat {
             case .join(let room, let user, let asked) = item
         else { return }
         clusters.table.update(name) { _ = $0.outbox.remove(number) }
-        // Its answer was lost, and later calls were taken. It goes to the end of the outbox.
+        // The original answer was lost and the host has since accepted later calls. Requeue the
+        // join.
         if case .refused(.outOfOrder, _) = answer { return clusters.push(item, to: name) }
         let host = rooms.table[room].map(\.host) ?? name
         guard case .joined(let hosted, let members, let messages) = answer, hosted.id == room,
@@ -313,7 +320,8 @@ extension Chat {
         }
         let since = since ?? 0
         if since > rooms.table.read(room, { $0.history.lastSequence }) ?? 0 {
-            // The mirror has been removed since. A new one needs the beginning of the history, too.
+            // The mirror was removed meanwhile. A new one also needs the start of the history, so
+            // ask again.
             return clusters.push(item, to: name)
         }
         if entry.version >= 6, let last = hosted.lastSequence, last < since {
@@ -322,7 +330,8 @@ extension Chat {
             return clusters.push(item, to: name)
         }
         if entry.version >= 7, hosted.lastSequence == nil {
-            // An older system has taken the cluster's place. It sends no numbers, so do not expect any.
+            // A legacy system has replaced the cluster. It does not number its calls, so stop
+            // expecting numbers.
             clusters.table.update(name) { ($0.heard, $0.ownVisit) = ((0, 0), 0) }
         }
         rooms.mirror(
@@ -333,15 +342,16 @@ extension Chat {
             _ = try? rooms.join(room, user: user, via: asked, at: at, &entry)
             entry.tell(.foreignJoin(by: asked, room: room, user: user, refused: nil))
         }
-        // The history did not fit one answer: ask for the rest while there are clients in the room.
+        // The history did not fit in one answer. Request the rest, as long as the room has local
+        // users.
         if let mirror = rooms.table[room], mirror.history.lastSequence > since,
             mirror.history.lastSequence < mirror.lastAtHost, let user = rooms.seatedUser(in: room)
         {
             rejoin(user, room)
         }
         guard rooms.table[room]?.members[TextKey(user)] ?? 0 <= 0 else {
-            // The user left by another connection after this join was sent. The host will learn of that later, and
-            // must then learn that the user is still here.
+            // The user left through another connection after this join was sent. That leave is
+            // still queued, so it must be followed by another join.
             let isLeaving = clusters.table.read(name) { cluster in
                 cluster.outbox.items.contains { key, item in
                     if case .leave(room, user, _) = item { return key > number }
@@ -351,7 +361,7 @@ extension Chat {
             if isLeaving == true { rejoin(user, room) }
             return
         }
-        // The client has left meanwhile.
+        // The client left while the join was in flight.
         entry.tell(.guestLeft(room: room, host: name, user: user, reason: .disconnected))
         if rooms.seatedUser(in: room) == nil { rooms.remove(room) }
     }
@@ -367,14 +377,14 @@ extension Chat {
             entry.tell(.foreignJoin(by: asked, room: room, user: user, refused: refusal))
         }
         if refusal == .hostUnavailable { undoJoin(of: user, to: room, at: host) }
-        // The host says that there is no such room.
         if refusal == .roomNotFound { return endMirror(of: room, UniqueID.least, &entry) }
-        // An older system, which does not number visits, may refuse a user who is already in the room.
+        // A legacy system, which does not number visits, may refuse a user who is already in the
+        // room.
         guard asked == nil, entry.version >= 7, clusters.table[host]?.ownVisit ?? 0 > 0 else {
             return
         }
-        // The host does not take a member back, who would then hear nothing of the room. The member's clients must
-        // join again.
+        // The host refused to readmit a member, who would receive no more events. End the
+        // memberships, so that the user's clients join again.
         let ended = rooms.memberships(with: TextKey(user), in: room)
         for membership in ended {
             entry.tell(
@@ -382,7 +392,7 @@ extension Chat {
                     by: membership.connection, room: room, user: membership.user, refused: refusal))
         }
         rooms.end(ended, reason: .nodeUnreachable, at: at, &entry)
-        // The host does not report that the user has left.
+        // The host will not report that the user has left.
         let event = MemberEvent(
             kind: .left, user: user, memberCount: 0, reason: .nodeUnreachable, at: at)
         rooms.receive(event, in: room, &entry)
@@ -398,18 +408,19 @@ extension Chat {
                 room: room, name: held.name, transaction: transaction, asked: nil, without: []))
     }
 
-    /// Throws unless a call has news of a mirrored room, and comes from the room's host.
+    /// Throws unless the call is about a mirrored room, comes from its host, and is not a
+    /// duplicate.
     private mutating func check(
         _ place: CallPlace?, in room: UniqueID, _ entry: inout Applied
     ) throws(Refusal) {
         guard let host = rooms.table.read(room, { $0.host }) ?? nil else {
-            // The answer to the join may not include this, so the host must repeat it.
+            // The answer to a pending join may not reflect this call, so the host must retry it.
             guard !isJoining(room) else { throw .hostUnavailable }
             noteDone(place, entry)
             throw .roomNotFound
         }
         guard let place else {
-            // The host names itself in its calls, so this one is not from the host.
+            // This host identifies itself in its calls, so an anonymous call is not from it.
             guard clusters.table[host]?.heard.number ?? 0 == 0 else { throw .roomNotFound }
             return
         }
@@ -420,15 +431,16 @@ extension Chat {
         }
     }
 
-    /// Marks a call as done. An earlier copy of it may still wait in a node without a leader. When it arrives,
-    /// the mirror may be a new one, and the copy would undo the answer to its join.
+    /// Marks a call as done. A copy of it may still be queued at a node without a leader. By the
+    /// time that copy is applied, the mirror may have been recreated, and the copy would undo the
+    /// answer to the new join.
     private mutating func noteDone(_ place: CallPlace?, _ entry: Applied) {
         guard entry.version >= 7, let place else { return }
         clusters.table.update(place.caller) { $0.noteDone(place) }
     }
 
-    /// True while a join to the room is on its way: it is the first item of its outbox. The answer to a later
-    /// item will include the present news.
+    /// True while a join to the room is in flight, that is, first in its outbox. A join further
+    /// back has not been sent, so its answer will reflect the current events.
     private func isJoining(_ room: UniqueID) -> Bool {
         clusters.table.contains { cluster in
             guard case .join(room, _, _)? = cluster.value.outbox.items.first?.value else {
@@ -444,8 +456,8 @@ extension Chat {
         let isTaken = rooms.receive(
             message, in: room, canJump: false, limits: limits(of: entry), &entry)
         guard !isTaken else { return }
-        // Messages before this one are missing. The answer to a join will have them and this one. To refuse the call
-        // would hold up the host's other news, and two clusters could wait for each other.
+        // Earlier messages are missing. Rejoin: the answer will contain them and this one. Refusing
+        // the call would block the host's other events, and two clusters could deadlock.
         entry.marks.insert(.federationGap)
         rooms.table.update(room) { $0.lastAtHost = max($0.lastAtHost, message.sequence) }
         if let user = rooms.seatedUser(in: room) { rejoin(user, room) }
@@ -456,7 +468,7 @@ extension Chat {
         for (user, seats) in held.members where seats > 0 { rejoin(user.text, room) }
     }
 
-    /// Sends all joins without an answer again. Answers to the earlier calls are ignored.
+    /// Requeues all unanswered joins. Answers to the earlier calls are ignored.
     private mutating func askAnew(_ host: ClusterName) {
         clusters.table.update(host) { cluster in
             for join in cluster.outbox.removeAll(where: { $1.isJoin }) { cluster.outbox.push(join) }
@@ -467,7 +479,7 @@ extension Chat {
         for (room, user) in rooms.seated(inRoomsOf: host) { rejoin(user, room) }
     }
 
-    /// Has a user who is in the room here join again at the host, unless a join is under way.
+    /// Queues another join at the host for a local member, unless one is already pending.
     private mutating func rejoin(_ user: String, _ room: UniqueID) {
         guard let host = rooms.table.read(room, { $0.host }) ?? nil else { return }
         clusters.meet(host)
@@ -478,7 +490,7 @@ extension Chat {
         }
     }
 
-    /// Forgets which clients wait for the joins that satisfy `isOver`.
+    /// Detaches the waiting clients from the queued joins that satisfy `shouldForget`.
     mutating func forgetJoins(where isOver: (UniqueID, String, MemberConnection) -> Bool) {
         for (name, _) in clusters.table {
             clusters.table.update(name) { $0.outbox.forgetAskers(where: isOver) }
@@ -500,13 +512,14 @@ extension Chat {
         _ entry: inout Applied
     ) throws(Refusal) {
         guard let held = rooms.table[room] else {
-            // The answer to the join may come later, and would bring the room back.
+            // The answer to the pending join may arrive later and would recreate the room.
             if isJoining(room), isCommitted { throw .hostUnavailable }
             return
         }
         guard held.host != nil, from == nil || from == held.host else { throw .invalidState }
         if isCommitted, from == nil, held.prepared != transaction {
-            // Any caller may claim this, so ask the host. If it has no such room, the mirror ends.
+            // Any caller could claim this, so verify it with the host. If the room is gone there,
+            // the mirror is removed.
             rejoin(room)
         } else if isCommitted {
             endMirror(of: room, transaction, &entry)

@@ -12,7 +12,7 @@ public enum FederationAnswer: Equatable, Sendable {
     case forwarded(id: UniqueID, sequence: UInt64, at: WallTime)
     /// To `messageBroadcast` and `memberEventBroadcast`: false if the cluster has no such room.
     case received(Bool)
-    /// To `prepareDeletion`: `nil` for READY, else the reason against it.
+    /// To `prepareDeletion`: nil for READY, otherwise the reason to abort.
     case vote(abort: String?)
     /// To `commitDeletion` and `rollbackDeletion`.
     case finished
@@ -32,12 +32,12 @@ public enum FederationRefusal: UInt8, WireCase, CaseIterable {
     case notInRoom = 3
     /// `NOT_MEMBER`, to a forwarded message.
     case notMember = 4
-    /// `ADMIN_NODE_UNAVAILABLE`: the cluster has no leader just now, and did nothing.
+    /// `ADMIN_NODE_UNAVAILABLE`: the cluster currently has no leader, and nothing was done.
     case unavailable = 5
-    /// `INTERNAL_ERROR` and any unknown code: the outcome is not known.
+    /// `INTERNAL_ERROR` or an unrecognized code: the outcome is unknown.
     case unknown = 6
-    /// `OUT_OF_ORDER`, to a join: a later call of the caller was taken before, and nothing was done. The caller may
-    /// send the join again as its newest call.
+    /// `OUT_OF_ORDER`, to a join: a later call from the same caller was already accepted, and
+    /// nothing was done. The caller may resend the join as its newest call.
     case outOfOrder = 7
 }
 
@@ -47,10 +47,10 @@ public struct HeartbeatAnswer: Equatable, Sendable {
     public var name: ClusterName
     /// Its wall clock, for display.
     public var at: WallTime
-    /// It understands `CallContext`.
+    /// The cluster supports `CallContext`.
     public var understandsContext: Bool
-    /// The number of the present visit of the caller's users, if the cluster knows the caller. A new number
-    /// means that it has removed all of them since.
+    /// The number of the caller's current visit, if the cluster knows the caller. A new number
+    /// means that it has removed all of the caller's users.
     public var visit: UInt64?
 
     package init(name: ClusterName, at: WallTime, understandsContext: Bool, visit: UInt64? = nil) {
@@ -61,24 +61,20 @@ public struct HeartbeatAnswer: Equatable, Sendable {
     }
 }
 
-/// A room as its host shows it to other clusters.
+/// A room as its host describes it to other clusters.
 public struct HostedRoom: Equatable, Sendable {
-    /// The room's id.
     public var id: UniqueID
-    /// Its name.
     public var name: String
-    /// Its description.
     public var description: String
-    /// The user who made it; empty if the host does not say.
+    /// The user who created it; empty if the host does not report one.
     public var creator = ""
-    /// How many users are members.
     public var memberCount: Int
     /// The cluster that hosts it.
     public var host: ClusterName
-    /// The host's XML-RPC address, as the host gives it.
+    /// The host's XML-RPC address, as reported by the host.
     public var address: String?
-    /// The number of the newest message, which the history may no longer have. Only in the answer to a join that says
-    /// which messages it has.
+    /// The sequence number of the newest message, which may already have been dropped from the
+    /// history. Set only in the answer to a join with `since`.
     public var lastSequence: UInt64?
 
     package init(
@@ -96,26 +92,29 @@ public struct HostedRoom: Equatable, Sendable {
     }
 }
 
-/// What came of a call.
+/// The result of a call to another cluster.
 public enum CallResult: Equatable, Sendable {
     /// The peer answered.
     case answered(FederationAnswer)
-    /// The peer answered with a fault of XML-RPC.
+    /// The peer answered with an XML-RPC fault.
     case fault(code: Int32, String)
-    /// There was no answer, or none that can be understood. If `wasSent`, the call may have been done.
+    /// There was no answer, or it could not be parsed. If `wasSent`, the call may have taken
+    /// effect.
     case failed(wasSent: Bool)
 
-    /// The result if the call was sent twice: a refusal may be the answer to one copy while the other was done.
+    /// The result to assume if the call was sent twice: one copy may have been refused while the
+    /// other took effect.
     public var ofTwoCopies: CallResult {
         if case .answered(.refused) = self { .failed(wasSent: true) } else { self }
     }
 }
 
 extension FederationAnswer {
-    /// The most bytes of an answer in the log, so that members can send each other the entry.
+    /// The maximum size of an answer in the log, which keeps the entry small enough to replicate.
     private static let maximumBytes = 4 << 20
 
-    /// The answer without the oldest messages if it is too long for one entry. Other systems send all they have.
+    /// The answer without its oldest messages, if it is too large for one entry. Legacy systems
+    /// send their entire history.
     package var fitting: FederationAnswer {
         if case .refused(let refusal, let why) = self, why.utf8.count > 1_000 {
             return .refused(refusal, "")
@@ -135,7 +134,7 @@ extension FederationAnswer {
     }
 }
 
-// MARK: - Binary form, for recordings and log entries
+// MARK: - Encoding, for recordings and log entries
 
 extension CallResult: Wire {
     public func write(to writer: inout ByteWriter) {

@@ -1,57 +1,56 @@
-/// What entries of the log say about rooms between clusters.
+/// A logged operation on rooms that are shared between clusters.
 ///
 /// A room belongs to one cluster, its *host*. Users of another cluster are *guests* there. Their own cluster keeps a
 /// *mirror* of the room, with the host's sequence numbers, while it has users in it.
 public enum FederationOperation: Equatable, Sendable {
-    // To the host, by a call of another cluster.
+    // At the host, caused by a call from another cluster.
 
     /// A guest joins.
     case join(CallPlace, room: UniqueID, user: String, at: WallTime)
     /// A guest leaves.
     case leave(CallPlace, room: UniqueID, user: String, reason: LeaveReason, at: WallTime)
-    /// A guest sends a message. The submission's connection has no meaning.
+    /// A guest sends a message. The submission's connection is ignored.
     case send(from: ClusterName, MessageSubmission)
 
-    // To a cluster with a mirror, by a call of the host.
+    // At a cluster with a mirror, caused by a call from the host.
 
     /// The room has a new message.
     case message(CallPlace?, room: UniqueID, ChatMessage)
     /// A member joined or left.
     case memberEvent(CallPlace?, room: UniqueID, MemberEvent)
-    /// The host asks for a vote on the room's deletion. The answer `done` is READY.
+    /// The host requests a vote on the room's deletion. The answer `done` means READY.
     case prepareDeletion(room: UniqueID, transaction: UniqueID, coordinator: ClusterName)
-    /// The deletion is decided. `from` is the caller, if the call names it.
+    /// The deletion was committed or rolled back. `from` is the caller, if the call identifies it.
     case finishDeletion(
         room: UniqueID, transaction: UniqueID, isCommitted: Bool, from: ClusterName?)
 
-    // Of a cluster with a mirror.
+    // Submitted by a cluster with a mirror.
 
-    /// A user of this cluster joins a room of another one.
+    /// A local user joins a room of another cluster.
     case joinForeign(
         room: UniqueID, host: ClusterName, user: String, connection: ConnectionID, at: WallTime)
-    /// The host does not know a member: all users of this cluster join the room again.
+    /// The host does not know one of the members, so all local users rejoin the room.
     case rejoin(room: UniqueID)
 
-    // Of the leader, about another cluster.
+    // Submitted by the leader, about another cluster.
 
-    /// The cluster has taken the outbox up to this number.
+    /// The cluster has received the outbox items up to this number.
     case delivered(ClusterName, through: UInt64)
-    /// The answer to the join of this number in the outbox, which asked for the messages after `since`.
+    /// The answer to the join with this outbox number, which requested the messages after `since`.
     case joinAnswered(
         ClusterName, number: UInt64, FederationAnswer, since: UInt64?, at: WallTime)
-    /// The cluster is away, or back.
+    /// The cluster is away (unreachable) or back.
     case setAway(ClusterName, Bool, at: WallTime)
-    /// The cluster's number for the present visit of this cluster's users.
+    /// The visit number that the other cluster currently assigns to this cluster's users.
     case visit(ClusterName, UInt64)
 }
 
-/// The caller, and the call's place in its outbox.
+/// The calling cluster, and the call's position in its outbox.
 public struct CallPlace: Equatable, Sendable {
-    /// The calling cluster.
     public var caller: ClusterName
-    /// The run of its outbox; 0 if it does not say.
+    /// Identifies the incarnation of the caller's outbox; 0 if not given.
     public var stream: UInt64 = 0
-    /// The place in that run, from 1; 0 if it does not say.
+    /// The position in that stream, from 1; 0 if not given.
     public var number: UInt64 = 0
 
     package init(caller: ClusterName, stream: UInt64 = 0, number: UInt64 = 0) {
@@ -61,7 +60,7 @@ public struct CallPlace: Equatable, Sendable {
     }
 }
 
-// MARK: - Binary form
+// MARK: - Encoding
 
 extension FederationOperation: Wire {
     public func write(to writer: inout ByteWriter) {

@@ -1,18 +1,20 @@
-/// Another cluster, as the replicated state knows it.
+/// The replicated state about another cluster.
 public struct ForeignCluster: Equatable, Sendable {
-    /// The session of its users in rooms hosted here. When all of them are removed, a new one begins, which tells the
-    /// cluster that they must join again.
+    /// The session shared by the cluster's users in rooms hosted here, called a *visit*. When they
+    /// are all removed, a new visit begins, which tells the cluster that they must rejoin.
     public package(set) var visit: SessionID
-    /// Its number for the present visit of this cluster's users; 0 before it says one.
+    /// The visit number that the other cluster assigns to this cluster's users; 0 until it reports
+    /// one.
     public package(set) var ownVisit: UInt64 = 0
-    /// It cannot be reached, and gets no news of rooms.
+    /// The cluster is unreachable and receives no room events.
     public internal(set) var isAway = false
-    /// The news that it has not confirmed.
+    /// The items that the cluster has not confirmed.
     public package(set) var outbox = ForeignOutbox()
-    /// The run of its outbox that its last call was from, and the lowest number in it that is not an echo.
+    /// The stream of the cluster's last call, and the lowest number in it that is not a duplicate.
     package var heard: (stream: UInt64, number: UInt64) = (0, 0)
 
-    /// True if a later call of its outbox was taken before.
+    /// True if a later call of the same stream was already accepted. Otherwise advances the
+    /// watermark to this call.
     mutating func isEcho(_ place: CallPlace) -> Bool {
         guard place.number > 0 else { return false }
         if place.stream == heard.stream, place.number < heard.number { return true }
@@ -20,7 +22,7 @@ public struct ForeignCluster: Equatable, Sendable {
         return false
     }
 
-    /// Marks a call as done, so that a second copy of it is an echo, too.
+    /// Marks a call as done, so that another copy of it is also a duplicate.
     mutating func noteDone(_ place: CallPlace) {
         guard place.number > 0, place.number < .max,
             heard.stream == 0 || heard.stream == place.stream
@@ -28,29 +30,26 @@ public struct ForeignCluster: Equatable, Sendable {
         heard = (place.stream, max(heard.number, place.number + 1))
     }
 
-    /// Compares all fields.
     public static func == (a: ForeignCluster, b: ForeignCluster) -> Bool {
         a.visit == b.visit && a.ownVisit == b.ownVisit && a.isAway == b.isAway
             && a.heard == b.heard && a.outbox == b.outbox
     }
 }
 
-/// All clusters that this one has ever been in touch with.
+/// All clusters that this one has ever communicated with.
 public struct ForeignClusters: Equatable, Sendable {
-    /// The clusters by name.
     public package(set) var table = SortedMap<ClusterName, ForeignCluster>()
     /// How many visits have begun.
     private var visits: UInt64 = 0
 
-    /// A cluster with more unconfirmed items counts as away.
+    /// A cluster with more unconfirmed items than this is marked as away.
     static let outboxLimit = 10_000
-    /// Sessions of nodes and clients are log indexes, which are lower.
+    /// Above all session ids of nodes and clients, which are log indexes.
     private static let firstVisit: UInt64 = 1 << 62
 
-    /// Makes a table of none.
     public init() {}
 
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public var byteCount: Int {
         table.reduce(0) { $0 + 160 + $1.key.text.utf8.count + $1.value.outbox.byteCount }
     }
@@ -66,7 +65,7 @@ public struct ForeignClusters: Equatable, Sendable {
         table.contains { $0.value.visit == session }
     }
 
-    /// Makes sure that a cluster is known.
+    /// Adds the cluster to the table if it is new.
     mutating func meet(_ name: ClusterName) {
         guard !table.contains(name) else { return }
         table[name] = ForeignCluster(visit: beginVisit())
@@ -77,7 +76,7 @@ public struct ForeignClusters: Equatable, Sendable {
         table.update(name) { $0.outbox.push(item) }
     }
 
-    // MARK: Binary form
+    // MARK: Encoding
 
     func encode(into writer: inout SnapshotWriter) {
         writer.item {

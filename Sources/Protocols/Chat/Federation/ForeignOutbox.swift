@@ -1,16 +1,17 @@
-/// News for another cluster.
+/// A call queued for another cluster.
 public enum OutboxItem: Equatable, Sendable {
-    /// A user of this cluster joins a room there; the client `asked` waits for the answer.
+    /// A local user joins a room of that cluster. `requester` is the client that waits for the
+    /// answer.
     case join(room: UniqueID, user: String, asked: MemberConnection?)
-    /// A user of this cluster left a room there.
+    /// A local user left a room of that cluster.
     case leave(room: UniqueID, user: String, reason: LeaveReason)
     /// A message in the history of a room hosted here.
     case message(room: UniqueID, sequence: UInt64)
     /// A user joined a room hosted here, or left it.
     case memberEvent(room: UniqueID, MemberEvent)
-    /// A room is deleted.
+    /// A room was deleted.
     case commitDeletion(room: UniqueID, transaction: UniqueID, name: String)
-    /// A room is not deleted after all.
+    /// A deletion was aborted.
     case rollbackDeletion(room: UniqueID, transaction: UniqueID)
 
     var isJoin: Bool { if case .join = self { true } else { false } }
@@ -26,17 +27,17 @@ public enum OutboxItem: Equatable, Sendable {
     }
 }
 
-/// The news for another cluster, in order, until it has confirmed them.
+/// The calls queued for another cluster, kept in order until it confirms them.
 ///
-/// Numbers ascend and are never used again, so the receiver can recognise an echo.
+/// Numbers increase and are never reused, so the receiver can detect duplicates.
 public struct ForeignOutbox: Equatable, Sendable {
     /// The items by number.
     public private(set) var items = OrderedMap<UInt64, OutboxItem>()
-    /// The number of the newest item, which may be gone.
+    /// The number of the newest item, even if it has been removed.
     public private(set) var lastNumber: UInt64 = 0
-    /// An estimate of the memory in use.
+    /// Estimated memory use.
     public private(set) var byteCount = 0
-    /// How many joins there are by room and user.
+    /// The number of queued joins for each room and user.
     private var joins = OrderedMap<Pair<UniqueID, TextKey>, Int>()
 
     init() {}
@@ -46,7 +47,7 @@ public struct ForeignOutbox: Equatable, Sendable {
         joins.contains(Pair(room, TextKey(user)))
     }
 
-    /// The number of the newest item, if it is this one.
+    /// The number of the newest item, if it equals `item`.
     package func lastNumber(of item: OutboxItem) -> UInt64? {
         items[lastNumber] == item ? lastNumber : nil
     }
@@ -81,7 +82,7 @@ public struct ForeignOutbox: Equatable, Sendable {
         return gone.compactMap { remove($0) }
     }
 
-    /// Forgets which clients wait for the joins that satisfy `isOver`.
+    /// Detaches the waiting clients from the joins that satisfy `shouldForget`.
     mutating func forgetAskers(where isOver: (UniqueID, String, MemberConnection) -> Bool) {
         for (number, item) in items {
             guard case .join(let room, let user, let asked?) = item, isOver(room, user, asked)
@@ -90,7 +91,7 @@ public struct ForeignOutbox: Equatable, Sendable {
         }
     }
 
-    /// Follows the messages in the histories, which have higher numbers now.
+    /// Shifts the sequence numbers of queued messages to match the renumbered histories.
     mutating func raiseNumbers(by step: UInt64) {
         for (number, item) in items {
             guard case .message(let room, let sequence) = item else { continue }
@@ -98,7 +99,7 @@ public struct ForeignOutbox: Equatable, Sendable {
         }
     }
 
-    // MARK: Binary form
+    // MARK: Encoding
 
     func encode(into writer: inout ByteWriter) {
         writer.write(lastNumber)

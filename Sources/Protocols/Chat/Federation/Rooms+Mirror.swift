@@ -1,14 +1,16 @@
-// Mirrors: what this cluster knows of rooms that another one hosts.
+// Mirrors: local copies of rooms that another cluster hosts.
 //
-// `Room.members` has the members that the host reported, each with the number of its seats here. That is 0 for
-// users of other clusters, and `Room.leaving` for a user who left here while the host has not reported it.
-// Users with a seat are members, whatever the host says.
+// `Room.members` holds the members that the host reported, each with its number of local
+// connections. That is 0 for users of other clusters, and `Room.leaving` for a local user whose
+// leave the host has not yet reported. A user with a local connection is a member, whatever the
+// host reports.
 
 extension Rooms {
     /// The valid sequence numbers of another cluster's messages.
     static let numbers: ClosedRange<UInt64> = 1...1 << 62
 
-    /// Updates a mirror from the host's answer to a join, or makes one. The user who joins is among `members`.
+    /// Creates or updates a mirror from the host's answer to a join. The joining user is among
+    /// `members`.
     mutating func mirror(
         _ hosted: HostedRoom, of host: ClusterName, members: [String], messages: [ChatMessage],
         at: WallTime, limits: StateLimits, _ entry: inout Applied
@@ -20,7 +22,8 @@ extension Rooms {
                     id: hosted.id, name: hosted.name, creator: hosted.creator,
                     description: hosted.description, admin: NodeID(0), at: at),
                 madeAt: .zero, host: host)
-            // An older host does not say its last number. Then the first message gives it.
+            // A legacy host does not report its last sequence number, so start from the first
+            // message.
             let first = messages.first.map(\.sequence) ?? lastAtHost + 1
             if Rooms.numbers.contains(first) { room.history = History(after: first - 1) }
             insert(room)
@@ -42,8 +45,8 @@ extension Rooms {
         for user in named { addMember(user, to: hosted.id, at: at, &entry) }
     }
 
-    /// Takes a message from the host. Returns false, and does nothing, if messages before it are missing and
-    /// the mirror may not skip them.
+    /// Appends a message from the host. Returns false and does nothing if earlier messages are
+    /// missing and `canSkip` is false.
     @discardableResult
     mutating func receive(
         _ message: ChatMessage, in id: UniqueID, canJump: Bool, limits: StateLimits,
@@ -66,14 +69,15 @@ extension Rooms {
         return true
     }
 
-    /// True if the mirror has another message under this number. The host was restored from a backup then, and
-    /// uses its numbers again.
+    /// True if the mirror has a different message with this sequence number. That happens when the
+    /// host was restored from a backup and reuses its numbers.
     private func isOfLostFuture(_ message: ChatMessage, in id: UniqueID) -> Bool {
         let held = table.read(id) { $0.history[message.sequence] } ?? nil
         return held.map { $0.id != message.id } ?? false
     }
 
-    /// Removes a history that is no longer the host's. All of it comes again with the answer to a join.
+    /// Discards a history that has diverged from the host's. The answer to the next join restores
+    /// it.
     mutating func forgetHistory(of id: UniqueID, _ entry: inout Applied) {
         change(id) { room in
             room.history = History()
@@ -82,7 +86,7 @@ extension Rooms {
         entry.tell(.historyJumped(room: id))
     }
 
-    /// Takes the news of a member from the host.
+    /// Applies a member event from the host.
     mutating func receive(
         _ event: MemberEvent, in id: UniqueID, _ entry: inout Applied
     ) {
@@ -97,8 +101,8 @@ extension Rooms {
         }
     }
 
-    /// Tells that a user left if the user joins again before the host has reported it. The host's report has no
-    /// effect then.
+    /// Emits the pending leave of a user who rejoins before the host has reported it. The host's
+    /// report then has no effect.
     mutating func completeLeave(
         _ user: TextKey, of id: UniqueID, at: WallTime, _ entry: inout Applied
     ) {
@@ -136,7 +140,7 @@ extension Rooms {
         entry.tell(.member(room: id, event))
     }
 
-    /// The users of this cluster in the mirrors of a host's rooms, by room and user.
+    /// The local users in the mirrors of a host's rooms, ordered by room and user.
     func seated(inRoomsOf host: ClusterName) -> [(room: UniqueID, user: String)] {
         var found: [(room: UniqueID, user: String)] = []
         for (id, room) in table where room.host == host {
@@ -145,7 +149,7 @@ extension Rooms {
         return found
     }
 
-    /// The memberships of all users on the connections through which this user is in a room.
+    /// The room's memberships, for any user, on every connection through which `user` is in it.
     func memberships(with user: TextKey, in room: UniqueID) -> [Membership] {
         var found: [Membership] = []
         for seat in seats(in: room) where seats[seat]?.contains(user) == true {
@@ -156,7 +160,7 @@ extension Rooms {
         return found
     }
 
-    /// Any user of this cluster in a mirror.
+    /// Any local user in a mirror.
     func seatedUser(in id: UniqueID) -> String? {
         table.read(id) { room in room.members.first { $0.value > 0 }?.key.text } ?? nil
     }

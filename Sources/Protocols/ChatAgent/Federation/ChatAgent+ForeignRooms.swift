@@ -1,9 +1,10 @@
-// How chat's clients list and join rooms of other clusters. All that chat and `Federation` want of each other on
-// a node is here and in `Federation+Messages`.
+// Listing and joining the rooms of other clusters. This file and Federation+Messages.swift are the
+// interface between `ChatAgent` and `Federation`.
 extension ChatAgent {
-    /// Lets the federation do what is due, and answers clients that waited for it. Called after every event.
+    /// Runs due federation work, and answers the clients that waited for it. Called after every
+    /// event.
     mutating func federate(_ node: inout NodeCore) {
-        // Deletions and guests of clusters that are no longer peers must still come to an end.
+        // Even without peers, deletions and the guests of former peers must be cleaned up.
         guard
             federation.isActive || !node.state.rooms.deleting.isEmpty
                 || !node.state.clusters.table.isEmpty, node.halted == nil
@@ -14,7 +15,7 @@ extension ChatAgent {
         expireJoins(&node)
     }
 
-    /// Another cluster has answered a call, or cannot be reached.
+    /// Handles the answer to a call, or its failure.
     mutating func onCalled(_ id: CallID, _ result: CallResult, _ node: inout NodeCore) {
         federation.onCalled(id, result, &node)
         finishListings(&node)
@@ -48,7 +49,7 @@ extension ChatAgent {
 
     // MARK: Joins
 
-    /// Looks for a room in other clusters, because this one has none of that id.
+    /// Looks up a room that is unknown locally in the other clusters.
     mutating func lookUp(_ room: UniqueID, for asked: Asked, _ node: inout NodeCore) {
         if let host = federation.hosts[room] {
             join(asked, at: host, &node)
@@ -64,14 +65,14 @@ extension ChatAgent {
         submit(.federation(operation), for: asked, &node)
     }
 
-    /// Waits for the host's answer to a join, which comes as `ChatNews.foreignJoin`.
+    /// Waits for the host's answer to a join, which arrives as `RoomEvent.foreignJoin`.
     mutating func awaitJoin(_ asked: Asked, _ node: inout NodeCore) {
         let deadline =
             node.now + node.configuration.federation.callTimeout
             + node.configuration.limits.requestTimeout
         federation.joins.append(Federation.WaitingJoin(asked: asked, deadline: deadline))
         federation.wake(deadline)
-        // A snapshot may have brought the answer already.
+        // An installed snapshot may already contain the answer.
         answerJoinsInState(&node)
     }
 
@@ -86,16 +87,17 @@ extension ChatAgent {
             }
             return TextKey(name) == TextKey(user)
         }
-        // A client that asked several times gets as many answers.
+        // A client that sent the join several times gets an answer to each.
         let waiting = federation.joins.filter(isMeant)
         federation.joins.removeAll(where: isMeant)
         if let refused {
             if refused == .roomNotFound { federation.forget(room) }
-            // This node has checked the request, so `malformed` means that the host has no place for the user.
+            // This node has validated the request, so `malformed` means that the host has no
+            // capacity for the user.
             let error = refused == .malformed ? .unavailable : RequestError(refused)
             for join in waiting { fail(join.asked, error, &node) }
-            // The client was in the room, and the host does not take it back. If the room is gone, the client
-            // hears that next.
+            // The client was in the room, but the host refused to readmit it. If the room was
+            // deleted, the client is notified of that next instead.
             if refused != .roomNotFound, !node.state.rooms.hasSeat(by, in: room),
                 fanOut.receivers(in: room).contains(by.connection)
             {
@@ -113,7 +115,7 @@ extension ChatAgent {
         }
     }
 
-    /// Answers joins whose answer came with a snapshot.
+    /// Answers the joins that were completed within an installed snapshot.
     mutating func answerJoinsInState(_ node: inout NodeCore) {
         guard let session = node.session else { return }
         for waiting in federation.joins {
@@ -121,7 +123,7 @@ extension ChatAgent {
                 continue
             }
             let by = MemberConnection(session: session, connection: connection)
-            // The answer to one join is that to all others of the same user by the same connection.
+            // Answering one join also answers all others by the same user and connection.
             guard node.state.rooms.isMember(user, of: room, via: by),
                 federation.joins.contains(waiting)
             else { continue }

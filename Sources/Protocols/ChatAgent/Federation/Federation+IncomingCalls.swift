@@ -1,11 +1,11 @@
-// The calls of other clusters, and their answers.
+// Handles calls from other clusters.
 extension Federation {
-    /// About the most bytes that a list of rooms, or a room's history, takes as XML.
+    /// The approximate maximum size of a room list or a room's history, as XML.
     private static let maximumHostedBytes = 12 << 20
-    /// An answer to a join that says which messages it has ends after this much content.
+    /// The answer to a join with `since` ends after this many bytes of content.
     private static let maximumCatchUpBytes = 256 << 10
 
-    /// Takes a call of another cluster. `pendingCount` requests have no answer yet.
+    /// Handles a call from another cluster. `pendingCount` is the number of unanswered requests.
     mutating func onCall(
         _ call: FederationCall, _ context: CallContext, from connection: ConnectionID,
         _ pendingCount: Int, _ node: inout NodeCore
@@ -28,7 +28,8 @@ extension Federation {
     }
 
     private func heartbeat(_ context: CallContext, _ node: NodeCore) -> FederationAnswer {
-        // With the epoch a visit is new after a restore, too, and the other cluster joins its users again.
+        // Adding the epoch makes the visit number change after a restore too, so that the other
+        // cluster rejoins its users.
         let visit = context.caller.flatMap { node.state.clusters.table[$0]?.visit.rawValue }
         return .heartbeat(
             HeartbeatAnswer(
@@ -37,15 +38,15 @@ extension Federation {
                 visit: visit.map { $0 + node.state.epoch << 40 }))
     }
 
-    /// Sends a heartbeat at once to a cluster that calls although it counts as away.
+    /// Sends an immediate heartbeat to a cluster that calls while it is marked as away.
     private mutating func hear(_ caller: ClusterName, _ node: inout NodeCore) {
         guard node.state.clusters.table[caller]?.isAway == true else { return }
         standings.update(caller) { $0.heartbeatAt = min($0.heartbeatAt, node.now) }
         wake(node.now)
     }
 
-    /// The answer to a cluster that is not among the peers. It can have no users here, because this node does not
-    /// know where to send them the news of a room.
+    /// The answer to a cluster that is not a configured peer. It cannot have users here, because
+    /// this node has no address to send room events to.
     private func answer(
         _ call: FederationCall, ofStranger name: ClusterName, _ node: NodeCore
     ) -> FederationAnswer {
@@ -66,16 +67,18 @@ extension Federation {
 
     private static let otherHost = "Another node hosts the room"
 
-    /// Why a call is not put into the log, if it is not.
+    /// Why a call must be refused before it reaches the log, if at all.
     private func refusal(
         of call: FederationCall, _ pendingCount: Int, _ node: NodeCore
     ) -> (FederationRefusal, String)? {
         let limits = node.configuration.limits
         if node.upkeep.isDraining { return (.unavailable, "The node is stopping") }
-        // Twice the limit for clients: theirs may all wait for the cluster that calls.
+        // Allow twice the client limit, because all client requests may be waiting for the calling
+        // cluster.
         guard pendingCount / 2 < limits.pendingRequests, node.requests.bytes < limits.pendingBytes
         else { return (.unavailable, "The node has too many unfinished requests") }
-        // The bytes beyond the limit that the call may use; `nil` if it adds nothing to the state.
+        // How many bytes beyond the state limit the call may use; nil if it adds nothing to the
+        // state.
         var spare: Int?
         switch call {
         case .joinRoom(let room, let user, _):
@@ -85,7 +88,7 @@ extension Federation {
             if node.isFull(room, for: user) {
                 return (.invalidRequest, "The room has as many members as MEMBER_LIMIT allows")
             }
-            // A cluster joins a member again to get more of the history.
+            // A cluster rejoins an existing member to fetch more of the history.
             let isMember = node.state.room(room)?.members.contains(TextKey(user)) == true
             spare = isMember ? nil : 0
         case .leaveRoom(_, let user, _), .memberDisconnected(_, let user, _, _):
@@ -100,7 +103,7 @@ extension Federation {
             guard TextRules.isLabel(message.user), TextRules.fits(message.content) else {
                 return (.invalidRequest, "The message is too long")
             }
-            // A mirror does not get this message again, so an eighth of the state is reserved for it.
+            // The message will not be resent, so mirrors may exceed the limit by an eighth.
             spare = max(1 << 20, limits.stateBytes / 8)
         case .memberEventBroadcast(_, let event):
             guard TextRules.isLabel(event.user) else {
@@ -109,19 +112,20 @@ extension Federation {
         case .heartbeat, .hostedRooms, .prepareDeletion, .commitDeletion, .rollbackDeletion: break
         }
         if let spare, node.state.byteCount - spare >= limits.stateBytes {
-            // Not `unavailable`: the caller would repeat it, and later calls may free space.
+            // Not `unavailable`: the caller would keep retrying, and block later calls that may
+            // free space.
             return (.invalidRequest, "The storage limit is reached")
         }
         return nil
     }
 
-    /// The form of a call in the log; `nil` for those that only read.
+    /// The operation to log for a call; nil if the call only reads.
     private func operation(
         for call: FederationCall, _ context: CallContext, _ node: inout NodeCore
     ) -> FederationOperation? {
         let at = node.wallTime
         func place(_ caller: ClusterName) -> CallPlace {
-            // The numbers are those of the cluster that the context names.
+            // The stream and number are valid only for the cluster that the context names.
             guard context.caller == caller else { return CallPlace(caller: caller) }
             return CallPlace(
                 caller: caller, stream: context.stream ?? 0, number: context.number ?? 0)
@@ -174,7 +178,7 @@ extension Federation {
         wake(deadline)
     }
 
-    /// Refuses the call whose command has no outcome in time.
+    /// Refuses the call whose command has timed out.
     mutating func onGivenUp(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore) {
         guard let caller = asked.removeValue(forKey: number)?.caller else { return }
         refuse(caller, mayHaveHappened ? .unknown : .unavailable, &node)
@@ -209,10 +213,11 @@ extension Federation {
         node.reply(caller, .answer(answer(to: operation, since: asked.since, result, node)))
     }
 
-    /// The outbox item that an older system must get before the answer to its call.
+    /// The outbox item that a legacy system must receive before the answer to its call.
     ///
-    /// Such a system handles broadcasts and the answers to `forward_message` and `join_room` in two threads, which
-    /// both write to its clients. Its messages have no name of their own, and its joins no place in an outbox.
+    /// Such a system handles broadcasts in one thread and the answers to `forward_message` and
+    /// `join_room` in another, and both write to its clients. It is recognized by messages without
+    /// a client id and joins without an outbox position.
     private func news(
         before asked: Asked, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
     ) -> (ClusterName, OutboxItem)? {
@@ -230,13 +235,14 @@ extension Federation {
         }
     }
 
-    /// Answers older systems that have got the news of their own calls, or cannot get it.
+    /// Answers legacy systems once the event for their call was delivered, or cannot be.
     mutating func answerHeldCalls(_ node: inout NodeCore) {
         for held in heldAnswers {
             let waits = node.state.clusters.table.read(held.cluster) {
                 $0.outbox.items.contains(held.number)
             }
-            // The leader knows this before the replicas do, and only the leader knows of failures.
+            // The leader learns of deliveries before the replicas do, and only the leader learns of
+            // failures.
             let standing = standings[held.cluster]
             let isOver = max(standing?.cursor ?? 0, standing?.failed ?? 0) >= held.number
             guard waits != true || isOver || held.deadline <= node.now else {
@@ -256,20 +262,21 @@ extension Federation {
         case (.join(_, let room, _, _), .success(.joined)): return joined(room, since: since, node)
         case (.join, .failure(.superseded)):
             return .refused(.outOfOrder, "A later call was taken before")
-        // A later call of the caller's outbox was taken, so this one was, too.
+        // A later call from the caller's outbox was accepted, so this one was too.
         case (.leave, .success(.left)), (.leave, .failure(.superseded)): return .left
-        // The caller reports that a user is gone, which is true if the user was not here.
+        // The caller reports that a user is gone, which also holds if the user was never here.
         case (.leave(_, _, _, let reason, _), .failure(.notMember)) where reason != .requested,
             (.leave(_, _, _, let reason, _), .failure(.roomNotFound)) where reason != .requested:
             return .left
         case (.leave, .failure(.notMember)): return .notInRoom
         case (.send(_, let submission), .success(.sent(_, let id, let sequence, let at))):
-            // An older system, whose messages have no names, does not know epochs.
+            // A legacy system, whose messages have no client id, does not support epochs.
             let isOlder = submission.clientMessageID == nil
             return .forwarded(
                 id: id, sequence: isOlder ? History.place(of: sequence) : sequence, at: at)
         case (.send, .failure(.nameTaken)):
-            // Final, unlike `nameTaken` itself: a retry would get the same answer.
+            // Use a final error. `nameTaken` would map to `unknown`, but a retry would get the same
+            // answer.
             return .refused(.invalidRequest, "\(RequestError.alreadyAcknowledged.explanation)")
         case (.message, .success), (.memberEvent, .success), (.message, .failure(.superseded)),
             (.memberEvent, .failure(.superseded)):
@@ -297,7 +304,8 @@ extension Federation {
             messages: since.map { page(of: id, after: $0, node) } ?? wholeHistory(of: id, node))
     }
 
-    /// The messages that follow `since`, as many as fit an answer. The cluster asks again for the rest.
+    /// The messages after `since`, as many as fit in one answer. The cluster requests the rest with
+    /// another join.
     private func page(
         of room: UniqueID, after since: UInt64, _ node: NodeCore
     ) -> [ChatMessage] {
@@ -310,8 +318,8 @@ extension Federation {
             })
     }
 
-    /// The newest messages that fit one answer, for an older system. It asks only once, and its clients show a
-    /// message only when they have all before it.
+    /// The newest messages that fit in one answer, for a legacy system. It asks only once, and its
+    /// clients display a message only after all earlier ones.
     private func wholeHistory(of room: UniqueID, _ node: NodeCore) -> [ChatMessage] {
         let perMessage = 700
         var bytes = 0
@@ -324,13 +332,13 @@ extension Federation {
         return fitting.reversed().map(\.shown)
     }
 
-    /// The rooms hosted here, as many as fit an answer.
+    /// The rooms hosted here, as many as fit in one answer.
     private func hostedRooms(_ node: NodeCore) -> [HostedRoom] {
         var bytes = 0
         var rooms: [HostedRoom] = []
         for id in node.state.hostedRooms {
             guard let room = node.state.room(id) else { continue }
-            // An `&` takes five bytes.
+            // In the worst case, a byte is escaped as `&amp;`.
             bytes += 700 + 5 * (room.name.utf8.count + room.description.utf8.count)
             guard bytes <= Federation.maximumHostedBytes else { break }
             rooms.append(hosted(room, node))
@@ -355,7 +363,8 @@ extension FederationAnswer {
 }
 
 extension ChatMessage {
-    /// The message as an older system gets it: its clients expect numbers from 1 without epochs.
+    /// The message as sent to a legacy system, whose clients expect numbers from 1 without an
+    /// epoch.
     var shown: ChatMessage {
         var message = self
         message.sequence = History.place(of: sequence)
@@ -379,7 +388,7 @@ extension FederationCall {
 }
 
 extension FederationRefusal {
-    /// What a client's error means to another cluster.
+    /// Maps a client error to the refusal sent to another cluster.
     init(_ error: RequestError) {
         self =
             switch error {
@@ -398,7 +407,7 @@ extension FederationRefusal {
 }
 
 extension RequestError {
-    /// What another cluster's refusal means to a client.
+    /// Maps another cluster's refusal to the error sent to a client.
     init(_ refusal: FederationRefusal) {
         self =
             switch refusal {

@@ -1,6 +1,6 @@
-// The rooms of other clusters, for lists and for joins to rooms that this cluster does not know.
+// Fetches the room lists of other clusters, for clients' lists and for joins to unknown rooms.
 extension Federation {
-    /// Asks all clusters that are not away for their rooms. `takeListing` gives the result.
+    /// Requests the rooms of every cluster that is not away. `takeListing` returns the result.
     mutating func list(for asker: Listing.Asker, _ node: inout NodeCore) {
         var listing = Listing(asker: asker, waitingFor: [])
         for peer in node.configuration.federation.peers {
@@ -9,7 +9,7 @@ extension Federation {
                 continue
             }
             listing.waitingFor.append(peer)
-            // One call serves all that ask meanwhile.
+            // Concurrent requests share one call.
             guard standings[peer]?.isListing == false else { continue }
             standings.update(peer) { $0.isListing = true }
             call(peer, .hostedRooms, for: .list, &node)
@@ -23,7 +23,7 @@ extension Federation {
         standings.update(peer) { $0.isListing = false }
         var rooms: [HostedRoom]?
         if case .answered(.hostedRooms(let listed)) = result {
-            // A cluster may speak only for its own rooms.
+            // Ignore rooms that are known to have a different host.
             let own = listed.filter { room in
                 node.state.room(room.id).map { $0.host == peer } ?? true
             }
@@ -45,7 +45,7 @@ extension Federation {
         }
     }
 
-    /// Takes out a listing for which every cluster has answered or failed.
+    /// Removes and returns a listing for which every cluster has answered or failed.
     mutating func takeListing() -> Listing? {
         guard let place = listings.firstIndex(where: { $0.waitingFor.isEmpty }) else { return nil }
         var listing = listings.remove(at: place)

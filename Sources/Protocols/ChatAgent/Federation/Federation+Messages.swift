@@ -1,4 +1,4 @@
-// Messages of this node's clients to rooms that other clusters host.
+// Forwards messages from local clients to rooms that other clusters host.
 extension Federation {
     /// The other cluster that hosts the room; `nil` for a room of this cluster.
     func host(of room: UniqueID, _ node: NodeCore) -> ClusterName? {
@@ -28,7 +28,7 @@ extension Federation {
         }
         guard isMember(user, of: room, connection, node) else { return refuse(.notMember) }
         guard node.state.clusters.table[host]?.isAway == false else { return refuse(.unavailable) }
-        // Messages go one at a time, so a fast client must not fill the queue that all clients share.
+        // Messages are sent one at a time, so limit each client's share of the common queue.
         let waiting = forwards.count { $0.connection == connection }
         guard waiting < Federation.mostForwards else { return refuse(.overloaded) }
         forwards.append(
@@ -48,7 +48,7 @@ extension Federation {
             user, of: room, via: MemberConnection(session: session, connection: connection))
     }
 
-    /// Sends the first message of each connection that has none under way.
+    /// Sends the first queued message of each connection that has none in flight.
     mutating func forwardNext(_ node: inout NodeCore) {
         guard !forwards.isEmpty else { return }
         var busy: Set<ConnectionID> = []
@@ -65,7 +65,8 @@ extension Federation {
                 fail(forward, .unavailable, &node)
                 continue
             }
-            // Only a host that understands contexts recognises a retry, so this must be known first.
+            // Wait for a heartbeat to show whether the host supports contexts, which it needs to
+            // deduplicate retries.
             guard standings[forward.host]?.isHeard == true else {
                 wake(forward.deadline)
                 continue
@@ -108,15 +109,15 @@ extension Federation {
             retry(place, &node)
         case .answered(.refused(.notMember, _))
         where isMember(forward.user, of: forward.room, connection, node):
-            // The host has removed this cluster's users, perhaps because they were idle: it gets their joins
-            // again, and then the message.
+            // The host has removed this cluster's users, perhaps because they were idle. Rejoin
+            // them, then resend the message.
             node.mark(.federationRejoined)
             retry(place, &node)
             submit(.rejoin(room: forward.room), &node)
         case .answered(.refused(let refusal, _)):
             forwards.remove(at: place)
             if refusal == .roomNotFound {
-                // The host's answer to another join ends the mirror.
+                // Rejoin, so that the host's answer removes the mirror.
                 submit(.rejoin(room: forward.room), &node)
             }
             fail(forward, RequestError(refusal), &node)

@@ -1,7 +1,7 @@
-// The calls that this node makes. Every node sends heartbeats. The leader also delivers the outboxes and
-// collects the votes on deletions.
+// Outgoing calls. Every node sends heartbeats. The leader also delivers the outboxes and collects
+// the votes on deletions.
 extension Federation {
-    /// Does what is due. Called after every event, after `expireCalls`.
+    /// Runs the work that is due. Called after every event, following `expireCalls`.
     mutating func act(_ node: inout NodeCore) {
         let leads = node.raft.role == .leader && node.session != nil
         if leads != isLeading {
@@ -10,7 +10,7 @@ extension Federation {
             if leads { partFromFormer(&node) }
         }
         for peer in node.configuration.federation.peers {
-            // Every node must know what the peer understands. Only the leader decides that it is away.
+            // Every node needs to know what the peer supports. Only the leader marks it as away.
             askHeartbeat(peer, &node)
             if leads { deliver(to: peer, &node) }
         }
@@ -19,10 +19,10 @@ extension Federation {
         answerHeldCalls(&node)
     }
 
-    /// Has `act` called again at that time.
+    /// Schedules `act` for `time` at the latest.
     mutating func wake(_ time: Instant) { wakeAt = min(wakeAt ?? time, time) }
 
-    /// Puts a command into the log; its outcome answers the `caller`, if there is one.
+    /// Submits a command. Its outcome is the answer to `caller`, if there is one.
     mutating func submit(
         _ operation: FederationOperation, since: UInt64? = nil, for caller: ConnectionID? = nil,
         _ node: inout NodeCore
@@ -33,8 +33,8 @@ extension Federation {
 
     // MARK: Calls
 
-    /// Calls a cluster. A peer that does not understand contexts gets none, and the sequence numbers that its
-    /// clients expect.
+    /// Calls a cluster. A peer that does not support contexts gets none, and gets sequence numbers
+    /// without an epoch.
     mutating func call(
         _ cluster: ClusterName, _ call: FederationCall, _ context: CallContext = CallContext(),
         for purpose: Purpose, within limit: Interval? = nil, _ node: inout NodeCore
@@ -58,7 +58,7 @@ extension Federation {
         finish(call, result, &node)
     }
 
-    /// Ends the calls that took too long.
+    /// Fails the calls that have timed out.
     mutating func expireCalls(_ node: inout NodeCore) {
         wakeAt = nil
         for (id, call) in calls {
@@ -87,7 +87,8 @@ extension Federation {
         }
     }
 
-    /// Begins or ends a leadership: abandons the calls of the one before, and starts from the log.
+    /// On gaining or losing leadership, abandons the calls made in the previous role and restarts
+    /// from the replicated state.
     private mutating func stopLeading(_ node: inout NodeCore) {
         for (id, call) in calls {
             switch call.purpose {
@@ -146,8 +147,8 @@ extension Federation {
         guard case .answered(.heartbeat(let answer)) = result,
             !isMisnamed(answer, peer, &node)
         else {
-            // Clients wait until the peer is heard for the first time, so it is asked more often. The
-            // additional misses do not count.
+            // Clients wait for the peer's first response, so retry sooner until then. The
+            // additional misses are not counted.
             let pause = node.configuration.federation.retryPause
             standings.update(peer) { standing in
                 standing.isAsking = false
@@ -157,7 +158,7 @@ extension Federation {
                 standing.missAt = next
             }
             let misses = standings[peer]?.misses ?? 0
-            // A cluster that counts as away may have come back for a moment and left guests here.
+            // A cluster that is marked as away may have returned briefly and left guests here.
             let hasGuests =
                 known.map { !node.state.rooms.memberships(of: $0.visit).isEmpty } ?? false
             guard isLeading, misses >= 2, known?.isAway != true || hasGuests
@@ -166,7 +167,8 @@ extension Federation {
             submit(.setAway(peer, true, at: node.wallTime), &node)
             return
         }
-        // A peer that turns out to understand contexts is asked again at once, with a context.
+        // If the peer's support for contexts has changed, send another heartbeat immediately, with
+        // a context if supported.
         let isNews = answer.understandsContext != standings[peer]?.understandsContext
         standings.update(peer) { standing in
             standing.isAsking = false
@@ -186,8 +188,8 @@ extension Federation {
         }
     }
 
-    /// True when another cluster answers at the peer's address, perhaps this one. Older systems do not count:
-    /// they may name themselves differently.
+    /// True if a different cluster, possibly this one, answers at the peer's address. Legacy
+    /// systems are exempt, because they may report another name.
     private func isMisnamed(
         _ answer: HeartbeatAnswer, _ peer: ClusterName, _ node: inout NodeCore
     ) -> Bool {
@@ -208,7 +210,8 @@ extension Federation {
         let items = outbox(of: peer, node)
         var cursor = standing.cursor
         if case .join? = items[cursor] {
-            // Nothing may overtake a join until its answer is in the log, for it may have to be repeated.
+            // Nothing may overtake a join until its answer is in the log, because it may have to be
+            // resent.
             return confirm(peer, through: cursor, &node)
         }
         if standing.retryAt <= node.now {
@@ -226,7 +229,8 @@ extension Federation {
                     stream: (node.peering.cluster?.rawValue ?? 0) >> 1, number: number)
                 var mirrored: UInt64?
                 if case .join(let room, _, _) = item {
-                    // Without a mirror the whole history is wanted, for clients may ask for any of it.
+                    // Without a mirror, request the entire history, because clients may ask for any
+                    // part of it.
                     mirrored = node.state.lastSequence(in: room)
                     context.since = mirrored ?? 0
                 }
@@ -241,7 +245,7 @@ extension Federation {
         confirm(peer, through: cursor, &node)
     }
 
-    /// The news that a cluster has not confirmed, by number.
+    /// The items that a cluster has not confirmed, by number.
     private func outbox(of peer: ClusterName, _ node: NodeCore) -> OrderedMap<UInt64, OutboxItem> {
         node.state.clusters.table.read(peer) { $0.outbox.items } ?? OrderedMap()
     }
@@ -282,12 +286,13 @@ extension Federation {
         case .failed where !isJoin: return deliverAgain(number, to: peer, &node)
         case .answered(.refused(.unknown, _)) where !hasGivenUp(peer),
             .fault where !hasGivenUp(peer), .failed where !hasGivenUp(peer):
-            // A peer that understands contexts is asked until it can tell the outcome.
+            // A peer that supports contexts is retried until it can report the outcome.
             standings.update(peer) { $0.faults += 1 }
             return deliverAgain(number, to: peer, &node)
         case .answered(let given): answer = given
         case .fault(_, let text): answer = .refused(.unknown, text)
-        // An older system answers a join with all messages of the room, which may be too long to read.
+        // A legacy system answers a join with all of the room's messages, which may be too large to
+        // read.
         case .failed: answer = .refused(.unknown, "There is no answer that can be read")
         }
         standings.update(peer) { standing in
@@ -318,7 +323,7 @@ extension Federation {
         }
     }
 
-    /// Tells the replicas to forget the items that were delivered.
+    /// Submits a command that removes the delivered items from the replicated outbox.
     private mutating func confirm(
         _ peer: ClusterName, through cursor: UInt64, _ node: inout NodeCore
     ) {
@@ -336,7 +341,7 @@ extension Federation {
         wake(node.now + pause)
         if case .join = item {
             if !isAnswering(peer, first) {
-                // The answer was lost on its way to the log, so the host is asked again.
+                // The answer never reached the log, so resend the join.
                 standings.update(peer) { $0.cursor = first - 1 }
             }
             return
@@ -344,7 +349,7 @@ extension Federation {
         submit(.delivered(peer, through: cursor), &node)
     }
 
-    /// True while the answer to a join is on its way to the log.
+    /// True while the command with the answer to this join is pending.
     private func isAnswering(_ cluster: ClusterName, _ number: UInt64) -> Bool {
         asked.contains {
             guard case .joinAnswered(cluster, number, _, _, _)? = $0.value.operation else {

@@ -1,7 +1,7 @@
-/// What a node does about other clusters for its own: it calls them, and answers their calls.
+/// A node's local part of federation: it calls other clusters and answers their calls.
 ///
-/// None of this is replicated, and all of it may be lost. What must last is in `Chat.clusters`.
-/// Chat's clients reach rooms of other clusters through `ChatAgent+ForeignRooms`.
+/// None of this state is replicated, and all of it may be lost; durable state is in
+/// `Chat.clusters`. Clients reach the rooms of other clusters through ChatAgent+ForeignRooms.swift.
 struct Federation: Equatable, Sendable {
     /// A call that has no answer yet.
     struct OpenCall: Equatable, Sendable {
@@ -11,68 +11,69 @@ struct Federation: Equatable, Sendable {
     }
 
     enum Purpose: Equatable, Sendable {
-        /// Is the cluster there, and what does it understand?
+        /// Checks that the cluster is reachable, and learns what it supports.
         case heartbeat
-        /// The leader delivers the outbox item of this number; for a join, `since` is the last message of the
-        /// mirror.
+        /// The leader delivers the outbox item with this number. For a join, `since` is the
+        /// mirror's last sequence number.
         case outbox(UInt64, since: UInt64?)
         /// The leader asks for a vote on a deletion.
         case vote(transaction: UniqueID)
-        /// Clients want to know the cluster's rooms.
+        /// Fetches the cluster's rooms for clients.
         case list
         /// A client sends a message to a room that the cluster hosts.
         case forward(ConnectionID)
     }
 
-    /// A command of this agent without an outcome.
+    /// A submitted command whose outcome is not yet known.
     struct Asked: Equatable, Sendable {
         /// `nil` for the decision on a deletion.
         var operation: FederationOperation?
-        /// The call of another cluster that is answered with the outcome.
+        /// The incoming call to answer with the outcome.
         var caller: ConnectionID?
-        /// For a join by another cluster: the last message that it has.
+        /// For a join by another cluster: the last sequence number that it has.
         var since: UInt64?
     }
 
-    /// What this node knows about a cluster.
+    /// This node's local view of another cluster.
     struct Standing: Equatable, Sendable {
-        /// It said that it understands `CallContext`.
+        /// The peer has reported that it supports `CallContext`.
         var understandsContext = false
         /// When to send the next heartbeat.
         var heartbeatAt: Instant
-        /// Heartbeats in a row without an answer, and the time from which another one counts.
+        /// Consecutive unanswered heartbeats, and the earliest time at which another miss counts.
         var misses = 0
         var missAt: Instant
-        /// The leader delivered the outbox up to this number,
+        /// The number up to which the leader has delivered the outbox.
         var cursor: UInt64 = 0
-        /// and last told the replicas to forget it up to this one.
+        /// The number up to which the leader last proposed to remove the delivered items.
         var confirmed: UInt64 = 0
-        /// The last delivery that failed.
+        /// The number of the last item whose delivery failed.
         var failed: UInt64 = 0
         var isDelivering = false
-        /// It answered a heartbeat of this leadership, so this node knows what it understands.
+        /// The peer has answered a heartbeat since this node's role last changed, so its
+        /// capabilities are known.
         var isHeard = false
-        /// A heartbeat is under way.
         var isAsking = false
-        /// How often it answered the delivery at the cursor with an error that does not say why.
+        /// How often the current delivery has failed with an unspecific error.
         var faults = 0
-        /// When the leader may deliver again after a failure, and the pause after the next failure.
+        /// When the leader may retry after a failure, and the backoff after the next failure.
         var retryAt: Instant
         var pause = Federation.shortestPause
         /// When the leader may confirm deliveries again.
         var proposeAt: Instant
-        /// It was asked for its rooms and has not answered.
+        /// A request for the peer's rooms is in flight.
         var isListing = false
     }
 
-    /// A message on its way to a room's host. Each connection has one under way at a time, which keeps their order.
+    /// A message being forwarded to a room's host. Each connection has at most one in flight, which
+    /// preserves their order.
     struct Forward: Equatable, Sendable {
         var connection: ConnectionID
         var room: UniqueID
         var user: String
         var content: String
         var clientMessageID: String?
-        /// The name under which the host knows the message, which makes a retry harmless.
+        /// The id by which the host deduplicates retries.
         var key: String
         var host: ClusterName
         var deadline: Instant
@@ -82,24 +83,24 @@ struct Federation: Equatable, Sendable {
         var mayHaveHappened = false
     }
 
-    /// An answer to an older system, held back until that system has been told of the message or the new member
-    /// itself, or cannot be told.
+    /// An answer to a legacy system. It is held until the broadcast of the same message or join has
+    /// been delivered to that system, or has failed.
     struct HeldAnswer: Equatable, Sendable {
         var asked: Asked
         var result: Result<ChatAnswer, Refusal>
         var cluster: ClusterName
-        /// The number of that news in the cluster's outbox.
+        /// The number of that broadcast in the cluster's outbox.
         var number: UInt64
         var deadline: Instant
     }
 
-    /// A client's join that the room's host was asked for through the outbox.
+    /// A client's join that was sent to the room's host through the outbox.
     struct WaitingJoin: Equatable, Sendable {
         var asked: ChatAgent.Asked
         var deadline: Instant
     }
 
-    /// A question for the rooms of all other clusters.
+    /// A request for the rooms of all other clusters.
     struct Listing: Equatable, Sendable {
         enum Asker: Equatable, Sendable {
             /// A client that wants a list of all rooms.
@@ -127,7 +128,7 @@ struct Federation: Equatable, Sendable {
     private(set) var calls = OrderedMap<CallID, OpenCall>()
     private var lastCall: UInt64 = 0
     var asked = OrderedMap<UInt64, Asked>()
-    /// Calls of other clusters that ask for the rooms hosted here.
+    /// Incoming calls that request the rooms hosted here.
     var reads = OrderedMap<UInt64, ConnectionID>()
     var standings = SortedMap<ClusterName, Standing>()
     var forwards: [Forward] = []
@@ -135,20 +136,20 @@ struct Federation: Equatable, Sendable {
     var listings: [Listing] = []
     var heldAnswers: [HeldAnswer] = []
     var votes = OrderedMap<UniqueID, Votes>()
-    /// The hosts of rooms that were listed, at most `hostLimit`.
+    /// The hosts of rooms seen in listings, at most `hostLimit`.
     private(set) var hosts = OrderedMap<UniqueID, ClusterName>()
-    /// This node leads, and acts for the cluster.
+    /// This node is the leader and acts for the cluster.
     var isLeading = false
-    /// When to act at the latest.
+    /// The next deadline.
     var wakeAt: Instant?
 
     static let hostLimit = 10_000
-    /// The first pause after a delivery that failed; it doubles with each further failure.
+    /// The backoff after a failed delivery. It doubles with each further failure.
     static let shortestPause = Interval.milliseconds(20)
-    /// How often a delivery is repeated that the other cluster answers with an error that does not say why. After
-    /// that it is skipped, so that it does not hold up the rest.
+    /// How often to retry a delivery that a legacy system answers with an unspecific error. After
+    /// that, the item is skipped so that it does not block the rest.
     static let maximumFaults = 10
-    /// The most messages of one connection that may wait for other clusters.
+    /// The maximum number of queued messages per connection.
     static let mostForwards = 64
 
     init(_ configuration: FederationConfiguration, _ now: Instant) {
@@ -166,7 +167,8 @@ struct Federation: Equatable, Sendable {
         return standing.faults >= Federation.maximumFaults
     }
 
-    /// How many clients wait for other clusters, and other clusters for this one.
+    /// The number of clients that wait for other clusters, plus incoming calls whose answer is
+    /// held.
     var waitingCount: Int { forwards.count + joins.count + listings.count + heldAnswers.count }
 
     /// True while a client waits for another cluster, or another cluster for this one.
