@@ -1,5 +1,5 @@
 extension [UInt8] {
-    /// Four bytes, little-endian; `offset` must lie at least that far before the end.
+    /// Loads a little-endian value. Requires `offset + 4 <= count`.
     @inline(__always)
     public func load32(at offset: Int) -> UInt32 {
         withUnsafeBytes {
@@ -7,7 +7,7 @@ extension [UInt8] {
         }
     }
 
-    /// Eight bytes, little-endian; `offset` must lie at least that far before the end.
+    /// Loads a little-endian value. Requires `offset + 8 <= count`.
     @inline(__always)
     public func load64(at offset: Int) -> UInt64 {
         withUnsafeBytes {

@@ -1,24 +1,21 @@
-/// Writes the primitive forms of which all of Parley's own binary formats are made.
+/// Writes the primitives that all of Parley's binary formats are built from.
 ///
-/// Numbers are unsigned LEB128 unless a fixed width is named; fixed widths are little-endian;
-/// byte strings carry their length first.
+/// Integers are unsigned LEB128 varints unless a fixed width is specified. Fixed-width integers are
+/// little-endian. Byte strings are length-prefixed.
 public struct ByteWriter: Equatable, Sendable {
-    /// What was written so far.
     public var bytes: [UInt8]
 
-    /// Makes a writer with room for `capacity` bytes.
     public init(capacity: Int = 64) {
         bytes = []
         bytes.reserveCapacity(capacity)
     }
 
-    /// Writes one byte.
     public mutating func write(byte: UInt8) { bytes.append(byte) }
 
-    /// Writes a number in as few bytes as it needs.
+    /// Writes a varint.
     public mutating func write(_ number: UInt64) {
         guard number >= 0x80 else { return bytes.append(UInt8(truncatingIfNeeded: number)) }
-        // One append for all bytes: each costs more than the arithmetic.
+        // Append all bytes at once: an append costs more than the arithmetic.
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 10) { digits in
             var (rest, count) = (number, 0)
             while rest >= 0x80 {
@@ -34,31 +31,29 @@ public struct ByteWriter: Equatable, Sendable {
     /// Writes a count, which must not be negative.
     public mutating func write(count: Int) { write(UInt64(count)) }
 
-    /// Writes a signed number in zigzag form.
+    /// Writes a zigzag-encoded varint.
     public mutating func write(signed number: Int64) {
         write(UInt64(bitPattern: number << 1 ^ number >> 63))
     }
 
-    /// Writes a truth value as one byte, 0 or 1.
+    /// Writes one byte, 0 or 1.
     public mutating func write(_ flag: Bool) { bytes.append(flag ? 1 : 0) }
 
-    /// Writes four bytes, little-endian.
     public mutating func write(fixed32 number: UInt32) {
         append(raw: number.littleEndian)
     }
 
-    /// Writes eight bytes, little-endian.
     public mutating func write(fixed64 number: UInt64) {
         append(raw: number.littleEndian)
     }
 
-    /// Writes a length and the bytes.
+    /// Writes a length-prefixed byte string.
     public mutating func write(_ string: [UInt8]) {
         write(count: string.count)
         bytes.append(contentsOf: string)
     }
 
-    /// Writes a length and the UTF-8 of the string.
+    /// Writes length-prefixed UTF-8.
     public mutating func write(_ string: String) {
         var string = string
         string.withUTF8 { utf8 in
@@ -67,7 +62,6 @@ public struct ByteWriter: Equatable, Sendable {
         }
     }
 
-    /// Writes the 16 bytes of an id.
     public mutating func write(_ id: UniqueID) {
         append(raw: (id.high.littleEndian, id.low.littleEndian))
     }
@@ -80,35 +74,32 @@ public struct ByteWriter: Equatable, Sendable {
     }
 }
 
-/// Why bytes are not what they should be.
+/// The reason that bytes could not be decoded.
 public enum DecodeError: Error, Equatable, Sendable {
-    /// The bytes end inside a value.
+    /// The input ends in the middle of a value.
     case truncated
-    /// A value is outside its range or of no known kind.
+    /// A value is out of range or has an unknown tag.
     case malformed
     /// Bytes are left after the last value.
     case trailingBytes
-    /// A length or a count is over its limit.
+    /// A length or count exceeds its limit.
     case tooLarge
 }
 
 /// Reads what `ByteWriter` wrote; never traps on any input.
 public struct ByteReader: Sendable {
-    /// The bytes under the reader.
     public let bytes: [UInt8]
-    /// The offset of the next byte to read.
     public private(set) var offset: Int
-    /// Where the readable part ends.
+    /// The end of the readable range, exclusive.
     public let end: Int
 
-    /// Makes a reader over all of `bytes`.
     public init(_ bytes: [UInt8]) {
         self.bytes = bytes
         offset = 0
         end = bytes.count
     }
 
-    /// Makes a reader over a part of `bytes`; the range must lie inside.
+    /// `range` must be within the bounds of `bytes`.
     public init(_ bytes: [UInt8], in range: Range<Int>) {
         precondition(range.lowerBound >= 0 && range.upperBound <= bytes.count)
         self.bytes = bytes
@@ -116,19 +107,16 @@ public struct ByteReader: Sendable {
         end = range.upperBound
     }
 
-    /// How many bytes are left.
     public var remaining: Int { end - offset }
-    /// True when nothing is left.
     public var isAtEnd: Bool { offset == end }
 
-    /// Reads one byte.
     public mutating func byte() throws(DecodeError) -> UInt8 {
         guard offset < end else { throw .truncated }
         defer { offset += 1 }
         return bytes[offset]
     }
 
-    /// Reads a number of at most 64 bits; a longer or padded form is malformed.
+    /// Reads a varint. An encoding that overflows 64 bits or is not minimal is malformed.
     public mutating func number() throws(DecodeError) -> UInt64 {
         var value: UInt64 = 0
         var shift: UInt64 = 0
@@ -152,13 +140,13 @@ public struct ByteReader: Sendable {
         return Int(value)
     }
 
-    /// Reads a signed number in zigzag form.
+    /// Reads a zigzag-encoded varint.
     public mutating func signed() throws(DecodeError) -> Int64 {
         let value = try number()
         return Int64(bitPattern: value >> 1) ^ -Int64(bitPattern: value & 1)
     }
 
-    /// Reads a truth value; anything but 0 and 1 is malformed.
+    /// Reads a Boolean; any byte other than 0 and 1 is malformed.
     public mutating func flag() throws(DecodeError) -> Bool {
         switch try byte() {
         case 0: return false
@@ -167,7 +155,6 @@ public struct ByteReader: Sendable {
         }
     }
 
-    /// Reads four bytes, little-endian.
     public mutating func fixed32() throws(DecodeError) -> UInt32 {
         guard remaining >= 4 else { throw .truncated }
         defer { offset += 4 }
@@ -176,7 +163,6 @@ public struct ByteReader: Sendable {
         }
     }
 
-    /// Reads eight bytes, little-endian.
     public mutating func fixed64() throws(DecodeError) -> UInt64 {
         guard remaining >= 8 else { throw .truncated }
         defer { offset += 8 }
@@ -185,12 +171,11 @@ public struct ByteReader: Sendable {
         }
     }
 
-    /// Reads a byte string of at most `limit` bytes.
+    /// Reads a length-prefixed byte string of at most `limit` bytes.
     public mutating func byteString(limit: Int = .max) throws(DecodeError) -> [UInt8] {
         try take(try count(limit: limit))
     }
 
-    /// Reads so many bytes.
     public mutating func take(_ length: Int) throws(DecodeError) -> [UInt8] {
         guard length <= remaining else { throw .truncated }
         defer { offset += length }
@@ -199,12 +184,12 @@ public struct ByteReader: Sendable {
         }
     }
 
-    /// Reads a string of at most `limit` bytes; broken UTF-8 is malformed.
+    /// Reads a length-prefixed string of at most `limit` bytes. Invalid UTF-8 is malformed.
     public mutating func string(limit: Int = .max) throws(DecodeError) -> String {
         try string(length: try count(limit: limit))
     }
 
-    /// Reads a string of so many bytes; broken UTF-8 is malformed.
+    /// Reads a string of exactly `length` bytes. Invalid UTF-8 is malformed.
     public mutating func string(length: Int) throws(DecodeError) -> String {
         guard length <= remaining else { throw .truncated }
         defer { offset += length }
@@ -218,18 +203,16 @@ public struct ByteReader: Sendable {
         return text
     }
 
-    /// Reads the 16 bytes of an id.
     public mutating func uniqueID() throws(DecodeError) -> UniqueID {
         UniqueID(high: try fixed64(), low: try fixed64())
     }
 
-    /// Passes over `count` bytes.
     public mutating func skip(_ count: Int) throws(DecodeError) {
         guard count >= 0, count <= remaining else { throw .truncated }
         offset += count
     }
 
-    /// Throws unless everything was read.
+    /// Throws if unread bytes remain.
     public func finish() throws(DecodeError) {
         guard isAtEnd else { throw .trailingBytes }
     }

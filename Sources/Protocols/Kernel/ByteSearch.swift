@@ -1,16 +1,17 @@
-/// Searches that look at eight bytes at a time.
+/// Searches that process eight bytes at a time.
 extension [UInt8] {
     private static var ones: UInt64 { 0x0101_0101_0101_0101 }
     private static var tops: UInt64 { 0x8080_8080_8080_8080 }
 
-    /// The place of the first such byte from `start` on.
+    /// The index of the first occurrence of `byte` at or after `start`.
     public func firstPlace(of byte: UInt8, from start: Int) -> Int? {
         withUnsafeBytes { bytes in
             let wanted = Self.ones &* UInt64(byte)
             var place = start
             while place + 8 <= bytes.count {
                 let word = bytes.loadUnaligned(fromByteOffset: place, as: UInt64.self) ^ wanted
-                // The highest bit of a byte is set if that byte is zero, and perhaps in some behind it.
+                // Sets the high bit of each zero byte. Bytes after a zero byte may be false
+                // positives.
                 let found = (word &- Self.ones) & ~word & Self.tops
                 if found != 0 { break }
                 place += 8
@@ -23,7 +24,7 @@ extension [UInt8] {
         }
     }
 
-    /// True if there is no control character but tabs.
+    /// True if the range has no control characters other than tabs.
     public func hasNoControls(in range: Range<Int>) -> Bool {
         withUnsafeBytes { bytes in
             var place = range.lowerBound

@@ -1,25 +1,24 @@
 /// The checksum of Parley's files: CRC-32C, the Castagnoli polynomial (RFC 3720, section 12.1).
 ///
-/// Eight tables take eight bytes a step ("slicing by 8": Kounavis and Berry, 2005).
+/// Uses eight tables to process eight bytes per iteration ("slicing by 8": Kounavis and Berry,
+/// 2005).
 public enum CRC32C {
-    /// The checksum of `bytes`.
     public static func checksum(_ bytes: [UInt8]) -> UInt32 { extend(0, bytes, in: bytes.indices) }
 
-    /// The checksum of what gave `crc`, followed by a part of `bytes`; the range must lie inside.
+    /// Extends `crc` with `bytes[range]`. The range must be in bounds.
     public static func extend(_ crc: UInt32, _ bytes: [UInt8], in range: Range<Int>) -> UInt32 {
         bytes.withUnsafeBytes { extend(crc, UnsafeRawBufferPointer(rebasing: $0[range])) }
     }
 
-    /// The checksum of what gave `crc`, followed by `raw`.
     public static func extend(_ crc: UInt32, _ raw: UnsafeRawBufferPointer) -> UInt32 {
-        // The tables are fetched once a call, so that the loop has no check for their first use.
+        // Load the tables once per call, to keep the lazy-initialization check out of the loop.
         tables.withUnsafeBufferPointer { tables in
             guard let bytes = raw.baseAddress, let table = tables.baseAddress else { return crc }
             return run(crc, bytes, raw.count, table)
         }
     }
 
-    /// The checksum of what gave `crc`, followed by the eight bytes of `number`, little-endian.
+    /// Extends `crc` with the eight little-endian bytes of `number`.
     public static func extend(_ crc: UInt32, _ number: UInt64) -> UInt32 {
         withUnsafeBytes(of: number.littleEndian) { extend(crc, $0) }
     }
@@ -54,7 +53,7 @@ public enum CRC32C {
         return ~state
     }
 
-    /// Table `k` at `256 * k` holds the effect of a byte that `k` more bytes follow.
+    /// Table `k` starts at `256 * k` and holds the contribution of a byte followed by `k` more.
     private static let tables: [UInt32] = {
         var tables = [UInt32](repeating: 0, count: 8 * 256)
         for byte in 0..<256 {

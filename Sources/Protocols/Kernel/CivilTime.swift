@@ -1,30 +1,28 @@
-/// A time in the parts of the Gregorian calendar, UTC.
+/// A UTC date and time in the Gregorian calendar.
 ///
-/// The arithmetic counts days in eras of 400 years with years that begin in March, so that the
-/// leap day comes last.
+/// The arithmetic counts days in 400-year eras. Its years begin in March, so that the leap day
+/// comes last.
 public struct CivilTime: Equatable, Sendable {
-    /// The year, 1 to 9999.
+    /// 1 to 9999.
     public var year: Int
-    /// The month, 1 to 12.
+    /// 1 to 12.
     public var month: Int
-    /// The day of the month, from 1.
+    /// The day of the month, starting at 1.
     public var day: Int
-    /// The hour, 0 to 23.
+    /// 0 to 23.
     public var hour: Int
-    /// The minute.
     public var minute: Int
-    /// The second. A leap second, 60, is accepted and counts as the next minute's first.
+    /// A leap second, 60, is accepted and treated as the first second of the next minute.
     public var second: Int
-    /// The thousandths of the second.
     public var millisecond: Int
 
     private static let dayMilliseconds = 86_400_000
-    /// Days from the first of March of year 0 to 1970.
+    /// Days from 0000-03-01 to 1970-01-01.
     private static let daysBefore1970 = 719_468
 }
 
 extension CivilTime {
-    /// The parts of a time, which is moved into the years 0001 to 9999 first.
+    /// Clamps `time` to the years 0001 to 9999 and splits it into its components.
     public init(_ time: WallTime) {
         let total = Int(min(max(time.milliseconds, -62_135_596_800_000), 253_402_300_799_999))
         var days = total / Self.dayMilliseconds
@@ -36,7 +34,7 @@ extension CivilTime {
         rest /= 60
         minute = rest % 60
         hour = rest / 60
-        // Positive from here on, for the earliest time is in year 1.
+        // Always positive, because the earliest time is in year 1.
         let shifted = days + Self.daysBefore1970
         let era = shifted / 146_097
         let dayOfEra = shifted % 146_097
@@ -49,7 +47,6 @@ extension CivilTime {
         year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
     }
 
-    /// Milliseconds since 1970 UTC.
     private var wallTime: WallTime {
         let shiftedYear = month <= 2 ? year - 1 : year
         let era = shiftedYear / 400
@@ -62,14 +59,14 @@ extension CivilTime {
             milliseconds: Int64(days * Self.dayMilliseconds + seconds * 1000 + millisecond))
     }
 
-    /// The text form: `2026-01-02T03:04:05.678+00:00`.
+    /// RFC 3339 format: `2026-01-02T03:04:05.678+00:00`.
     public var text: String {
         var bytes: [UInt8] = []
         append(to: &bytes)
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// Appends the text form, which has 29 bytes.
+    /// Appends `text`, which is always 29 bytes long.
     public func append(to bytes: inout [UInt8]) {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 30) { out in
             var end = 0
@@ -92,13 +89,13 @@ extension CivilTime {
             put(millisecond, width: 3, "+")
             put(0, width: 2, ":")
             put(0, width: 2, " ")
-            // Without the blank at the end.
+            // Drop the trailing space.
             bytes.append(contentsOf: UnsafeBufferPointer(rebasing: out[..<29]))
         }
     }
 
-    /// Reads `YYYY-MM-DDThh:mm:ss`, perhaps a fraction, then `Z`, `+hh:mm` or nothing, which is
-    /// UTC (RFC 3339); `nil` for anything else.
+    /// Parses `YYYY-MM-DDThh:mm:ss` with an optional fraction and an optional `Z` or `+hh:mm` (RFC
+    /// 3339). The default zone is UTC. Returns nil for anything else.
     public static func parse(_ text: String) -> WallTime? {
         let bytes = Array(text.utf8)
         guard bytes.count >= 19, bytes.count <= 40 else { return nil }

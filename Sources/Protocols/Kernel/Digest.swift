@@ -1,15 +1,13 @@
-/// A stable 64-bit fingerprint: equal input gives an equal value in every process, build and year.
+/// A stable 64-bit hash: equal input gives the same value in every process, build and release.
 ///
-/// Not cryptographic. `Hasher` is seeded per process and so cannot serve. Each step multiplies to
-/// 128 bits and folds, after wyhash (Wang Yi, public domain).
+/// Not cryptographic. `Hasher` is unsuitable because it is seeded per process. Each step multiplies
+/// to 128 bits and folds the result, as in wyhash (Wang Yi, public domain).
 public struct Digest: Hashable, Sendable {
-    /// The fingerprint of all that was combined so far.
     public private(set) var value: UInt64
 
-    /// Makes a digest that continues from `value`.
+    /// Continues hashing from `value`.
     public init(_ value: UInt64 = 0x9E37_79B9_7F4A_7C15) { self.value = value }
 
-    /// Combines 64 bits.
     @inline(__always)
     public mutating func combine(_ bits: UInt64) {
         let product = (value ^ 0xA076_1D64_78BD_642F)
@@ -17,11 +15,9 @@ public struct Digest: Hashable, Sendable {
         value = product.high ^ product.low ^ bits.byteSwapped
     }
 
-    /// Combines a signed number.
     @inline(__always)
     public mutating func combine(_ number: Int) { combine(UInt64(bitPattern: Int64(number))) }
 
-    /// Combines a truth value.
     @inline(__always)
     public mutating func combine(_ flag: Bool) { combine(flag ? 1 as UInt64 : 2) }
 

@@ -1,10 +1,10 @@
-/// Times as people write them: 500ms, 2.5s.
+/// Formatting and parsing of durations such as `500ms` and `2.5s`.
 extension Interval {
     private static let units: [(name: String, nanoseconds: Int64)] = [
         ("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1_000), ("ns", 1),
     ]
 
-    /// Digits with at most three places and the largest unit that needs no more.
+    /// Uses the largest unit in which the value is at least 1 and has at most three decimal places.
     public var text: String {
         if self == .zero { return "0s" }
         let sign = nanoseconds < 0 ? "-" : ""
@@ -21,7 +21,7 @@ extension Interval {
         return "\(nanoseconds)ns"
     }
 
-    /// Three places after the point without the zeros at their end.
+    /// Three decimal places without trailing zeros.
     private static func places(_ thousandths: UInt64) -> String {
         var digits = String(thousandths)
         digits = String(repeating: "0", count: 3 - digits.utf8.count) + digits
@@ -29,7 +29,8 @@ extension Interval {
         return digits
     }
 
-    /// Reads a number with `m`, `s`, `ms`, `us` or `ns`; nil for anything else, or over ten days.
+    /// Parses a number followed by `m`, `s`, `ms`, `us` or `ns`. Returns nil for anything else, and
+    /// for more than ten days.
     public init?(_ text: String) {
         var rest = Substring(text)
         let isNegative = rest.hasPrefix("-")
@@ -43,7 +44,8 @@ extension Interval {
         self.init(nanoseconds: isNegative ? -value : value)
     }
 
-    /// A decimal number times `unit`; nil if it is none or too precise.
+    /// Multiplies a decimal number by `unit`. Returns nil if it is invalid, too large or too
+    /// precise.
     public static func scaled(_ number: Substring, _ unit: Int64) -> Int64? {
         let parts = number.split(separator: ".", omittingEmptySubsequences: false)
         guard (1...2).contains(parts.count), let whole = Int64(parts[0]), whole >= 0,

@@ -1,10 +1,10 @@
-/// Checks that bytes are one JSON value (RFC 8259) that every client can decode. It builds no document.
+/// Validates that bytes are a single JSON value (RFC 8259) that every client can decode, without
+/// building a document.
 public enum JSONSyntax {
-    /// Why bytes are not valid.
+    /// The reason that bytes are not valid JSON.
     public enum Fault: Error, Equatable, Sendable {
-        /// They violate the grammar.
+        /// The input violates the grammar.
         case malformed
-        /// They are not UTF-8.
         case notUTF8
         /// A string has an escape such as `\ud83d` without its other half (RFC 8259, 8.2).
         case unpairedSurrogate
@@ -12,10 +12,10 @@ public enum JSONSyntax {
         case tooDeep
     }
 
-    /// The deepest nesting. Decoders that recurse have a limit, too.
+    /// The maximum nesting depth. Recursive decoders in clients have a limit, too.
     public static let maximumDepth = 33
 
-    /// The first fault in the bytes; nil if they are valid.
+    /// The first error in the input, or nil if it is valid.
     public static func fault(in bytes: [UInt8]) -> Fault? {
         guard UTF8Validator.isValid(bytes) else { return .notUTF8 }
         return bytes.withUnsafeBufferPointer { buffer -> Fault? in
@@ -30,10 +30,8 @@ public enum JSONSyntax {
         }
     }
 
-    /// True for one JSON value.
     public static func isValue(_ bytes: [UInt8]) -> Bool { fault(in: bytes) == nil }
 
-    /// True for one JSON object.
     public static func isObject(_ bytes: [UInt8]) -> Bool {
         bytes.first { $0 > 0x20 } == UInt8(ascii: "{") && isValue(bytes)
     }
@@ -42,7 +40,7 @@ public enum JSONSyntax {
         let bytes: UnsafeBufferPointer<UInt8>
         var offset = 0
 
-        /// The next byte; 0, which is valid nowhere, at the end.
+        /// The next byte, or 0 at the end of the input. No token accepts 0.
         private var next: UInt8 { offset < bytes.count ? bytes[offset] : 0 }
 
         private mutating func take(_ scalar: Unicode.Scalar) -> Bool {

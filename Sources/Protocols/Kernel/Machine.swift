@@ -1,22 +1,23 @@
-/// A value type that decides: events in, effects out, no clock, no randomness, no I/O of its own.
+/// A pure state machine: events go in and effects come out. It does no I/O and reads no clock or
+/// source of randomness.
 ///
 /// ## Overview
-/// A copy of a machine is a snapshot of it. That single property carries model checking, branching,
-/// shrinking and replay, so a machine holds no class, closure, existential or handle.
+/// A copy of a machine is a snapshot of its state. Model checking, branching, shrinking and replay
+/// all depend on this, so a machine holds no class, closure, existential or handle.
 ///
 /// ## Function
-/// A driver samples `now` when it hands the event in, performs the effects in the order in which
-/// the outbox lists them per peer link, per connection and per disk, and calls with a tick when
-/// `deadline` has come. `now` never goes back between two steps of one machine.
+/// The driver samples `now` when it delivers an event, and delivers a tick when `deadline` is
+/// reached. It performs effects in outbox order for each peer link, connection and disk. `now`
+/// never decreases between two steps of one machine.
 public protocol Machine: Equatable, Sendable {
-    /// What can happen to the machine.
+    /// An input to the machine.
     associatedtype Event: Sendable
-    /// What the machine wants done.
+    /// An action for the driver to perform.
     associatedtype Effect: Equatable, Sendable
 
-    /// Decides what `event` changes and appends what should happen to `out`.
+    /// Handles `event` and appends the resulting effects to `out`.
     mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>)
 
-    /// The earliest time at which the machine wants a tick; `nil` when it waits for events alone.
+    /// When the machine next needs a tick; nil if no timer is pending.
     var deadline: Instant? { get }
 }

@@ -1,4 +1,5 @@
-/// The name of a rare path through a machine; a mark that no seed hits is a hole in the simulator.
+/// Names a rare code path in a machine. A mark that no seed reaches is a gap in the simulator's
+/// coverage.
 public enum Mark: UInt8, CaseIterable, Sendable {
     // Elections
     case preVoteStarted, preVoteDenied, campaigned, electedLeader, steppedDownOnHigherTerm
@@ -29,7 +30,7 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case clusterFailed, clusterReturned, federationEcho, federationGap, clusterOutboxFull
     case mirrorJumped, joinForeignAsked, deletionPrepared, deletionWithoutVote, deletionAborted
     case deletionCommitted, federationCallTimedOut, federationRetried, federationRejoined
-    // Clients' connections
+    // Client connections
     case junkRefused, silentClientPinged, silentClientDropped
     // Images
     case imagePieceFetched, imageEpochPassed, imageRotten, imageDiskFailed
@@ -41,27 +42,22 @@ public enum Mark: UInt8, CaseIterable, Sendable {
     case reserveRefused
 }
 
-/// A set of marks; goes through them in order.
+/// A set of marks that iterates in declaration order.
 public struct MarkSet: Hashable, Sendable, Sequence, IteratorProtocol {
-    /// One bit each, at the mark's number.
+    /// One bit per mark, indexed by its raw value.
     private var bits: UInt128 = 0
 
-    /// Makes an empty set.
     public init() {}
 
-    /// True when no mark is in the set.
     public var isEmpty: Bool { bits == 0 }
 
-    /// Adds one mark.
     public mutating func insert(_ mark: Mark) { bits |= 1 << UInt128(mark.rawValue) }
 
-    /// Adds all marks of another set.
     public mutating func formUnion(_ other: MarkSet) { bits |= other.bits }
 
-    /// True when the mark is in the set.
     public func contains(_ mark: Mark) -> Bool { bits >> UInt128(mark.rawValue) & 1 == 1 }
 
-    /// Takes the first mark out.
+    /// Removes and returns the first mark.
     public mutating func next() -> Mark? {
         guard bits != 0 else { return nil }
         defer { bits &= bits - 1 }

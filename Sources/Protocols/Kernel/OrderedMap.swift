@@ -1,10 +1,9 @@
-/// A value that says nothing; makes an `OrderedMap` a set.
+/// A unit type. An `OrderedMap` with `Nothing` as its value is a set.
 public struct Nothing: Hashable, Sendable {
-    /// Makes the only value there is.
     @inlinable public init() {}
 }
 
-/// Two keys as one, in order of the first; finds in an `OrderedMap` all that something belongs to.
+/// A composite key, ordered lexicographically, for range queries by `first` in an `OrderedMap`.
 public struct Pair<First: Comparable & Sendable, Second: Comparable & Sendable>: Comparable,
     Sendable
 {
@@ -20,7 +19,8 @@ public struct Pair<First: Comparable & Sendable, Second: Comparable & Sendable>:
 }
 
 extension OrderedMap {
-    /// What `first` is paired with; `least` is not above any of them.
+    /// The second components of all keys that begin with `first`. `lowest` must be a lower bound
+    /// for them.
     public func partners<First, Second>(of first: First, from least: Second) -> [Second]
     where Key == Pair<First, Second> {
         var found: [Second] = []
@@ -32,19 +32,20 @@ extension OrderedMap {
     }
 }
 
-/// A map in sorted blocks: ordered iteration, no hashing, fast at a million keys.
+/// An ordered map stored in sorted blocks. It uses no hashing and stays fast at a million keys.
 ///
 /// ## Overview
-/// Pairs lie in blocks of at most 256, large values in blocks of 32; one array of separators finds the
-/// block. Look-up is O(log n); insertion and removal move at most one block's pairs. The blocks are shared between
-/// copies, so the first write after a copy duplicates the list of blocks and the one block it
-/// touches, never all pairs. In large maps blocks are longer, so that both cost about the square root of the
-/// number of pairs. `SortedMap` serves a few dozen keys better.
+/// A block holds at most 256 pairs, or 32 if the values are large. An array of separators locates
+/// the block. Lookup is O(log n); insertion and removal move the pairs of at most one block.
+///
+/// Copies share their blocks, so the first write after a copy duplicates only the list of blocks
+/// and the block that it modifies. Large maps use longer blocks, which keeps both costs near the
+/// square root of the number of pairs. For a few dozen keys, `SortedMap` is faster.
 public struct OrderedMap<Key: Comparable, Value> {
-    /// One key with its value.
     public typealias Element = (key: Key, value: Value)
 
-    /// Not a tuple: Swift copies a list of these several times as fast.
+    /// A struct rather than a tuple, because Swift copies an array of structs several times as
+    /// fast.
     @usableFromInline
     struct Block {
         @usableFromInline var keys: [Key]
@@ -57,41 +58,38 @@ public struct OrderedMap<Key: Comparable, Value> {
         }
     }
 
-    /// The keys of block `i` are all below `separators[i]`, and those of the next block are not. No block is
-    /// empty, except in an empty map that keeps a small one for the next key.
+    /// All keys of block `i` are less than `separators[i]`, and no key of block `i + 1` is. No
+    /// block is empty, except that an empty map may keep one small block for reuse.
     @usableFromInline var separators: [Key] = []
     @usableFromInline var blocks: [Block] = []
     @usableFromInline var total = 0
 
-    /// The number of keys.
     @inlinable public var count: Int { total }
 
-    /// The most pairs in a block.
+    /// The maximum number of pairs in a block.
     @inlinable var blockLimit: Int {
         Swift.max(MemoryLayout<Value>.stride > 64 ? 32 : 256, blocks.count / 16)
     }
     @inlinable var mergeBelow: Int { blockLimit / 4 }
     @inlinable var mergedLimit: Int { blockLimit / 4 * 3 }
 
-    /// Makes an empty map.
     @inlinable public init() {}
 
-    /// True when no key is present.
     @inlinable public var isEmpty: Bool { total == 0 }
 
-    /// The pair with the least key.
+    /// The pair with the smallest key.
     @inlinable public var first: Element? {
         guard !isEmpty, let block = blocks.first else { return nil }
         return (block.keys[0], block.values[0])
     }
 
-    /// The pair with the greatest key.
+    /// The pair with the largest key.
     @inlinable public var last: Element? {
         guard !isEmpty, let block = blocks.last else { return nil }
         return (block.keys[block.keys.count - 1], block.values[block.values.count - 1])
     }
 
-    /// Reads, writes or, with `nil`, removes the value of `key`.
+    /// Assigning nil removes the key.
     @inlinable
     public subscript(key: Key) -> Value? {
         get {
@@ -112,10 +110,9 @@ public struct OrderedMap<Key: Comparable, Value> {
         }
     }
 
-    /// True when the key is present.
     @inlinable public func contains(_ key: Key) -> Bool { find(key) != nil }
 
-    /// The greatest key that is not above `key`; `nil` when there is none.
+    /// The largest key that is less than or equal to `key`.
     @inlinable
     public func keyAtMost(_ key: Key) -> Key? {
         let place = lowerBound(of: key)
@@ -124,27 +121,28 @@ public struct OrderedMap<Key: Comparable, Value> {
         return place.block > 0 ? blocks[place.block - 1].keys.last : nil
     }
 
-    /// Calls `body` with the value of `key` without copying it; `nil` when the key is absent.
+    /// Calls `body` with the value of `key` without copying it. Returns nil if the key is absent.
     @inlinable
     public func read<Result>(_ key: Key, _ body: (borrowing Value) -> Result) -> Result? {
         guard let place = find(key) else { return nil }
         return body(blocks[place.block].values[place.offset])
     }
 
-    /// Calls `body` with the value of the least key without copying it; `nil` when there is none.
+    /// Calls `body` with the value of the smallest key without copying it. Returns nil if the map
+    /// is empty.
     @inlinable
     public func readFirst<Result>(_ body: (borrowing Value) -> Result) -> Result? {
         isEmpty ? nil : body(blocks[0].values[0])
     }
 
-    /// Changes the value of `key` in place; returns nil, and does nothing, when it is absent.
+    /// Modifies the value of `key` in place. Returns nil and does nothing if the key is absent.
     @inlinable @discardableResult
     public mutating func update<Result>(_ key: Key, _ body: (inout Value) -> Result) -> Result? {
         guard let place = find(key) else { return nil }
         return body(&blocks[place.block].values[place.offset])
     }
 
-    /// Changes the value of `key` in place, after putting `initial` there when it is absent.
+    /// Modifies the value of `key` in place, first inserting `initial` if the key is absent.
     @inlinable @discardableResult
     public mutating func update<Result>(
         _ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Result
@@ -154,20 +152,18 @@ public struct OrderedMap<Key: Comparable, Value> {
         return body(&blocks[place.block].values[place.offset])
     }
 
-    /// Removes the pair of `key` and returns its value, `nil` when the key is absent.
     @inlinable @discardableResult
     public mutating func removeValue(forKey key: Key) -> Value? {
         guard let place = find(key) else { return nil }
         return remove(at: place).value
     }
 
-    /// Removes and returns the pair with the least key.
+    /// Removes and returns the pair with the smallest key.
     @inlinable @discardableResult
     public mutating func popFirst() -> Element? {
         isEmpty ? nil : remove(at: (block: 0, offset: 0))
     }
 
-    /// Removes everything.
     @inlinable
     public mutating func removeAll() {
         separators.removeAll()
@@ -175,17 +171,17 @@ public struct OrderedMap<Key: Comparable, Value> {
         total = 0
     }
 
-    // MARK: - Places
+    // MARK: - Positions
 
     @usableFromInline typealias Place = (block: Int, offset: Int)
 
-    /// How many keys of a sorted array are `isBefore`. The search has no branch that depends on a key, because a
-    /// processor guesses half of those wrong.
+    /// Counts the keys of a sorted array that satisfy `isBefore`. The binary search is branchless,
+    /// because the processor would mispredict half of its branches.
     @inlinable @inline(__always)
     static func count(in keys: [Key], _ isBefore: (Key) -> Bool) -> Int {
         keys.withUnsafeBufferPointer { keys in
             var (low, rest) = (0, keys.count)
-            // Numbers and times mostly come in ascending order.
+            // Fast path: sequence numbers and times mostly arrive in ascending order.
             guard rest > 0, !isBefore(keys[rest &- 1]) else { return rest }
             while rest > 1 {
                 let half = rest >> 1
@@ -196,7 +192,8 @@ public struct OrderedMap<Key: Comparable, Value> {
         }
     }
 
-    /// Where `key` is or would be inserted; the offset may be one past its block's end.
+    /// The position at which `key` is or would be inserted. The offset may be one past the end of
+    /// its block.
     @inlinable
     func lowerBound(of key: Key) -> Place {
         guard !blocks.isEmpty else { return (block: 0, offset: 0) }
@@ -216,14 +213,14 @@ public struct OrderedMap<Key: Comparable, Value> {
         return holds(key, at: place) ? place : nil
     }
 
-    /// Inserts an absent key and returns where it is.
+    /// Inserts a key that is absent and returns its position.
     @inlinable @discardableResult
     mutating func insert(_ key: Key, _ value: Value, at wanted: Place) -> Place {
         var place = wanted
         total += 1
         let size = blocks.isEmpty ? 0 : blocks[place.block].keys.count
         if blocks.isEmpty || size >= blockLimit {
-            // Ascending keys fill each block to the brim instead of leaving halves behind.
+            // Start a new block for ascending keys. Splitting would leave every block half full.
             if place.block >= blocks.count - 1, place.offset == size {
                 var block = Block(keys: [], values: [])
                 if !blocks.isEmpty {
@@ -243,7 +240,7 @@ public struct OrderedMap<Key: Comparable, Value> {
             }
         }
         if place.offset == blocks[place.block].keys.count {
-            // A quarter of what `insert` costs at the end.
+            // `append` costs a quarter of an `insert` at the end.
             blocks[place.block].keys.append(key)
             blocks[place.block].values.append(value)
         } else {
@@ -285,7 +282,7 @@ public struct OrderedMap<Key: Comparable, Value> {
         return (key, value)
     }
 
-    /// Joins a block with the next one when both together are small enough.
+    /// Merges a block with the next one if the result is small enough.
     @inlinable
     mutating func merge(_ number: Int) {
         let size = blocks[number].keys.count + blocks[number + 1].keys.count
@@ -298,7 +295,7 @@ public struct OrderedMap<Key: Comparable, Value> {
 }
 
 extension OrderedMap: Sequence {
-    /// Iterates in ascending order of key over the map as it was when the iterator was made.
+    /// Iterates in ascending key order over the map as it was when the iterator was created.
     public struct Iterator: IteratorProtocol, Sequence {
         @usableFromInline let blocks: [Block]
         @usableFromInline var place: Place
@@ -308,7 +305,6 @@ extension OrderedMap: Sequence {
             self.place = place
         }
 
-        /// The next pair.
         @inlinable
         public mutating func next() -> Element? {
             while place.block < blocks.count {
@@ -325,19 +321,17 @@ extension OrderedMap: Sequence {
         }
     }
 
-    /// Iterates in ascending order of key.
     @inlinable
     public func makeIterator() -> Iterator {
         Iterator(blocks: blocks, place: (block: 0, offset: 0))
     }
 
-    /// The pairs whose key is not below `key`, in ascending order.
+    /// The pairs whose key is greater than or equal to `key`, in ascending order.
     @inlinable
     public func elements(from key: Key) -> Iterator {
         Iterator(blocks: blocks, place: lowerBound(of: key))
     }
 
-    /// A lower estimate of the number of pairs, which is the number itself.
     @inlinable public var underestimatedCount: Int { count }
 }
 
@@ -346,7 +340,7 @@ extension OrderedMap.Iterator: Sendable where Key: Sendable, Value: Sendable {}
 extension OrderedMap: Sendable where Key: Sendable, Value: Sendable {}
 
 extension OrderedMap: Equatable where Value: Equatable {
-    /// True when both hold the same pairs; how they lie in blocks does not count.
+    /// Compares the pairs, regardless of how they are divided into blocks.
     @inlinable
     public static func == (a: OrderedMap, b: OrderedMap) -> Bool {
         guard a.count == b.count else { return false }

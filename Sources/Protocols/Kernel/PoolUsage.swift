@@ -1,15 +1,15 @@
-/// How full a resource is that all callers share, and who holds the most of it.
+/// The utilization of a resource that all callers share, and its largest consumer.
 public struct PoolUsage: Equatable, Sendable {
     /// The name in logs and metrics, such as `state`.
     public let name: String
-    /// How much is in use, in bytes or items.
+    /// The amount in use, in bytes or items.
     public let used: Int
-    /// How much there is; 0 if the pool has no limit.
+    /// The capacity; 0 if the pool is unlimited.
     public let limit: Int
-    /// The caller who holds the most. Nil if that is not known, or if the pool is not nearly exhausted.
+    /// The largest consumer. Nil if it is unknown or the pool is not nearly exhausted.
     public let caller: String?
 
-    /// Describes a pool. `caller` may be expensive: it is only evaluated if the pool is nearly exhausted.
+    /// `caller` may be expensive to compute: it is evaluated only if the pool is nearly exhausted.
     public init(_ name: String, used: Int, limit: Int, caller: @autoclosure () -> String?) {
         self.name = name
         self.used = used
@@ -17,7 +17,7 @@ public struct PoolUsage: Equatable, Sendable {
         self.caller = PoolUsage.isNearlyExhausted(used: used, limit: limit) ? caller() : nil
     }
 
-    /// True from 85 % on, which is before the reserve begins.
+    /// True at 85% utilization or more, which is below the start of the reserve.
     public var isNearlyExhausted: Bool { PoolUsage.isNearlyExhausted(used: used, limit: limit) }
 
     private static func isNearlyExhausted(used: Int, limit: Int) -> Bool {

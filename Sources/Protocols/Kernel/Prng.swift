@@ -1,23 +1,23 @@
-/// A small seeded generator of random numbers, a field of whoever draws from it.
+/// A small seeded pseudorandom number generator (SplitMix64), stored by value in its owner.
 ///
-/// PCG-like quality is not needed here; speed, a short state and equal sequences on every machine
-/// are. Source: Steele, Lea, Flood, "Fast splittable pseudorandom number generators" (2014).
+/// Speed, small state and identical sequences on every platform matter more here than the
+/// statistical quality of PCG. Source: Steele, Lea, Flood, "Fast splittable pseudorandom number
+/// generators" (2014).
 public struct Prng: RandomNumberGenerator, Equatable, Sendable {
     private var state: UInt64
 
-    /// Makes a generator; equal seeds give equal sequences.
+    /// Equal seeds give equal sequences.
     public init(seed: UInt64) {
         state = seed
     }
 
-    /// The next 64 random bits.
     @inline(__always)
     public mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
         return Prng.mix(state)
     }
 
-    /// A generator whose sequence does not overlap this one's in practice.
+    /// Derives a generator whose sequence, in practice, does not overlap this one's.
     public mutating func split() -> Prng {
         Prng(seed: Prng.mix(next() ^ 0xD6E8_FEB8_6659_FD93))
     }
@@ -39,7 +39,7 @@ public struct Prng: RandomNumberGenerator, Equatable, Sendable {
         return lower + Interval(nanoseconds: Int64(below(UInt64((upper - lower).nanoseconds))))
     }
 
-    /// True with a chance of `numerator` in `denominator`.
+    /// True with probability `numerator / denominator`.
     public mutating func chance(_ numerator: UInt64, in denominator: UInt64) -> Bool {
         below(denominator) < numerator
     }
@@ -52,7 +52,6 @@ public struct Prng: RandomNumberGenerator, Equatable, Sendable {
         return z ^ (z >> 31)
     }
 
-    /// Feeds the generator's state.
     public func digest(into digest: inout Digest) {
         digest.combine(state)
     }

@@ -1,19 +1,19 @@
-/// Text as editors, spreadsheets and Windows save it, read into one form.
+/// Decodes and normalizes text files as editors, spreadsheets and Windows save them.
 ///
-/// Settings, scenarios, JSON and lines of JSON all come through here, so that a file means the same however it
-/// was saved: a byte order mark at its beginning is no part of the text, a line ends with LF, CR LF or CR, and
-/// UTF-16 with its mark is understood. What is neither is refused, and the line is named.
+/// Settings, scenarios, JSON and JSON Lines are all read through this type, so a file means the
+/// same however it was saved. A leading byte order mark is dropped, lines may end in LF, CRLF or
+/// CR, and UTF-16 is accepted if it has a byte order mark. Any other input must be UTF-8; the error
+/// names the first invalid line.
 public enum SavedText {
-    /// Why bytes are no text.
+    /// The reason that bytes are not valid text.
     public enum Fault: Error, Equatable, CustomStringConvertible {
-        /// The first line that is not UTF-8, from 1.
+        /// The first line that is not valid UTF-8, counting from 1.
         case notUTF8(line: Int)
-        /// The file is UTF-16 and ends in the middle of a character, or has half of one.
+        /// The file is UTF-16 and has an odd length or an unpaired surrogate.
         case brokenUTF16
-        /// The line holds a zero byte.
+        /// The line contains a NUL byte.
         case binary(line: Int)
 
-        /// What is wrong, and what would be right.
         public var description: String {
             switch self {
             case .notUTF8(let line): "line \(line) is not UTF-8: save the file as UTF-8"
@@ -24,7 +24,7 @@ public enum SavedText {
         }
     }
 
-    /// The text in UTF-8, with LF at the end of each line and without a byte order mark.
+    /// Decodes a file to a string with LF line endings and no byte order mark.
     public static func read(_ bytes: [UInt8]) throws(Fault) -> String {
         if bytes.starts(with: [0xFF, 0xFE]) { return try utf16(bytes) { $0 | $1 << 8 } }
         if bytes.starts(with: [0xFE, 0xFF]) { return try utf16(bytes) { $0 << 8 | $1 } }
@@ -43,7 +43,7 @@ public enum SavedText {
         return plain(String(decoding: text, as: UTF8.self))
     }
 
-    /// A text that is in memory already, in the same form.
+    /// Converts line endings to LF and drops a leading byte order mark.
     public static func plain(_ text: String) -> String {
         var text = text
         if text.unicodeScalars.first == "\u{FEFF}" { text.unicodeScalars.removeFirst() }
@@ -52,7 +52,8 @@ public enum SavedText {
             .joined(separator: "\n")
     }
 
-    /// The lines without their ends. What stands behind the last end is a line, too, also if it is empty.
+    /// Splits at line endings and drops them. The bytes after the last line ending are also a line,
+    /// even if there are none.
     public static func lines(of bytes: [UInt8]) -> [ArraySlice<UInt8>] {
         var lines: [ArraySlice<UInt8>] = []
         var start = 0

@@ -1,17 +1,16 @@
-/// Values in numbered slots; a reused slot has a new generation, so that an old id finds nothing.
+/// Stores values in numbered slots. A reused slot gets a new generation, so a stale ID finds
+/// nothing.
 ///
-/// Insertion, look-up and removal are O(1). Iteration is in order of the slots.
+/// Insertion, lookup and removal are O(1). Iteration is in slot order.
 public struct SlotMap<Value> {
     @usableFromInline var slots: [(generation: UInt32, value: Value?)] = []
     @usableFromInline var free: [UInt32] = []
 
-    /// Makes an empty map.
     @inlinable public init() {}
 
-    /// The number of values.
     @inlinable public var count: Int { slots.count - free.count }
 
-    /// Puts the value into a free slot and returns the id under which it is found.
+    /// Stores the value in a free slot and returns its ID.
     @inlinable
     public mutating func insert(_ value: Value) -> ConnectionID {
         if let slot = free.popLast() {
@@ -22,7 +21,7 @@ public struct SlotMap<Value> {
         return ConnectionID(slot: UInt32(slots.count - 1), generation: 0)
     }
 
-    /// The value of an id; `nil` for a stale one.
+    /// Nil if the ID is stale.
     @inlinable
     public subscript(id: ConnectionID) -> Value? {
         let slot = Int(id.slot)
@@ -30,7 +29,6 @@ public struct SlotMap<Value> {
         return slots[slot].value
     }
 
-    /// Empties a slot and returns what was in it.
     @inlinable @discardableResult
     public mutating func remove(_ id: ConnectionID) -> Value? {
         guard let value = self[id] else { return nil }
@@ -40,7 +38,7 @@ public struct SlotMap<Value> {
         return value
     }
 
-    /// Calls `body` for every value in order of the slots.
+    /// Calls `body` for every value, in slot order.
     @inlinable
     public func forEach(_ body: (ConnectionID, Value) -> Void) {
         for (number, slot) in slots.enumerated() {

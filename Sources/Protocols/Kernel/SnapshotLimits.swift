@@ -1,2 +1,2 @@
-/// The longest chunk of a snapshot, in bytes.
+/// The maximum size of a snapshot chunk, in bytes.
 public let maximumSnapshotChunk = 256 * 1024

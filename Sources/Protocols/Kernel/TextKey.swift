@@ -1,22 +1,21 @@
-/// A string as a key: equal and ordered by its UTF-8 bytes.
+/// A string key that is compared by its UTF-8 bytes.
 ///
-/// `String` itself compares by canonical equivalence, which depends on the Unicode tables of the
-/// standard library and so may differ between two binaries; replicas must not.
+/// `String` compares by canonical equivalence, which depends on the standard library's Unicode
+/// tables and may differ between two binaries. Replicas must compare identically.
 public struct TextKey: Comparable, Sendable {
-    /// The string.
     public let text: String
-    /// Its first 16 bytes as two numbers, which order most keys without a look at their strings.
+    /// The first 16 bytes as two big-endian words. They decide most comparisons without reading the
+    /// string.
     private let head: UInt64
     private let neck: UInt64
 
-    /// Makes a key.
     public init(_ text: String) {
         self.text = text
         var text = text
         (head, neck) = text.withUTF8 { (Self.number($0, from: 0), Self.number($0, from: 8)) }
     }
 
-    /// Eight bytes as a number; those behind the end count as 0.
+    /// Eight bytes as a big-endian word, padded with zeros past the end.
     @inline(__always)
     private static func number(_ bytes: UnsafeBufferPointer<UInt8>, from start: Int) -> UInt64 {
         guard bytes.count < start + 8 else {
@@ -27,7 +26,6 @@ public struct TextKey: Comparable, Sendable {
         return bytes[start...].reduce(0) { $0 << 8 | UInt64($1) } << (8 * (start + 8 - bytes.count))
     }
 
-    /// True when the bytes are equal.
     public static func == (a: TextKey, b: TextKey) -> Bool {
         a.head == b.head && a.neck == b.neck && order(a.text, b.text) == 0
     }
@@ -38,14 +36,14 @@ public struct TextKey: Comparable, Sendable {
         return a.neck == b.neck ? order(a.text, b.text) < 0 : a.neck < b.neck
     }
 
-    /// Below 0 when the key orders before these bytes, 0 when they are its own.
+    /// Negative if the key sorts before `bytes`, 0 if they are equal, and positive otherwise.
     public func order(to bytes: UnsafeRawBufferPointer) -> Int {
         var text = text
         return text.withUTF8 { TextKey.order(UnsafeRawBufferPointer($0), bytes) }
     }
 
     private static func order(_ a: String, _ b: String) -> Int {
-        // The first 16 bytes are equal, and the shorter text has no more.
+        // The first 16 bytes are equal. If the shorter string ends there, the length decides.
         if min(a.utf8.count, b.utf8.count) <= 16 { return a.utf8.count - b.utf8.count }
         var a = a
         var b = b

@@ -1,26 +1,27 @@
-/// Which texts of clients are taken.
+/// Validates strings from clients.
 ///
-/// Every text that is taken can be written in XML 1.0 (section 2.2, Char), so that it can go to
-/// another cluster, and holds nothing with which it could act on a terminal.
+/// Every valid string can be written in XML 1.0 (section 2.2, Char), so it can be sent to another
+/// cluster, and contains no terminal control sequences.
 public enum TextRules {
-    /// The longest content of a message, in characters (Unicode scalars).
+    /// The maximum length of a message's content, in Unicode scalars.
     public static let maximumContent = 5_000
-    /// The longest name of a room or user and the longest key or client message id, in bytes.
+    /// The maximum length of a room name, user name, key or client message ID, in bytes.
     public static let maximumName = 255
-    /// The longest description of a room, in bytes.
+    /// The maximum length of a room description, in bytes.
     public static let maximumDescription = 4_096
 
-    /// True for a name that may be used, if it exists.
+    /// Checks only the length, which is enough for a name that refers to something that exists.
     public static func isLabel(_ name: String) -> Bool {
         !name.isEmpty && name.utf8.count <= maximumName
     }
 
-    /// True if the string has a control character of ASCII, such as a line break.
+    /// True if the string contains an ASCII control character, such as a line break.
     public static func hasASCIIControl(_ text: String) -> Bool {
         text.utf8.contains { $0 < 0x20 || $0 == 0x7F }
     }
 
-    /// True for a name that may come into being: no control characters, no white space at either end.
+    /// Validates a new name: it must have no control characters and no leading or trailing
+    /// whitespace.
     public static func isName(_ name: String) -> Bool {
         guard isLabel(name) else { return false }
         let scalars = name.unicodeScalars
@@ -30,8 +31,8 @@ public enum TextRules {
         return scalars.allSatisfy { !isControl($0) && !isNoCharacter($0) }
     }
 
-    /// True for a description: not too long, and of the control characters tab, line feed and carriage
-    /// return alone.
+    /// Validates a description: it must be within the limit, and the only control characters
+    /// allowed are tab, line feed and carriage return.
     public static func isDescription(_ text: String) -> Bool {
         text.utf8.count <= maximumDescription
             && text.unicodeScalars.allSatisfy {
@@ -39,13 +40,12 @@ public enum TextRules {
             }
     }
 
-    /// True for a content that is not too long.
     public static func fits(_ content: String) -> Bool {
         content.utf8.count <= maximumContent || content.unicodeScalars.count <= maximumContent
     }
 
-    /// True for a content: something besides white space, and of the control characters tab,
-    /// line feed and carriage return alone.
+    /// Validates message content: it must not be all whitespace, and the only control characters
+    /// allowed are tab, line feed and carriage return.
     public static func isContent(_ content: String) -> Bool {
         var content = content
         let isPlain = content.withUTF8 { bytes in
@@ -59,7 +59,7 @@ public enum TextRules {
         return isPlain || isUnusualContent(content)
     }
 
-    /// The same for what is not one line of printable ASCII.
+    /// Handles content that is not a single line of printable ASCII.
     private static func isUnusualContent(_ content: String) -> Bool {
         var isVisible = false
         for scalar in content.unicodeScalars {
@@ -73,12 +73,12 @@ public enum TextRules {
         return isVisible
     }
 
-    /// The category Cc of Unicode.
+    /// Unicode general category Cc.
     private static func isControl(_ scalar: Unicode.Scalar) -> Bool {
         scalar.value < 0x20 || (0x7F..<0xA0).contains(scalar.value)
     }
 
-    /// The two values that XML excludes and Unicode calls no characters.
+    /// The two Unicode noncharacters that XML excludes.
     private static func isNoCharacter(_ scalar: Unicode.Scalar) -> Bool {
         scalar.value == 0xFFFE || scalar.value == 0xFFFF
     }

@@ -1,8 +1,7 @@
-/// Decides byte by byte whether a stream is UTF-8; the earliest wrong byte is found at once.
+/// Validates a stream of UTF-8 incrementally and fails at the first invalid byte.
 ///
-/// Overlong forms, surrogates and anything past U+10FFFF are wrong (RFC 3629, 4).
+/// Overlong encodings, surrogates and values above U+10FFFF are invalid (RFC 3629, 4).
 public struct UTF8Validator: Equatable, Sendable {
-    /// True when the bytes are UTF-8 from beginning to end.
     public static func isValid(_ bytes: [UInt8]) -> Bool {
         var validator = UTF8Validator()
         return bytes.withUnsafeBytes { validator.accept($0) } && validator.isAtBoundary
@@ -16,10 +15,11 @@ public struct UTF8Validator: Equatable, Sendable {
 
     public init() {}
 
-    /// True between two characters, where a text may end.
+    /// True between characters, where the input may end.
     public var isAtBoundary: Bool { needed == 0 }
 
-    /// Takes the next bytes; false as soon as one is wrong, after which the validator is spent.
+    /// Validates the next bytes. Returns false at the first invalid one; the validator must not be
+    /// used after that.
     public mutating func accept(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var index = 0
         while index < bytes.count {

@@ -1,45 +1,40 @@
-/// One step on the files of a data directory; every decision about files is made in `Protocols`,
-/// and LiveNet's storage thread and SimNet's disk perform the same list.
+/// One operation on the files of a data directory. All decisions about files are made in
+/// `Protocols`; LiveNet's storage thread and SimNet's disk execute the same lists of operations.
 ///
-/// A list is performed in its order, one step after the other, and lists in the order in which they
-/// were made. A step that fails ends the node: nothing after it is done and nothing is retried.
+/// Operations run sequentially, and lists run in the order in which they were created. A failed
+/// operation stops the node: it is not retried, and no later operation runs.
 public enum FileOperation: Equatable, Sendable {
-    /// Creates an empty file, or empties an existing one.
+    /// Creates an empty file, or truncates an existing one.
     case create(String)
-    /// Appends the bytes to the file.
     case append(String, [UInt8])
-    /// Writes the bytes over the beginning of the file, all of them or none. A crash of the machine
-    /// may undo it until the file is synced.
+    /// Atomically overwrites the start of the file. A machine crash may undo it until the file is
+    /// synced.
     case overwrite(String, [UInt8])
-    /// Cuts the file to `length` bytes.
     case truncate(String, length: Int)
-    /// Returns once the content and length of the file are durable (`fdatasync`).
+    /// Makes the file's content and length durable (`fdatasync`).
     case sync(String)
-    /// Renames a file. A file that has the new name is replaced atomically.
+    /// Atomically replaces any file that already has the new name.
     case rename(from: String, to: String)
-    /// Removes the file.
     case delete(String)
-    /// Returns once all files created, renamed and removed so far are durable under their
-    /// names (`fsync` of the directory).
+    /// Makes all earlier creations, renames and deletions durable (`fsync` of the directory).
     case syncDirectory
 }
 
-/// What a file of a data directory is, by its name.
+/// The kind of a file in a data directory, derived from its name.
 public enum DataFile: Equatable, Sendable {
-    /// Whose directory this is.
+    /// Identifies the directory and the node that owns it.
     case identity
-    /// A segment of the log and its sequence number, from 1.
+    /// A log segment and its sequence number, starting at 1.
     case log(UInt64)
-    /// A snapshot that stands for everything up to an index.
+    /// A snapshot that covers the log through this index.
     case snapshot(LogIndex)
-    /// How far the log was synced.
+    /// Records how far the log was synced.
     case syncMark
-    /// A temporary file that a crash has left; safe to delete.
+    /// A temporary file left by a crash; safe to delete.
     case temporary
-    /// Not a file of the storage; left alone.
+    /// Not a storage file; ignored.
     case other
 
-    /// Recognises a name.
     public init(name: String) {
         switch name {
         case DataFile.identityName: self = .identity
@@ -57,16 +52,15 @@ public enum DataFile: Equatable, Sendable {
         }
     }
 
-    /// The file that the driver holds locked while it uses the directory; has no content.
+    /// An empty file that the driver keeps locked while it uses the directory.
     public static let lockName = "lock"
 
-    /// Whose directory it is.
     public static let identityName = "identity"
     static let syncMarkName = "synced"
-    /// The name of a file until it is durable.
+    /// The name that a file has until it is durable.
     static func temporaryName(_ name: String) -> String { name + ".tmp" }
 
-    /// The steps that replace a small file: after a crash it is the old one or the new one, whole.
+    /// Replaces a small file atomically: a crash leaves either the old or the new content.
     static func replaceOperations(_ name: String, _ content: [UInt8]) -> [FileOperation] {
         let temporary = temporaryName(name)
         return [
@@ -75,9 +69,8 @@ public enum DataFile: Equatable, Sendable {
         ]
     }
 
-    /// The name of the log segment with this sequence number.
     public static func logName(_ sequence: UInt64) -> String { "log-" + hex(sequence) }
-    /// The name of the snapshot that stands for everything up to `index`.
+    /// The name of the snapshot that covers the log through `index`.
     public static func snapshotName(_ index: LogIndex) -> String {
         "snapshot-" + hex(index.rawValue)
     }
@@ -87,16 +80,17 @@ public enum DataFile: Equatable, Sendable {
         return String(repeating: "0", count: 16 - digits.count) + digits
     }
 
-    /// Exactly 16 lower-case digits: one number has one name.
+    /// Accepts exactly 16 lowercase digits, so that each number has only one name.
     private static func number(inHex text: Substring) -> UInt64? {
         UInt64(text, radix: 16).flatMap { hex($0) == text ? $0 : nil }
     }
 }
 
-/// The frame of every file's header, which must never change: eight bytes of magic, version
-/// and whole length (four bytes each), fields, CRC-32C of all before.
+/// The framing of every file header: magic (8 bytes), version (4), total length (4), the fields,
+/// and a CRC-32C of all preceding bytes.
 ///
-/// So a program can tell an unknown version from damage.
+/// The framing must never change, so that any release can distinguish an unknown version from
+/// corruption.
 enum FileHeader {
     static let version: UInt32 = 1
     static let overhead = 20
@@ -118,7 +112,8 @@ enum FileHeader {
         return writer.bytes
     }
 
-    /// A reader over the fields, which must be `fieldBytes` long, at the start of `bytes`.
+    /// Validates the header at the start of `bytes` and returns a reader over its fields, which
+    /// must be `fieldBytes` long.
     static func open(
         _ magic: StaticString, _ bytes: [UInt8], fieldBytes: Int
     ) throws(Failure) -> ByteReader {
@@ -136,23 +131,21 @@ enum FileHeader {
     }
 }
 
-/// Whose data directory this is, and how often it was started.
+/// The owner of a data directory, and its boot count.
 public struct DirectoryIdentity: Equatable, Sendable {
-    /// Drawn at random when the directory was made.
+    /// Chosen at random when the directory was created.
     public let incarnation: Incarnation
-    /// The member that owns it.
+    /// The node that owns the directory.
     public let node: NodeID
-    /// The number of starts; 0 before the first.
+    /// The number of boots; 0 before the first.
     public var boot: Boot
 
-    /// Makes an identity.
     public init(incarnation: Incarnation, node: NodeID, boot: Boot) {
         self.incarnation = incarnation
         self.node = node
         self.boot = boot
     }
 
-    /// The content of the identity file.
     public func encoded() -> [UInt8] {
         var fields = ByteWriter(capacity: DirectoryIdentity.fieldBytes)
         fields.write(fixed64: incarnation.rawValue)
@@ -161,7 +154,7 @@ public struct DirectoryIdentity: Equatable, Sendable {
         return FileHeader.seal("PARLEYID", fields.bytes)
     }
 
-    /// Reads the content of an identity file; anything but exactly that is an error.
+    /// Decodes an identity file. Trailing bytes are an error.
     public init(decoding bytes: [UInt8]) throws(RecoveryError) {
         let file = DataFile.identityName
         do {
@@ -183,7 +176,7 @@ public struct DirectoryIdentity: Equatable, Sendable {
         }
     }
 
-    /// Replaces the identity file: after a crash it is the old one or the new one, whole.
+    /// Replaces the identity file atomically.
     public func saveOperations() -> [FileOperation] {
         DataFile.replaceOperations(DataFile.identityName, encoded())
     }
@@ -191,12 +184,12 @@ public struct DirectoryIdentity: Equatable, Sendable {
     private static let fieldBytes = 20
 }
 
-/// A node's data directory as a whole: how one is made; `recover` says how one is opened.
+/// Creates (`format`) and opens (`recover`) a node's data directory.
 public enum DataDirectory {
-    /// The steps that make an empty directory the data directory of `node`.
+    /// The operations that initialize an empty directory for `node`.
     ///
-    /// The log is made by the first start; until then the boot counter is 0, so that a crash
-    /// between the two is not taken for a lost log.
+    /// The first boot creates the log. Until then the boot counter is 0, so that a crash between
+    /// the two is not mistaken for a lost log.
     public static func format(incarnation: Incarnation, node: NodeID) -> [FileOperation] {
         DirectoryIdentity(incarnation: incarnation, node: node, boot: Boot(0)).saveOperations()
     }

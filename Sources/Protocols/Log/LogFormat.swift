@@ -1,4 +1,4 @@
-/// The bytes of the write-ahead log. All numbers are little-endian and of fixed width.
+/// The format of the write-ahead log. All integers are fixed-width and little-endian.
 ///
 /// ```
 /// segment  = header, batch, batch, ...
@@ -14,23 +14,24 @@
 /// ```
 ///
 /// ## Checksums
-/// A record's CRC covers all of it that follows the CRC. It starts from a seed made of incarnation
-/// and segment, in the records of a batch also of boot and batch number, with the file offset
-/// mixed in. So a record that was written to the wrong place, or that an earlier file or an
-/// earlier start left there, does not verify, and records of two batches never mix.
+/// A record's CRC covers the rest of the record. Its seed is derived from the incarnation, the
+/// segment number and the file offset and, for records inside a batch, also from the boot and the
+/// batch number. So a misdirected write, or a record left by an earlier file or boot, fails
+/// verification, and records from two batches never mix.
 ///
 /// ## Batches
-/// A batch is what one write and one sync make durable together. It is taken whole or not at all:
-/// recovery never keeps the first records of a torn one. Its number is one more than that of the batch
-/// before, and its boot is not lower. Otherwise it is a stale batch, and the log ends before it.
+/// A batch is the data that one write and one sync make durable. It is atomic: recovery never keeps
+/// part of a torn batch. Its number is one more than that of the previous batch, and its boot is
+/// not lower. Otherwise the batch is stale, and the log ends before it.
 ///
 /// ## The synced offset
-/// Each batch says up to where its segment was synced before the batch was written. Damage at an
-/// offset below such a number is corruption, for that part may have been acknowledged; damage
-/// above every number in the file is a tail that is cut. The number stands in a later batch than
-/// what it protects, so recovery looks for whole batch records behind the damage, too. The last
-/// synced batch has no later one, and damage there cannot be told from a torn write (Alagappan et
-/// al., "Protocol-aware recovery", FAST 2018); `LogWriter.seal` narrows that gap.
+/// Each batch records how far its segment was synced before the batch was written. Damage below
+/// such an offset is corruption, because that data may have been acknowledged. Damage above every
+/// recorded offset is a torn tail and is truncated. The offset is stored in a later batch than the
+/// data that it protects, so recovery also searches for valid batch records after the damage.
+///
+/// The last synced batch has no successor, so damage to it is indistinguishable from a torn write
+/// (Alagappan et al., "Protocol-aware recovery", FAST 2018). `LogWriter.seal` narrows that window.
 enum LogFormat {
     static let magic: StaticString = "PARLEYLG"
     static let recordHead = 9
@@ -39,11 +40,11 @@ enum LogFormat {
     static let hardStateContent = 13
     static let startContent = 16
     static let entryHead = 25
-    /// The longest batch, in bytes; lengths are stored in four.
+    /// The maximum size of a batch, in bytes. Lengths are stored in 32 bits.
     static let maximumContent = 1 << 30
 
-    /// No index, term, boot or number of a batch or segment reaches this: counting on from what
-    /// was read can never overflow.
+    /// The exclusive upper bound on indexes, terms, boots, batch numbers and segment numbers, so
+    /// that incrementing a decoded value cannot overflow.
     static let numberLimit: UInt64 = 1 << 62
 
     enum RecordType: UInt8 {
@@ -53,23 +54,24 @@ enum LogFormat {
         case entry = 0xC3
     }
 
-    /// What the checksums of batch records of a segment start from.
+    /// The CRC seed for a segment's batch records.
     static func seed(incarnation: Incarnation, segment: UInt64) -> UInt32 {
         CRC32C.extend(CRC32C.extend(0, incarnation.rawValue), segment)
     }
 
-    /// What the checksums of the records inside a batch start from.
+    /// The CRC seed for the records inside a batch.
     static func seed(_ segmentSeed: UInt32, boot: Boot, batch: UInt64) -> UInt32 {
         CRC32C.extend(CRC32C.extend(segmentSeed, boot.rawValue), batch)
     }
 
-    /// Puts the offset into a seed; two offsets of a segment always give two seeds.
+    /// Mixes the offset into a seed. Different offsets in a segment always give different seeds.
     @inline(__always)
     static func seed(_ seed: UInt32, offset: Int) -> UInt32 {
         seed ^ UInt32(truncatingIfNeeded: offset)
     }
 
-    /// True when the record at `offset` with this length of content verifies; it must lie inside.
+    /// Verifies the CRC of the record at `offset`, which has `content` bytes of content and must be
+    /// in bounds.
     static func verifies(_ bytes: [UInt8], at offset: Int, content: Int, seed: UInt32) -> Bool {
         let end = offset + recordHead + content
         return CRC32C.extend(self.seed(seed, offset: offset), bytes, in: offset + 4..<end)
@@ -77,26 +79,27 @@ enum LogFormat {
     }
 }
 
-/// What a reader knows after reading the log up to some position, apart from the entries.
+/// The state of the log at some position, apart from its entries.
 struct LogTail: Equatable, Sendable {
     var hardState = HardState()
-    /// The point after which the log was last started anew; zero if it never was. No entry
-    /// up to it is ever written.
+    /// The point to which the log was last reset; zero if it never was. No entry at or before it is
+    /// ever written.
     var start = SnapshotPoint.zero
-    /// The last entry; equals `start` when there is none.
+    /// The last entry, or `start` if there is none.
     var end = SnapshotPoint.zero
     /// The number of the next batch.
     var nextBatch: UInt64 = 1
 }
 
-/// The first record of a segment: enough to start from when all older segments are gone.
+/// The header of a segment. It has enough state to start replay once all older segments are
+/// deleted.
 struct SegmentHeader: Equatable, Sendable {
     var incarnation: Incarnation
     var segment: UInt64
     var boot: Boot
-    /// What the segments before this one say.
+    /// The state at the end of the previous segment.
     var tail: LogTail
-    /// The bytes of the segment before, so that a shortened one shows; 0 for the first.
+    /// The length of the previous segment, to detect truncation; 0 for the first segment.
     var previousLength: Int
 
     static let fieldBytes = 88
@@ -122,7 +125,6 @@ struct SegmentHeader: Equatable, Sendable {
 }
 
 extension SegmentHeader {
-    /// Reads the header at the start of a segment.
     init(decoding bytes: [UInt8]) throws(FileHeader.Failure) {
         var fields = try FileHeader.open(
             LogFormat.magic, bytes, fieldBytes: SegmentHeader.fieldBytes)
@@ -160,15 +162,15 @@ extension SegmentHeader {
 struct BatchHeader: Equatable, Sendable {
     var boot: Boot
     var number: UInt64
-    /// Up to where this segment was synced before this batch was written.
+    /// How far this segment was synced before this batch was written.
     var synced: Int
-    /// The bytes of the records that follow.
+    /// The total size of the records that follow.
     var length: Int
     var count: Int
 }
 
 extension BatchHeader {
-    /// Reads the batch record at `offset`; nil where no whole one stands.
+    /// Decodes the batch record at `offset`; nil if there is no valid one.
     init?(_ bytes: [UInt8], at offset: Int, segmentSeed: UInt32) {
         guard offset + LogFormat.batchSize <= bytes.count,
             bytes[offset + 8] == LogFormat.RecordType.batch.rawValue,
@@ -185,7 +187,7 @@ extension BatchHeader {
     }
 }
 
-/// Writes one batch into memory of known size.
+/// Encodes one batch into preallocated memory.
 struct BatchEncoder {
     private let base: UnsafeMutableRawPointer
     private var position = 0
@@ -193,14 +195,13 @@ struct BatchEncoder {
     private let segmentSeed: UInt32
     private var seed: UInt32 = 0
 
-    /// Makes an encoder for a batch that will stand at `fileOffset`.
+    /// `fileOffset` is the offset in the segment at which the batch will be written.
     init(base: UnsafeMutableRawPointer, fileOffset: Int, segmentSeed: UInt32) {
         self.base = base
         self.fileOffset = fileOffset
         self.segmentSeed = segmentSeed
     }
 
-    /// How many bytes were written.
     var count: Int { position }
 
     mutating func write(_ header: BatchHeader) {

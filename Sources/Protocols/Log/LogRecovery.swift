@@ -1,55 +1,52 @@
-/// What is wrong with a part of a file.
+/// A kind of corruption in a file.
 public enum Damage: String, Equatable, Sendable {
-    /// A header does not verify.
+    /// A header fails verification.
     case header = "its header is damaged"
-    /// A batch does not verify, and what follows proves that it was synced once.
+    /// A batch fails verification, and later data proves that it had been synced.
     case batch = "a record that was synced is damaged"
-    /// A whole file or record is where another belongs.
+    /// A valid file or record is in the wrong location.
     case misplaced = "its content belongs elsewhere"
-    /// A segment does not continue the one before.
+    /// A segment's header does not match the end of the previous segment.
     case chain = "it does not continue the file before it"
-    /// A record verifies and makes no sense.
+    /// A record has a valid checksum but invalid content.
     case malformed = "a record is of no known form"
-    /// The term went back.
     case termWentBack = "the term goes back"
-    /// An entry or a start of the log does not fit what is before it.
+    /// An entry or start record is inconsistent with the preceding records.
     case order = "an entry does not follow the ones before it"
-    /// A later start wrote to the log than the identity file knows of.
+    /// The log was written by a later boot than the identity file records.
     case bootWentBack = "the identity file is older than the log"
-    /// The log ends before the place up to which it was synced.
+    /// The log ends before the position to which it was synced.
     case shortened = "records that were synced after it are gone"
     /// The file is too short or too long.
     case length = "its length is wrong"
-    /// A chunk of a snapshot does not verify.
+    /// A snapshot chunk fails verification.
     case chunk = "a chunk is damaged"
-    /// The end of a snapshot does not verify.
+    /// A snapshot's trailer fails verification.
     case trailer = "its end is damaged"
-    /// A file that must be there is not.
     case missing = "it is missing"
-    /// The snapshot and the log name different terms for one index.
+    /// The snapshot and the log have different terms for the same index.
     case disagreement = "the log and the snapshot disagree"
 }
 
-/// Why a data directory cannot be used; the node refuses to start and changes no data.
+/// The reason that a data directory is unusable. The node refuses to start and modifies no data.
 public enum RecoveryError: Error, Equatable, Sendable {
     /// Durable data is damaged.
     case corrupt(file: String, offset: Int, reason: Damage)
-    /// The newest snapshot is damaged; it is never treated as absent.
+    /// The latest snapshot is corrupt. It is never treated as absent.
     case snapshotCorrupt(file: String, offset: Int, reason: Damage)
-    /// A file belongs to another data directory than expected.
+    /// A file belongs to a different data directory.
     case foreignDirectory(file: String, found: Incarnation)
-    /// The data directory belongs to another member.
+    /// The data directory belongs to a different node.
     case foreignNode(NodeID)
     /// Entries between the snapshot and the log are missing.
     case gap(snapshot: LogIndex, log: LogIndex)
-    /// A newer program wrote the file.
+    /// A newer release wrote the file.
     case unsupportedVersion(file: String, version: UInt32)
     /// The driver could not read the file.
     case unreadable(file: String)
 }
 
 extension RecoveryError: CustomStringConvertible {
-    /// One line for the operator.
     public var description: String {
         switch self {
         case .corrupt(let file, let offset, let reason):
@@ -71,47 +68,47 @@ extension RecoveryError: CustomStringConvertible {
     }
 }
 
-/// What to do if damage at the end of the log may have hit acknowledged entries.
+/// What to do if damage at the end of the log may have affected acknowledged entries.
 public enum LostTail: Sendable {
-    /// Cut the end, and get the lost entries back from the other members. Until then the
-    /// node's vote is restricted (`Raft+Repair.swift`).
+    /// Truncate the log and recover the lost entries from the other nodes. Until then, the node's
+    /// vote is restricted (`Raft+Repair.swift`).
     case askMembers
-    /// For a node without other members, so that there is no copy: refuse to start if the
-    /// end was certainly acknowledged.
+    /// Refuse to start if the damaged data was definitely acknowledged. For a single-node cluster,
+    /// which has no other copy.
     case refuse
-    /// Cut the end and accept the loss, as the operator has decided.
+    /// Truncate the log and accept the loss, at the operator's request.
     case accept
 }
 
-/// What a start finds in its data directory, and what it has to do before anything else.
+/// The state recovered from a data directory, and the operations that must run before it is used.
 public struct Recovered: Equatable, Sendable {
-    /// Where the node starts from.
+    /// The state that the node starts from.
     public var durable: DurableState
-    /// The steps of this start: cut a torn tail, remove left-overs, make durable what was read,
-    /// count the boot, write the first batch. All must be done before `durable` is used and before
-    /// anything is appended.
+    /// Truncate a torn tail, delete leftover files, sync what was read, increment the boot counter
+    /// and write the first batch. All must complete before `durable` is used or anything is
+    /// appended.
     public var operations: [FileOperation]
-    /// The writer to go on with.
+    /// The writer that continues the log.
     public var writer: LogWriter
-    /// Whose directory this is; the boot is the present one.
     public var identity: DirectoryIdentity
-    /// True when something behind the last whole batch is cut. It was never acknowledged, unless
-    /// `durable.mayLackTail` says otherwise.
+    /// True if data after the last complete batch is truncated. That data was never acknowledged,
+    /// unless `durable.mayLackTail` is set.
     public var tornTail: Bool
-    /// The present start.
+    /// The current boot.
     public var boot: Boot { identity.boot }
 }
 
 extension DataDirectory {
-    /// Decides what a data directory holds; nil when it is new and has to be formatted.
+    /// Recovers the state in a data directory. Returns nil if the directory is new and must be
+    /// formatted.
     ///
-    /// - `names`: all file names of the directory, in any order; foreign ones are left alone.
-    /// - `incarnation`, `node`: what the identity file must say, when that is known.
-    /// - `segmentLimit`: the length at which the log begins a new file, in bytes.
-    /// - `machine`: the present start of the machine; nil if that is not known.
-    /// - `lostTail`: what to do about damage where acknowledged entries may have been.
-    /// - `read`: the content of a file, nil if it cannot be read; called for one file at a time, so
-    ///   that only one has to be in memory.
+    /// - `names`: all file names in the directory, in any order. Unknown files are ignored.
+    /// - `incarnation`, `node`: the values that the identity file must have, if known.
+    /// - `segmentLimit`: the size at which the log starts a new segment, in bytes.
+    /// - `machine`: the machine's current boot, if known.
+    /// - `lostTail`: what to do if damage may have affected acknowledged entries.
+    /// - `read`: returns a file's content, or nil if it is unreadable. It is called for one file at
+    ///   a time, so only one has to be in memory.
     public static func recover(
         names: [String], incarnation: Incarnation? = nil, node: NodeID? = nil,
         segmentLimit: Int = LogWriter.usualSegmentLimit, machine: MachineBoot? = nil,
@@ -154,13 +151,13 @@ extension DataDirectory {
     }
 }
 
-/// The file names of a data directory, sorted by what they are.
+/// The files of a data directory, grouped by kind.
 private struct Listing {
     var hasIdentity = false
     var hasSyncMark = false
-    /// Ascending and without a gap, up to the newest.
+    /// The consecutive segments that end with the newest one, in ascending order.
     var segments: [UInt64] = []
-    /// Segments before a gap: a crash interrupted their removal.
+    /// Segments before a gap, whose deletion was interrupted by a crash.
     var orphanedLists: [UInt64] = []
     var snapshots: [LogIndex] = []
     var temporaries: [String] = []
@@ -185,7 +182,7 @@ private struct Listing {
     }
 }
 
-/// One opening of a data directory: the segments pass through it, oldest first.
+/// The state of one recovery, which reads the segments oldest first.
 private struct Opening {
     let listing: Listing
     let identity: DirectoryIdentity
@@ -196,16 +193,17 @@ private struct Opening {
     var replay: LogReplay
     var segments: [LogWriter.Segment] = []
     var mark: SyncMark?
-    /// Where the last segment's whole batches end.
+    /// The end of the last complete batch in the last segment.
     var length = 0
-    /// Where the file ends.
+    /// The length of the last segment's file.
     var fileLength = 0
-    /// The steps that take away what a crash left unfinished.
+    /// The operations that remove what a crash left incomplete.
     var cuts: [FileOperation] = []
     var tornTail = false
     var mayLackTail = false
 
-    /// A damaged mark may have said that the log lacks something.
+    /// If the mark is damaged (nil), assume the worst: it may have recorded that entries are
+    /// missing.
     mutating func takeMark(_ mark: SyncMark?) {
         self.mark = mark
         mayLackTail = mark?.mayLackTail ?? true
@@ -217,8 +215,8 @@ private struct Opening {
         return next
     }
 
-    /// The first start of a formatted directory makes the log. Without a log, any other start is
-    /// refused.
+    /// Creates the log on the first boot of a formatted directory. On any later boot, a missing log
+    /// is corruption.
     mutating func firstStart() throws(RecoveryError) -> Recovered {
         guard identity.boot == Boot(0), snapshot == nil else {
             throw .corrupt(file: DataFile.logName(1), offset: 0, reason: .missing)
@@ -240,8 +238,8 @@ private struct Opening {
             tornTail: false)
     }
 
-    /// Reads a segment. Returns a result only if the log turns out to be unused, so that
-    /// this counts as the first start.
+    /// Replays a segment. Returns a result only if the log turns out to be unused, in which case
+    /// this counts as the first boot.
     mutating func take(_ number: UInt64, _ bytes: [UInt8]) throws(RecoveryError) -> Recovered? {
         let file = DataFile.logName(number)
         let isLast = number == listing.segments.last
@@ -265,7 +263,7 @@ private struct Opening {
         return nil
     }
 
-    /// Joins the log with the snapshot.
+    /// Combines the log with the snapshot.
     mutating func finish() throws(RecoveryError) -> Recovered {
         let end = LogPosition(segment: segments[segments.count - 1].number, offset: length)
         try judgeTail(end)
@@ -277,14 +275,16 @@ private struct Opening {
         if try matches(point) {
             entries = Array(replay.entries.dropFirst(point.index - replay.base))
         } else {
-            // The log on disk still has what is dropped here; a start in the first batch ends it.
+            // The dropped entries are still on disk. A start record in the first batch discards
+            // them.
             pendingStart = point
         }
-        // The mark is written first. Otherwise a crash right after the cut would make the log look whole.
+        // Write the mark first. Otherwise a crash right after the truncation would make the log
+        // look complete.
         let mark = newMark(end)
         var operations = deletions + mark.saveOperations() + cuts
         operations += listing.orphanedLists.map { .delete(DataFile.logName($0)) }
-        // What was read may be in the page cache only; it counts as durable from now on.
+        // What was read may be only in the page cache, and it is about to be treated as durable.
         operations.append(.sync(DataFile.logName(end.segment)))
         operations.append(.syncDirectory)
         operations += next.saveOperations()
@@ -292,7 +292,7 @@ private struct Opening {
             identity: next, mark: mark, segmentLimit: segmentLimit, segments: segments,
             guarded: replay.recorded, replay: replay, pendingStart: pendingStart,
             snapshots: listing.snapshots)
-        // Only now: the identity file must know of this boot before the log does.
+        // This comes last, because the identity file must record the new boot before the log does.
         operations += writer.open()
         return Recovered(
             durable: DurableState(
@@ -308,13 +308,13 @@ private struct Opening {
             machine: machine ?? MachineBoot(0), position: position, mayLackTail: mayLackTail)
     }
 
-    /// Decides whether what is missing behind the last whole batch may have been acknowledged.
+    /// Decides whether data lost after the last complete batch may have been acknowledged.
     private mutating func judgeTail(_ end: LogPosition) throws(RecoveryError) {
-        // Only `accept` clears this, not `refuse`: a node may have other members although
-        // its settings name none. If it really has none, `Raft.init` skips the repair.
+        // Only `accept` clears the flag, not `refuse`: a node may have peers even if its settings
+        // list none. If it really has none, `Raft.init` skips the repair.
         defer { if lostTail == .accept { mayLackTail = false } }
         guard let mark, mark.position > end else {
-            // What lies behind an exact mark was never synced.
+            // If the mark is exact, nothing after it was ever synced.
             if tornTail, machine == nil || mark?.machine != machine { mayLackTail = true }
             return
         }
@@ -322,7 +322,7 @@ private struct Opening {
         guard lostTail != .accept else { return }
         let file = DataFile.logName(end.segment)
         guard mark.position <= LogPosition(segment: end.segment, offset: fileLength) else {
-            // Whole batches are gone, and a vote may have been among them.
+            // Entire batches are missing, and one of them may have held a vote.
             throw .corrupt(file: file, offset: fileLength, reason: .shortened)
         }
         if lostTail == .refuse { throw .corrupt(file: file, offset: length, reason: .batch) }
@@ -333,7 +333,8 @@ private struct Opening {
         guard base <= covered else { throw .gap(snapshot: covered, log: base) }
     }
 
-    /// True when the log holds the snapshot's last entry, so that what follows it continues it.
+    /// True if the log contains the snapshot's last entry, so that its later entries continue the
+    /// snapshot.
     private func matches(_ point: SnapshotPoint) throws(RecoveryError) -> Bool {
         if point.index == replay.tail.start.index, point.term != replay.tail.start.term {
             throw .snapshotCorrupt(

@@ -1,28 +1,29 @@
-/// Rebuilds what a node knew from its log segments, oldest first. The inner half of recovery.
+/// Rebuilds a node's hard state and entries from its log segments, oldest first. Used by
+/// `DataDirectory.recover`.
 ///
-/// A batch counts when it is whole and is the next one. What follows the last such batch of a
-/// segment is damage; whether that is a torn tail or corruption is decided by `LogFormat`'s rule.
+/// A batch is accepted if it is complete and next in sequence. Anything after the last such batch
+/// of a segment is damage; the rule in `LogFormat` decides whether it is a torn tail or corruption.
 struct LogReplay: Equatable {
     private(set) var tail = LogTail()
-    /// The entries that are still there, consecutive, the first after `base`.
+    /// The surviving entries, which are consecutive and start after `base`.
     private(set) var entries: [Entry] = []
     private(set) var base = LogIndex.zero
-    /// The log's last index where reading began: older segments held entries up to here.
+    /// The log's last index at the point where replay began. Earlier entries were in deleted
+    /// segments.
     private(set) var opened = LogIndex.zero
     /// The term at `base`; nil if it was in a segment that was deleted.
     private(set) var baseTerm: Term? = Term.zero
-    /// The highest synced offset that a batch of the segment read last speaks of.
+    /// The highest synced offset recorded by any batch of the last segment read.
     private(set) var recorded = 0
-    /// The highest index that was ever written to the segment read last.
+    /// The highest index ever written to the last segment read.
     private(set) var highest = LogIndex.zero
 
     private var boot = Boot(0)
     private var previousLength: Int?
     private let identity: DirectoryIdentity
-    /// Payloads of entries up to here are in the snapshot and need not be kept.
+    /// The snapshot covers the entries through this index, so their payloads are not kept.
     private let covered: LogIndex
 
-    /// Makes a replay of a log of which a snapshot covers the entries up to `covered`.
     init(identity: DirectoryIdentity, covered: LogIndex) {
         self.identity = identity
         self.covered = covered
@@ -30,9 +31,10 @@ struct LogReplay: Equatable {
 
     /// The result of reading a segment.
     enum Outcome: Equatable {
-        /// It is good up to `length`; `torn` when there is more.
+        /// The segment is valid up to `length`. `torn` is true if more bytes follow.
         case read(length: Int, torn: Bool)
-        /// It was begun and never used: even its header is not whole. The replay did not change.
+        /// The segment was created but never used: even its header is incomplete. The replay state
+        /// is unchanged.
         case neverBegun
     }
 
@@ -74,7 +76,8 @@ struct LogReplay: Equatable {
         return .read(length: offset, torn: offset < bytes.count)
     }
 
-    /// Adopts the header of the first segment. Checks that each later header agrees with what was read so far.
+    /// Initializes the state from the first segment's header, and checks each later header against
+    /// the state replayed so far.
     private mutating func enter(
         _ header: SegmentHeader, file: String, number: UInt64
     ) throws(RecoveryError) {
@@ -99,7 +102,7 @@ struct LogReplay: Equatable {
         boot = header.boot
     }
 
-    /// The header of the batch at `offset` if that batch is whole and the next one.
+    /// The header of the batch at `offset`, if that batch is complete and next in sequence.
     private func nextBatch(
         _ file: String, _ bytes: [UInt8], at offset: Int, seed: UInt32
     ) throws(RecoveryError) -> BatchHeader? {
@@ -129,11 +132,11 @@ struct LogReplay: Equatable {
         return batch
     }
 
-    /// Finds a whole batch record, at `from` or later, that says that the byte at `offset`
-    /// was synced before it. Returns the record's position, or nil.
+    /// Searches from `from` for a valid batch record that proves that the byte at `offset` was
+    /// synced. Returns the record's offset, or nil.
     ///
-    /// Records of earlier starts count as well: what they say was true then, and what is synced is
-    /// never rewritten.
+    /// Records from earlier boots also count: they were true when written, and synced data is never
+    /// rewritten.
     private static func proof(
         of offset: Int, in bytes: [UInt8], from: Int, seed: UInt32
     ) -> Int? {
@@ -169,7 +172,7 @@ struct LogReplay: Equatable {
         }
     }
 
-    /// Applies a record that verified; returns what is wrong with it, if anything is.
+    /// Applies a record with a valid checksum. Returns the damage if its content is invalid.
     private mutating func applyRecord(
         _ bytes: [UInt8], type: UInt8, _ content: Range<Int>
     ) -> Damage? {
@@ -221,12 +224,13 @@ struct LogReplay: Equatable {
         return nil
     }
 
-    /// Appends an entry. If there is one with its index, replaces that and all after it.
+    /// Appends an entry. An existing entry with the same index is replaced, along with all later
+    /// ones.
     private mutating func append(_ entry: Entry) -> Damage? {
         guard entry.index > tail.start.index, entry.index.rawValue - 1 <= tail.end.index.rawValue
         else { return .order }
         if entry.index <= base {
-            // This happens only if earlier segments were deleted: the replaced entries were in those.
+            // This happens only if the replaced entries were in segments that have been deleted.
             entries.removeAll()
             base = entry.index.previous
             baseTerm = nil
@@ -243,8 +247,8 @@ struct LogReplay: Equatable {
 }
 
 extension EntryKind {
-    /// Only version 1 had kind 5, which changed the limits of histories. It is read as a `noop`; its
-    /// payload tells it from other `noop`s, which have none.
+    /// Kind 5 changed history limits and exists only in version 1. It is decoded as a `noop`, and
+    /// its payload distinguishes it from other `noop` entries, which have none.
     fileprivate init?(ofVersion1 byte: UInt8) {
         guard byte == 5 else { return nil }
         self = .noop

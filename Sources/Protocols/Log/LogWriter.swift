@@ -1,55 +1,53 @@
-/// A place in the log: a segment and a byte in it.
+/// A position in the on-disk log: a segment and a byte offset in it.
 public struct LogPosition: Hashable, Comparable, Sendable {
     /// The segment's sequence number.
     public let segment: UInt64
-    /// Bytes from the segment's start.
     public let offset: Int
-    /// Orders by segment, then by offset.
     public static func < (a: LogPosition, b: LogPosition) -> Bool {
         (a.segment, a.offset) < (b.segment, b.offset)
     }
 }
 
-/// Decides which bytes go where: the write-ahead log, its segments, and the snapshots beside it.
+/// Turns writes into file operations on the write-ahead log's segments and on the snapshots.
 ///
 /// ## Overview
-/// Pure: each call returns the steps that the driver performs, in order. `DataDirectory.recover`
-/// makes the writer; its own steps must be performed first.
+/// The writer does no I/O: each call returns operations for the driver to perform in order.
+/// `DataDirectory.recover` creates the writer, and the recovery's operations must run first.
 ///
 /// ## Function
-/// For a group commit: `append` the gathered writes and perform the steps; note `end`; perform
-/// `syncOperations`; when they are done, call `synced(through:)` with the noted `end`, and tell
-/// the owners of all writes up to there. More batches may be appended while a sync is under way.
+/// For a group commit, `append` the pending writes and perform the operations. Remember `end`, then
+/// perform `syncOperations`. When they complete, call `synced(through:)` with the remembered
+/// position and acknowledge all writes up to it. More batches may be appended during a sync.
 ///
-/// A term or a vote is never the last thing that was synced: an empty batch follows it, so that
-/// damage to it is always noticed. A member must not vote twice in a term.
+/// A term or vote is never in the last synced batch: an empty batch follows it, so that damage to
+/// it is always detected. A node must not vote twice in a term.
 ///
-/// A new segment is begun only after the one before is synced, and its header is synced, and so is
-/// its name, before a batch follows. So damage in any segment but the last is corruption.
+/// A new segment is created only after the previous one is synced, and its header and directory
+/// entry are synced before its first batch. So damage in any segment but the last is corruption.
 public struct LogWriter: Equatable, Sendable {
-    /// The data directory's incarnation.
     public let incarnation: Incarnation
-    /// The present start.
+    /// The current boot.
     public let boot: Boot
-    /// A segment that is this long takes no more batches; in bytes.
+    /// The size in bytes at which a segment accepts no more batches.
     public let segmentLimit: Int
-    /// Where the next batch goes, unless a new segment is begun for it.
+    /// The position of the next batch, unless that batch starts a new segment.
     public var end: LogPosition { LogPosition(segment: segment, offset: offset) }
-    /// Up to where everything is known to be durable.
+    /// Everything before this position is known to be durable.
     public var durable: LogPosition { LogPosition(segment: segment, offset: syncedOffset) }
-    /// Damage before this position can always be told from a torn tail, since a later durable batch says
-    /// that it was synced. If the simulator damages bytes below it, the next start must refuse the log.
+    /// Damage before this position is always distinguishable from a torn tail, because a later
+    /// durable batch records that it was synced. If the simulator corrupts bytes before it, the
+    /// next recovery must fail.
     public var guarded: LogPosition { LogPosition(segment: segment, offset: guardedOffset) }
 
-    /// A segment's number and the highest index of any entry that was ever written into it.
+    /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
         var number: UInt64
         var highest: LogIndex
     }
 
-    /// The usual length at which a segment is closed, in bytes.
+    /// In bytes.
     public static let usualSegmentLimit = 16 << 20
-    /// The bytes of records at which a batch is closed and the next begun.
+    /// The size of the records, in bytes, above which a batch is split.
     var batchLimit = 64 << 20
 
     private var segments: [Segment]
@@ -58,23 +56,24 @@ public struct LogWriter: Equatable, Sendable {
     private var offset: Int
     private var syncedOffset: Int
     private var guardedOffset: Int
-    /// The synced offset that the newest batch speaks of.
+    /// The synced offset recorded in the latest batch.
     private var recordedOffset: Int
-    /// Where the newest batch that is not empty ends.
+    /// The end of the latest non-empty batch.
     private var contentEnd: Int
     private var tail: LogTail
-    /// The log's new start after recovery, if it has one. The next batch writes it.
+    /// The point to which recovery reset the log, if it did. The next batch records it.
     private var pendingStart: SnapshotPoint?
-    /// The durable snapshot files, ascending.
+    /// The indexes of the durable snapshot files, in ascending order.
     private var snapshots: [LogIndex]
-    /// The present start of the machine.
+    /// The machine's current boot.
     private let machine: MachineBoot
-    /// The log may lack what the node acknowledged.
+    /// The log may lack entries that the node acknowledged.
     private var mayLackTail: Bool
 
     private var segment: UInt64 { segments[segments.count - 1].number }
 
-    /// Makes a writer that continues behind what `replay` read. Everything up to `end` must be durable by then.
+    /// Creates a writer that continues where `replay` ended. Everything before `end` must be
+    /// durable by the time it is used.
     init(
         identity: DirectoryIdentity, mark: SyncMark, segmentLimit: Int, segments: [Segment],
         guarded: Int, replay: LogReplay, pendingStart: SnapshotPoint?, snapshots: [LogIndex]
@@ -100,11 +99,11 @@ public struct LogWriter: Equatable, Sendable {
         self.snapshots = snapshots
     }
 
-    /// Puts the writes, in order, into one batch: after a crash it is there whole or not at all.
+    /// Appends the writes, in order, as one batch, which survives a crash entirely or not at all.
     ///
-    /// Writes that are too long for one batch take several, since a peer decides how many entries come at
-    /// once. A crash may keep only the first of these batches: the log then ends earlier, as after fewer
-    /// appends. An entry that would leave a gap, or that lies before the log's start, is the caller's bug.
+    /// Writes that are too large for one batch are split, because a peer controls how many entries
+    /// arrive at once. A crash may keep only a prefix of these batches, which leaves the log as if
+    /// fewer entries had been appended. An entry must not leave a gap or precede the log's start.
     public mutating func append(_ writes: [LogWrite]) -> [FileOperation] {
         let (count, length) = LogWriter.measure(writes)
         if writes.contains(where: \.endsRepair) { mayLackTail = false }
@@ -117,31 +116,31 @@ public struct LogWriter: Equatable, Sendable {
         return operations + [.sync(name)] + appendBatch([], afterSync: true)
     }
 
-    /// Writes an empty batch, which says what is synced so far. After the steps and a sync, damage
-    /// to any earlier byte can be told from a torn tail. For a clean stop and idle moments.
+    /// Appends an empty batch that records the synced offset. Once it is synced, damage to any
+    /// earlier byte is distinguishable from a torn tail. Call it on clean shutdown and when idle.
     public mutating func seal() -> [FileOperation] {
         guard recordedOffset < contentEnd, syncedOffset >= contentEnd else { return [] }
         return appendBatch([])
     }
 
-    /// Writes the first batch after a restart. It says that everything recovered is
-    /// durable, and has the pending start of the log. It is durable before anything
-    /// follows. Its boot is newer than that of any remains of a cut tail behind it.
+    /// Writes and syncs the first batch after a restart. It records that everything recovered is
+    /// durable, and carries the pending start record. Its boot is newer than that of any remnant of
+    /// a truncated tail after it.
     mutating func open() -> [FileOperation] {
         let operations = appendBatch([]) + syncOperations
         synced(through: end)
         return operations
     }
 
-    /// The steps that make everything up to `end` durable and note that in the sync mark.
+    /// The operations that make everything up to `end` durable and record that in the sync mark.
     public var syncOperations: [FileOperation] {
-        // Losing an empty batch loses nothing, so the mark does not cover one at the end.
+        // A trailing empty batch holds no data, so the mark does not cover it.
         let position = LogPosition(segment: segment, offset: contentEnd)
         let mark = SyncMark(machine: machine, position: position, mayLackTail: mayLackTail)
         return [.sync(name), mark.overwriteOperation]
     }
 
-    /// Everything before `position` is durable: a sync that began when `end` was there returned.
+    /// Records the completion of a sync that started when `end` was `position`.
     public mutating func synced(through position: LogPosition) {
         precondition(position <= end, "what was not written cannot be synced")
         guard position.segment == segment, position.offset > syncedOffset else { return }
@@ -149,23 +148,23 @@ public struct LogWriter: Equatable, Sendable {
         if syncedOffset == offset { guardedOffset = recordedOffset }
     }
 
-    /// The steps that save a snapshot; when they are done, call `saved`.
+    /// The operations that save a snapshot. Call `saved` when they complete.
     public func save(_ snapshot: Snapshot) -> SnapshotSteps {
         SnapshotSteps(snapshot, incarnation: incarnation)
     }
 
-    /// The snapshot at `index` is durable under its name.
+    /// Records that the snapshot at `index` is durable under its final name.
     public mutating func saved(_ index: LogIndex) {
         guard !snapshots.contains(index) else { return }
         let place = snapshots.firstIndex { $0 > index } ?? snapshots.count
         snapshots.insert(index, at: place)
     }
 
-    /// The steps that remove the oldest segments as long as they hold no entry after `index`, and
-    /// all snapshots but the newest. A snapshot at `index` or later must be durable.
+    /// The operations that delete the oldest segments that have no entry after `index`, and all
+    /// snapshots but the latest. A snapshot at or after `index` must be durable.
     ///
-    /// What counts for a segment is the highest index ever written to it, even if that entry was
-    /// replaced later: the replacement might not be durable yet.
+    /// A segment is judged by the highest index ever written to it, even if that entry was later
+    /// replaced, because the replacement may not be durable yet.
     public mutating func compact(through index: LogIndex) -> [FileOperation] {
         guard let newest = snapshots.last, newest >= index else {
             preconditionFailure("only a durable snapshot allows compaction through \(index)")
@@ -184,7 +183,8 @@ public struct LogWriter: Equatable, Sendable {
 
     // MARK: Batches
 
-    /// The same writes in runs of at most `batchLimit` bytes; a longer entry is a run of its own.
+    /// Splits the writes into groups of at most `batchLimit` bytes. A larger entry gets its own
+    /// group.
     private func parts(of writes: [LogWrite]) -> [[LogWrite]] {
         var parts: [[LogWrite]] = []
         var part: [LogWrite] = []
@@ -226,7 +226,7 @@ public struct LogWriter: Equatable, Sendable {
         return (count, length)
     }
 
-    /// With `afterSync`, the steps before this batch sync everything written so far.
+    /// Pass `afterSync` if the operations before this batch sync everything written so far.
     private mutating func appendBatch(
         _ writes: [LogWrite], afterSync: Bool = false
     ) -> [FileOperation] {
@@ -259,13 +259,13 @@ public struct LogWriter: Equatable, Sendable {
         recordedOffset = synced
         offset += size
         if count > 0 { contentEnd = offset }
-        // Room for the sync steps that follow.
+        // Reserve capacity for the sync operations that follow.
         operations.reserveCapacity(operations.count + 3)
         operations.append(.append(name, bytes))
         return operations
     }
 
-    /// Tracks what a reader of the log will know after the writes.
+    /// Updates `tail` to the state that a replay would reach after these writes.
     private mutating func follow(_ writes: [LogWrite]) {
         if let point = pendingStart { startAnew(after: point) }
         pendingStart = nil
@@ -290,7 +290,7 @@ public struct LogWriter: Equatable, Sendable {
         tail.end = point
     }
 
-    /// Closes the segment and begins the next.
+    /// Syncs the current segment and starts the next.
     private mutating func beginSegment() -> [FileOperation] {
         var operations: [FileOperation] = []
         if syncedOffset < offset { operations.append(.sync(name)) }
@@ -309,7 +309,7 @@ public struct LogWriter: Equatable, Sendable {
         return operations + LogWriter.createOperations(header)
     }
 
-    /// Makes a segment that is durable, name and header, before a batch follows.
+    /// Creates a segment and makes its header and directory entry durable before any batch follows.
     static func createOperations(_ header: SegmentHeader) -> [FileOperation] {
         let name = DataFile.logName(header.segment)
         return [

@@ -1,16 +1,16 @@
-/// The bytes of a snapshot file. All numbers are little-endian and of fixed width.
+/// The format of a snapshot file. All integers are fixed-width and little-endian.
 ///
 /// ```
 /// file    = header, chunk, chunk, ..., trailer
 /// header  = FileHeader("PARLEYSN"): incarnation 8, index 8, term 8, bytes of all chunks 8,
 ///           chunks 4
 /// chunk   = CRC-32C 4, length 4, bytes
-/// trailer = CRC-32C of all CRCs before, the header's first, 4
+/// trailer = CRC-32C 4, over the header's CRC and then each chunk's CRC
 /// ```
 ///
-/// A chunk's CRC covers length and bytes and starts from incarnation, index, term and chunk
-/// number. A snapshot gets its name only when it is durable. So a damaged file under that
-/// name is corruption, and never counts as absent.
+/// A chunk's CRC covers its length and bytes, and is seeded with the incarnation, index, term and
+/// chunk number. A snapshot gets its final name only once it is durable, so a damaged file with
+/// that name is corruption and is never treated as absent.
 enum SnapshotFormat {
     static let magic: StaticString = "PARLEYSN"
     static let fieldBytes = 36
@@ -25,15 +25,16 @@ enum SnapshotFormat {
     }
 }
 
-/// The steps that save a snapshot: first under a temporary name, then under its own once it is durable.
+/// The operations that save a snapshot: write it under a temporary name, sync it, then rename it.
 ///
-/// They are made one by one, since the checksums of a large snapshot take a while. The chunks are not copied.
+/// They are generated lazily, because checksumming a large snapshot takes time. The chunks are not
+/// copied.
 public struct SnapshotSteps: Sequence, IteratorProtocol, Sendable {
     private let snapshot: Snapshot
     private let seed: UInt32
     private let temporary: String
     private var trailer: UInt32
-    /// The next chunk; the end of the file comes after the last one.
+    /// The number of the next chunk. The trailer follows the last one.
     private var number = 0
     private var ready: ArraySlice<FileOperation>
 
@@ -46,7 +47,6 @@ public struct SnapshotSteps: Sequence, IteratorProtocol, Sendable {
         ready = [.create(temporary), .append(temporary, header)]
     }
 
-    /// The next step; `nil` when the snapshot is saved.
     public mutating func next() -> FileOperation? {
         if ready.isEmpty, number <= snapshot.chunks.count {
             if number < snapshot.chunks.count { addChunk() } else { addEnd() }
@@ -93,7 +93,7 @@ extension Snapshot {
         return FileHeader.seal(SnapshotFormat.magic, fields.bytes)
     }
 
-    /// Reads the snapshot file `file`, which must be whole, named after its index and of this
+    /// Decodes a snapshot file, which must be complete, be named after its index and belong to this
     /// incarnation.
     public init(
         decoding bytes: [UInt8], file: String, incarnation expected: Incarnation

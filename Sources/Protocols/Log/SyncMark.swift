@@ -1,26 +1,27 @@
-/// One start of the machine that a node runs on; a power cut or a reset begins the next.
+/// Identifies one boot of the machine that a node runs on. A power failure or reboot starts a new
+/// one.
 public struct MachineBoot: Equatable, Sendable {
-    /// A number that no other start of any machine has.
+    /// Unique among all boots of all machines.
     public let rawValue: UInt64
-    /// Makes a boot from its number.
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// How far the log was synced, kept in a small file beside it.
+/// Records how far the log was synced, in a small file next to it.
 ///
-/// Damage in the last synced batch looks like a batch that a crash tore, because no later batch says
-/// that it was synced. The mark does. It is written over after each sync and never synced itself:
+/// Damage to the last synced batch looks like a torn write, because no later batch records that it
+/// was synced. The mark does record it. It is overwritten after each sync and is never synced
+/// itself:
 ///
 /// ```
-/// the node died, the machine did not:  the mark is exact; what lies behind it was never acknowledged
-/// the machine lost power:              the mark may be old; what lies behind it may have been
+/// the process crashed:     the mark is exact; data after it was never acknowledged
+/// the machine lost power:  the mark may be stale; data after it may have been acknowledged
 /// ```
 struct SyncMark: Equatable, Sendable {
-    /// The start of the machine in which the mark was written.
+    /// The machine boot during which the mark was written.
     var machine: MachineBoot
-    /// Everything before this place was durable.
+    /// Everything before this position was durable.
     var position: LogPosition
-    /// True while the log may lack entries that the node acknowledged and has not got back from the others.
+    /// True while the log may lack acknowledged entries that have not been recovered from peers.
     var mayLackTail: Bool
 
     private static let fieldBytes = 28
@@ -37,7 +38,7 @@ struct SyncMark: Equatable, Sendable {
 }
 
 extension SyncMark {
-    /// Reads the content of the file; nil if it is damaged.
+    /// Returns nil if the file is damaged.
     init?(decoding bytes: [UInt8]) {
         guard var fields = try? FileHeader.open("PARLEYSM", bytes, fieldBytes: SyncMark.fieldBytes),
             let machine = try? fields.fixed64(), let segment = try? fields.fixed64(),
@@ -49,10 +50,10 @@ extension SyncMark {
         mayLackTail = lacks != 0
     }
 
-    /// The step that writes over the mark in its file.
+    /// Overwrites the mark in place.
     var overwriteOperation: FileOperation { .overwrite(DataFile.syncMarkName, encoded()) }
 
-    /// The steps that put the mark into a new file: after a crash it is the old one or this one.
+    /// Replaces the mark's file atomically.
     func saveOperations() -> [FileOperation] {
         DataFile.replaceOperations(DataFile.syncMarkName, encoded())
     }

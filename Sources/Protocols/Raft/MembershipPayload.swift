@@ -1,23 +1,21 @@
-/// The content of a `membership` entry: the members of the cluster, and the version that the founders
-/// speak.
+/// The payload of a `membership` entry: the cluster's members, and the cluster version that its
+/// founders support.
 public struct MembershipPayload: Equatable, Sendable {
-    /// The voting members, ascending by id; not empty.
+    /// The voters, sorted by ID. Never empty.
     public var members: [Member]
-    /// The members that get the log and do not vote yet; none of them is a founder.
+    /// The members that receive the log but do not vote yet. Founders are never learners.
     public var learners: [Member] = []
-    /// The version of the cluster.
     public var clusterVersion: UInt32
 
-    /// The most members one entry may name.
+    /// The maximum number of voters, and of learners, in one entry.
     public static let memberLimit = 255
 
-    /// Makes a content; the members must ascend by id.
+    /// `members` must be sorted by ID.
     public init(members: [Member], clusterVersion: UInt32) {
         self.members = members
         self.clusterVersion = clusterVersion
     }
 
-    /// The binary form.
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 16 + members.count * 12)
         writer.write(kind: 1, clusterVersion, members)
@@ -25,7 +23,7 @@ public struct MembershipPayload: Equatable, Sendable {
         return writer.bytes
     }
 
-    /// Reads the binary form; throws on anything that `encoded` does not write.
+    /// Throws on any input that `encoded` could not have produced.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
         var reader = ByteReader(bytes)
         guard try reader.byte() == 1 else { throw .malformed }

@@ -1,46 +1,45 @@
-/// What a leader knows of one follower's log, and how it sends to it.
+/// The leader's view of one follower's log, and the state of replication to it.
 ///
-/// States and their changes, after etcd's `tracker`: *probe* sends one append and waits for its
-/// answer; *replicate* sends ahead of the answers, up to the in-flight limits; *snapshot* sends
-/// parts of a snapshot, one at a time. Probe goes to replicate when an append matches, replicate
-/// to probe when one is rejected or the link was lost, both to snapshot when what the follower
-/// needs is compacted, snapshot to probe when it is installed.
+/// The states follow etcd's `tracker`. The transitions are:
+/// - probe to replicate, when an append matches;
+/// - replicate to probe, when an append is rejected or the link was lost;
+/// - probe or replicate to snapshot, when the entries that the follower needs are compacted;
+/// - snapshot to probe, when the snapshot is installed.
 public struct Progress: Equatable, Sendable {
-    /// How the leader sends.
+    /// How the leader replicates to the follower.
     public enum State: Equatable, Sendable {
-        /// One append at a time; `waiting` while one is unanswered.
+        /// Sends one append at a time. `waiting` is true until its response arrives.
         case probe(waiting: Bool)
-        /// Appends ahead of their answers.
+        /// Pipelines appends, up to the in-flight limits.
         case replicate(Inflight)
-        /// A snapshot, part by part.
+        /// Sends a snapshot, one chunk at a time.
         case snapshot(SnapshotTransfer)
     }
 
-    /// The follower's log equals the leader's up to here, durably. Never decreases, unless
-    /// the follower reports that it has lost this very entry.
+    /// The highest index known to match the leader's log and to be durable on the follower. Never
+    /// decreases, unless the follower reports that it has lost this entry.
     public private(set) var match: LogIndex = .zero
-    /// The next entry to send.
+    /// The index of the next entry to send.
     public var next: LogIndex
-    /// How the leader sends.
     public var state: State = .probe(waiting: false)
-    /// When the leader last heard from the follower.
+    /// When the leader last received a response from the follower.
     public var lastContact: Instant
-    /// The follower was asked to take over and did not, for example because it is in repair.
+    /// A leadership transfer to this follower timed out, for example because it is in repair.
     var hasDeclined = false
-    /// Until when the follower may have a read lease, by the leader's clock.
+    /// When the follower's read lease expires at the latest, by the leader's clock.
     public var leasedUntil = Instant.zero
-    /// The newest heartbeat round that the follower confirmed.
+    /// The latest heartbeat round that the follower has acknowledged.
     public var confirmedRound: UInt64 = 0
-    /// The commit index that the follower was last told of.
+    /// The commit index last sent to the follower in an append.
     public var leaderCommit: LogIndex = .zero
 
-    /// Makes the progress of a follower of which nothing is known yet (Raft section 5.3).
+    /// Starts probing a follower whose log is unknown (Raft section 5.3).
     public init(next: LogIndex, now: Instant) {
         self.next = next
         lastContact = now
     }
 
-    /// Notes that the follower's log matches up to `index`; returns true if that is new.
+    /// Records that the follower's log matches through `index`. Returns true if `match` advanced.
     public mutating func advance(to index: LogIndex) -> Bool {
         next = max(next, index.next)
         guard index > match else { return false }
@@ -48,7 +47,7 @@ public struct Progress: Equatable, Sendable {
         return true
     }
 
-    /// The follower lacks what it had acknowledged: nothing is known of its log any more.
+    /// Called when the follower lacks entries that it acknowledged, so its log is unknown again.
     mutating func forgetMatch() { match = .zero }
 
     package func digest(into digest: inout Digest) {
@@ -70,14 +69,14 @@ public struct Progress: Equatable, Sendable {
         }
     }
 
-    /// Goes back to probing after the match.
+    /// Resumes probing at the entry after `match`.
     public mutating func becomeProbe() {
         next = match.next
         state = .probe(waiting: false)
     }
 }
 
-/// Appends on their way to one follower, oldest first.
+/// The unacknowledged appends to one follower, oldest first.
 public struct Inflight: Equatable, Sendable {
     private struct Append: Equatable, Sendable {
         var last: LogIndex
@@ -85,19 +84,18 @@ public struct Inflight: Equatable, Sendable {
     }
 
     private var appends: [Append] = []
-    /// The bytes of all of them.
+    /// Their total size, in bytes.
     public private(set) var bytes = 0
 
-    /// The number of appends.
     public var count: Int { appends.count }
 
-    /// Notes an append that ends at `last`.
+    /// Records an append whose last entry is at `last`.
     public mutating func add(last: LogIndex, bytes: Int) {
         appends.append(Append(last: last, bytes: bytes))
         self.bytes += bytes
     }
 
-    /// Forgets the appends that end at or before `index`.
+    /// Frees the appends that end at or before `index`.
     public mutating func release(through index: LogIndex) {
         var done = 0
         while done < appends.count, appends[done].last <= index {
@@ -107,18 +105,17 @@ public struct Inflight: Equatable, Sendable {
         if done > 0 { appends.removeFirst(done) }
     }
 
-    /// True when nothing more may be sent.
+    /// True if the window is full, by count or by bytes.
     public func isFull(_ configuration: RaftConfiguration) -> Bool {
         count >= configuration.inflightCount || bytes >= configuration.inflightBytes
     }
 }
 
-/// A snapshot on its way to one follower.
+/// A snapshot that is being sent to one follower.
 public struct SnapshotTransfer: Equatable, Sendable {
-    /// The snapshot; a newer one does not disturb a transfer that is under way.
+    /// A newer snapshot does not interrupt a transfer in progress.
     public var snapshot: Snapshot
-    /// The part that was sent last.
     public var number: Int
-    /// When that was.
+    /// When chunk `number` was sent.
     public var sentAt: Instant
 }

@@ -1,19 +1,14 @@
-/// The members that vote, and what a majority of them is.
-///
-/// Everything that counts members counts through this type; joint consensus will make it two sets.
+/// The set of voters. Every majority calculation goes through this type.
 public struct Quorum: Equatable, Sendable {
-    /// The voters, ascending; empty before the cluster is bootstrapped.
+    /// Sorted by ID. Empty until the cluster is bootstrapped.
     public let voters: [NodeID]
 
-    /// Makes a quorum; the ids are sorted.
     public init(_ voters: [NodeID]) {
         self.voters = voters.sorted()
     }
 
-    /// How many voters make a majority.
     public var majority: Int { voters.count / 2 + 1 }
 
-    /// True when the member votes.
     public func contains(_ id: NodeID) -> Bool { voters.contains(id) }
 
     /// True when a majority of the voters satisfies `condition`.
@@ -23,9 +18,9 @@ public struct Quorum: Equatable, Sendable {
         return !voters.isEmpty && count >= majority
     }
 
-    /// The greatest value that a majority of the voters has reached; `nil` without voters.
+    /// The highest value that a majority of the voters has reached; nil if there are no voters.
     ///
-    /// Quadratic in the number of voters and free of allocation, for voters are few.
+    /// It is quadratic in the number of voters, which is small, and does not allocate.
     public func reached<Value: Comparable>(_ value: (NodeID) -> Value) -> Value? {
         var best: Value?
         for candidate in voters {

@@ -1,4 +1,4 @@
-/// Which part of a member's log and hard state is durable, and which messages wait for a write.
+/// Tracks which part of the log and hard state is durable, and the messages that wait for a write.
 package struct Durability: Equatable, Sendable {
     struct Write: Equatable, Sendable {
         var sequence: UInt64
@@ -13,56 +13,56 @@ package struct Durability: Equatable, Sendable {
         var message: RaftMessage
     }
 
-    /// A message of the step under way and what must be durable before it leaves.
+    /// A message from the current step, and what must be durable before it is sent.
     struct Outgoing: Equatable, Sendable {
         var recipient: NodeID
         var message: RaftMessage
         var after: Raft.Promise
     }
 
-    /// The log is durable up to here.
+    /// The highest durable index.
     var durableIndex: LogIndex
-    /// The first entry that no write has been put out for.
+    /// The first entry for which no write has been issued.
     var unwritten: LogIndex
     /// Term or vote changed since the last write.
     var hardStateChanged = false
-    /// The log was started anew after a snapshot since the last write.
+    /// Set if the log was reset to a snapshot since the last write.
     var startAfter: SnapshotPoint?
-    /// The repair has ended since the last write, which must go to disk.
+    /// Repair has completed since the last write, and that must be persisted.
     var endsRepair = false
-    /// The number of the last write put out.
+    /// The sequence number of the last write issued.
     var issued: UInt64 = 0
-    /// The number of the last snapshot put out.
+    /// The sequence number of the last snapshot save issued.
     var issuedSnapshots: UInt64 = 0
-    /// Writes not completed, oldest first.
+    /// Writes in progress, oldest first.
     var writes: [Write] = []
-    /// Messages that wait for a write, in order of their writes.
+    /// Messages that wait for a write to complete.
     var held: [Held] = []
-    /// Messages of this step, in order.
+    /// Messages from the current step, in order.
     var outgoing: [Outgoing] = []
 
-    /// When the oldest unfinished write will have taken too long.
+    /// When the oldest write in progress will count as stalled.
     func stallTime(_ configuration: RaftConfiguration) -> Instant? {
         writes.first.map { $0.issuedAt + configuration.diskStall }
     }
 
-    /// The log was cut and ends at `last` now: neither what is durable nor what is being written
-    /// reaches further, even if an equal entry should come back.
+    /// Records that the log was truncated to `last`. Neither completed nor pending writes count
+    /// beyond it, even if an identical entry is appended again.
     mutating func truncated(to last: SnapshotPoint) {
         durableIndex = min(durableIndex, last.index)
         unwritten = min(unwritten, last.index.next)
         capWrites(at: last)
     }
 
-    /// Limits what writes under way will make durable to what the log still holds.
+    /// Caps the pending writes at the log's new last entry.
     private mutating func capWrites(at last: SnapshotPoint) {
         for position in writes.indices where writes[position].last?.index ?? .zero > last.index {
             writes[position].last = last
         }
     }
 
-    /// Holds a message back until a write is durable. Answers that wait for the same write become
-    /// one: a disk that hangs for long must not let thousands go at once when it works again.
+    /// Holds a message until a write is durable. Responses that wait for the same write are merged,
+    /// so that a disk that recovers from a long stall does not release thousands at once.
     mutating func hold(_ message: RaftMessage, to recipient: NodeID, until sequence: UInt64) {
         for place in held.indices
         where held[place].sequence == sequence && held[place].recipient == recipient
@@ -75,7 +75,7 @@ package struct Durability: Equatable, Sendable {
         held.append(Held(sequence: sequence, recipient: recipient, message: message))
     }
 
-    /// The log starts anew after a snapshot that is durable.
+    /// Records that the log was reset to a durable snapshot.
     mutating func restarted(after point: SnapshotPoint) {
         durableIndex = point.index
         unwritten = point.index.next
@@ -102,25 +102,25 @@ package struct Durability: Equatable, Sendable {
 }
 
 extension Raft {
-    /// What must be durable before a message may leave.
+    /// What must be durable before a message is sent.
     enum Promise: Equatable, Sendable {
-        /// Nothing: the message promises nothing.
+        /// The message does not depend on persistent state.
         case nothing
-        /// Term and vote.
+        /// The hard state: term and vote.
         case term
-        /// Everything that was put out so far.
+        /// All writes issued so far.
         case everything
     }
 
-    /// The log is durable up to here on this member's own disk.
+    /// The highest index that is durable on the local disk.
     public var durableIndex: LogIndex { durability.durableIndex }
 
-    /// True when the oldest write under way has taken so long that the disk counts as hung.
+    /// True if the oldest write in progress has taken `diskStall` or longer.
     package func isDiskStalled(at now: Instant) -> Bool {
         durability.stallTime(configuration).map { now >= $0 } ?? false
     }
 
-    /// Sends a message as soon as everything that it promises is durable.
+    /// Queues a message, to be sent once the state that it depends on is durable.
     mutating func send(
         _ recipient: NodeID, _ body: RaftMessage.Body, in other: Term? = nil, after promise: Promise
     ) {
@@ -128,12 +128,12 @@ extension Raft {
         durability.outgoing.append(.init(recipient: recipient, message: message, after: promise))
     }
 
-    /// Asks for a tick at once, which writes and sends everything gathered until then.
+    /// Requests an immediate tick, which writes and sends everything batched until then.
     mutating func scheduleFlush(_ now: Instant) {
         flushAt = min(flushAt ?? now, now)
     }
 
-    /// Puts out the step's write, then its messages, or holds them back for the write.
+    /// Issues the step's write, then sends its messages or holds them until the write completes.
     mutating func finishStep(_ step: inout Step) {
         endRepairIfProven(&step)
         if flushAt == nil || role != .leader || durability.hardStateChanged
@@ -160,7 +160,7 @@ extension Raft {
         durability.outgoing.removeAll(keepingCapacity: true)
     }
 
-    /// Puts out one write of all that changed since the last one.
+    /// Issues one write with all changes since the previous write.
     mutating func writeIfNeeded(_ step: inout Step) {
         let entries = log.slice(from: durability.unwritten, maximumBytes: .max)
         guard
@@ -196,8 +196,8 @@ extension Raft {
             done += 1
         }
         if role == .candidate, let vote = durability.writes.prefix(done).last(where: \.hardState) {
-            // The vote requests leave only now, and the others must write their votes, too.
-            // So extend the deadline by the time that the write took.
+            // The vote requests are sent only now, and the voters must persist their votes as well.
+            // Extend the deadline by the duration of the write.
             electionDeadline =
                 electionDeadline + min(step.now - vote.issuedAt, configuration.electionUpper)
         }
@@ -207,8 +207,8 @@ extension Raft {
     }
 
     private mutating func releaseHeld(through sequence: UInt64, _ step: inout Step) {
-        // The messages are not in order of their writes: one that waits for the hard state
-        // may follow one that waits for a later write. So look at all of them.
+        // The messages are not sorted by write: one that waits for the hard state may follow one
+        // that waits for a later write. So scan all of them.
         guard durability.held.contains(where: { $0.sequence <= sequence }) else { return }
         let held = durability.held
         durability.held.removeAll { $0.sequence <= sequence }
@@ -217,8 +217,8 @@ extension Raft {
         }
     }
 
-    /// Hands a message to the driver, or, for the member itself, takes it: a candidate's vote for
-    /// itself counts when it is durable, like any other.
+    /// Emits a message, or handles it if it is addressed to this node. A candidate's vote for
+    /// itself counts only once it is durable, like any other vote.
     private mutating func deliver(
         _ message: RaftMessage, to recipient: NodeID, _ step: inout Step
     ) {

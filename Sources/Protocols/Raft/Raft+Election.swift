@@ -1,23 +1,24 @@
-/// Elections: Raft section 5.2 and 5.4.1, pre-vote after section 9.6 of the thesis.
+/// Leader election (Raft sections 5.2 and 5.4.1) and pre-vote (thesis 9.6).
 extension Raft {
-    /// Draws how long to wait for a leader from now on.
+    /// Restarts the election timer with a randomized timeout.
     mutating func resetElectionTimer(_ now: Instant) {
         electionDeadline =
             now
             + prng.interval(from: configuration.electionLower, to: configuration.electionUpper)
     }
 
-    /// True while a leader was heard so recently that no election could be due anywhere.
+    /// True if this node is the leader, or has had contact with one within the minimum election
+    /// timeout.
     func hearsLeader(_ now: Instant) -> Bool {
         if role == .leader { return true }
         guard leader != nil, let contact = lastLeaderContact else { return false }
         return now - contact < configuration.electionLower
     }
 
-    // MARK: Changes of role
+    // MARK: Role changes
 
-    /// Becomes a follower of `leader`, or without a leader yet. Adopts a higher term;
-    /// within a term the vote stays.
+    /// Becomes a follower; `leader` is nil if it is not known yet. A higher term clears the vote,
+    /// and the same term keeps it.
     mutating func becomeFollower(in newTerm: Term, of leader: NodeID?, _ step: inout Step) {
         precondition(newTerm >= term, "\(id): term \(term) would go back to \(newTerm)")
         if newTerm > term {
@@ -33,11 +34,11 @@ extension Raft {
         leaderCommit = .zero
         votes.removeAll()
         if led { resignLeadership(&step) }
-        // A higher term alone is no sign of a leader: the wait for one goes on.
+        // A higher term alone is no evidence of a leader, so it does not reset the election timer.
         if led || leader != nil { resetElectionTimer(step.now) }
     }
 
-    /// No leader was heard for too long. First asks in a pre-vote whether an election could be won.
+    /// Starts a pre-vote, to find out whether this node could win an election.
     mutating func onElectionTimeout(_ step: inout Step) {
         resetElectionTimer(step.now)
         if isDiskStalled(at: step.now) || step.now < leases.pledge { return }
@@ -52,7 +53,8 @@ extension Raft {
         if wins { campaign(transfer: false, &step) }
     }
 
-    /// Asks for votes in a new term, its own first. `transfer`: the leader asked for it.
+    /// Starts an election in a new term and votes for itself. `transfer` is true if the leader
+    /// requested it.
     mutating func campaign(transfer: Bool, _ step: inout Step) {
         step.mark(.campaigned)
         role = .candidate
@@ -69,7 +71,8 @@ extension Raft {
         }
     }
 
-    /// Leads, with an entry of its own term first: its commit commits all before it (5.4.2).
+    /// Becomes leader and appends a no-op entry. Committing it commits all earlier entries (Raft
+    /// section 5.4.2).
     private mutating func becomeLeader(_ step: inout Step) {
         step.mark(.electedLeader)
         role = .leader
@@ -80,7 +83,7 @@ extension Raft {
         clock = LeaderClock(floor: log.lastStamp ?? stampFloor, since: step.now)
         quorumCheckAt = step.now + configuration.electionUpper
         reads = LeaderReads()
-        // All leases that earlier leaders gave have ended.
+        // All leases granted by earlier leaders have expired.
         leases.pledge = .zero
         leases.barrier = .zero
         leases.areOver = false
@@ -108,7 +111,8 @@ extension Raft {
             asked > term && !hearsLeader(step.now) && step.now >= leases.pledge
             && (mayVote(for: request.last) || needsLogEnd(sender))
         if !granted { step.mark(.preVoteDenied) }
-        // A grant promises nothing and carries the requested term. A refusal carries this member's own term.
+        // A granted pre-vote is not binding and carries the requested term. A rejection carries
+        // this node's term.
         send(sender, .preVoteResponse(granted: granted), in: granted ? asked : term, after: .term)
     }
 
@@ -118,7 +122,7 @@ extension Raft {
         let covered = mayVote(for: request.last)
         if !free { step.mark(.voteRefusedAlreadyVoted) }
         if !covered { step.mark(isInRepair ? .voteRefusedInRepair : .voteRefusedStaleLog) }
-        // A leader that hands over has already waited for the end of the leases.
+        // A leader that transfers leadership has already waited for the leases to expire.
         let isEarly = !request.transfer && step.now < leases.pledge
         if isEarly { step.mark(.voteRefusedForLease) }
         let granted = free && covered && !isEarly
@@ -127,7 +131,7 @@ extension Raft {
                 vote = sender
                 durability.hardStateChanged = true
             }
-            // Only a vote given counts as a sign of life; a refusal must not delay an election.
+            // Only a granted vote resets the timer: a rejection must not delay an election.
             resetElectionTimer(step.now)
         }
         send(sender, .voteResponse(granted: granted), after: .everything)
@@ -159,7 +163,7 @@ extension Raft {
         }
     }
 
-    // MARK: Handing over (thesis 3.10)
+    // MARK: Leadership transfer (thesis 3.10)
 
     mutating func onTimeoutNow(_ step: inout Step) {
         guard role == .follower, isVoter, !isInRepair else { return }
@@ -169,7 +173,7 @@ extension Raft {
 
     mutating func onTransfer(to target: NodeID?, _ step: inout Step) {
         guard role == .leader, handover == nil else { return }
-        // Waiting for an unreachable target would block all writes for nothing.
+        // Waiting for an unreachable target would block all writes to no purpose.
         guard let best = target ?? bestSuccessor(step.now), quorum.contains(best),
             let known = progress[best],
             known.lastContact + configuration.electionLower > step.now
@@ -181,7 +185,8 @@ extension Raft {
         completeHandover(&step)
     }
 
-    /// The live follower whose log reaches furthest. Those that did not take over when asked before come last.
+    /// The recently active voter with the highest match index. Voters to which a transfer has
+    /// failed are the last resort.
     private func bestSuccessor(_ now: Instant) -> NodeID? {
         let live = progress.filter { peer, known in
             quorum.contains(peer) && known.lastContact + configuration.electionLower > now
@@ -190,7 +195,7 @@ extension Raft {
         return (willing.isEmpty ? live : willing).max { $0.value.match < $1.value.match }?.key
     }
 
-    /// Lets the target campaign once its log has all that this leader's has.
+    /// Sends `timeoutNow` once the leases have expired and the target's log has caught up.
     mutating func completeHandover(_ step: inout Step) {
         guard let handover, !handover.asked, let target = progress[handover.target] else { return }
         guard step.now >= handover.begin else { return scheduleCheck(at: handover.begin) }
@@ -204,14 +209,13 @@ extension Raft {
     }
 }
 
-/// A leader's attempt to hand over.
+/// A leadership transfer in progress.
 struct Handover: Equatable, Sendable {
-    /// The next leader.
+    /// The intended new leader.
     var target: NodeID
-    /// When all read leases have ended. Proposals are refused from then on.
+    /// When all read leases will have expired. Proposals are dropped from then on.
     var begin: Instant
-    /// When the attempt is given up, and proposals are accepted again.
+    /// When the transfer is aborted and proposals are accepted again.
     var deadline: Instant
-    /// The target was told to campaign.
     var asked = false
 }

@@ -1,6 +1,6 @@
-/// A follower's part of replication: Raft section 5.3.
+/// Log replication on a follower (Raft section 5.3).
 extension Raft {
-    /// Follows the sender as the leader of this term. A term has at most one.
+    /// Accepts the sender as the leader of the current term. A term has at most one leader.
     mutating func hearLeader(_ sender: NodeID, _ step: inout Step) {
         precondition(role != .leader, "\(id) leads \(term) and would follow \(sender)")
         if role != .follower || leader != sender {
@@ -26,7 +26,8 @@ extension Raft {
             return
         }
         if isDiskStalled(at: step.now) {
-            // Entries must not pile up in memory while the disk is stalled. The leader sends them again.
+            // Entries must not pile up in memory while the disk is stalled. The leader will resend
+            // them.
             step.mark(.appendDroppedOnStalledDisk)
             return
         }
@@ -48,10 +49,11 @@ extension Raft {
         send(sender, .appendResponse(.matched(lastNew)), after: .everything)
     }
 
-    /// The index at which the leader's log differs from what is committed here; nil if there is none.
+    /// The index at which the leader's log conflicts with a locally committed entry, if any.
     ///
-    /// As long as a majority keeps its data, every leader has all committed entries (section 5.4.3).
-    /// So the majority that elected this one has lost data, or was restored from older data.
+    /// As long as a majority keeps its data, every leader has all committed entries (Raft section
+    /// 5.4.3). A conflict means that the majority that elected this leader has lost data or was
+    /// restored from older data.
     private func contradiction(in request: AppendRequest) -> LogIndex? {
         guard request.previous.index <= commitIndex else { return nil }
         if differs(request.previous) { return request.previous.index }
@@ -59,21 +61,21 @@ extension Raft {
             .first { differs(SnapshotPoint(index: $0.index, term: $0.term)) }?.index
     }
 
-    /// True if this log has a different entry at that index.
+    /// True if the local log has an entry with that index and a different term.
     func differs(_ point: SnapshotPoint) -> Bool {
         log.term(at: point.index).map { $0 != point.term } ?? false
     }
 
-    /// Takes no part from now on. Following would destroy what may be the last copy of committed entries, and
-    /// answering could help to commit others in their place. Reports this once, until a leader agrees again.
+    /// Stops accepting and acknowledging entries until a leader's log matches again, and reports
+    /// this once. Following the leader could destroy the last copy of committed entries, and
+    /// acknowledging could help to commit others in their place.
     mutating func contradicted(by leader: NodeID, at index: LogIndex, _ step: inout Step) {
         guard !isContradicted else { return }
         isContradicted = true
         step.emit(.contradicted(by: leader, at: index))
     }
 
-    /// Appends the entries that the log does not have yet. Removes the log's own entries
-    /// from the first conflict on.
+    /// Appends the entries that are not in the log yet, truncating the log at the first conflict.
     private mutating func append(_ entries: [Entry], _ step: inout Step) {
         for (offset, entry) in entries.enumerated() {
             if let own = log.term(at: entry.index) {
@@ -98,8 +100,8 @@ extension Raft {
     ) {
         hearLeader(sender, &step)
         pledge(step.now)
-        // `commit` never exceeds what this member has acknowledged as durable. But its disk may
-        // have lost entries since then. So commit only what agrees with the leader's log now.
+        // `commit` never exceeds what this node has acknowledged as durable, but its disk may have
+        // lost entries since. So commit only what is known to match the leader's log now.
         if commit > max(log.lastIndex, lostThrough) {
             step.mark(.acknowledgedEntriesLost)
             step.emit(.entriesLost(after: log.lastIndex, through: commit))
@@ -109,7 +111,7 @@ extension Raft {
         send(sender, .heartbeatResponse(round: round), after: .term)
     }
 
-    /// Raises the commit index; never lowers it.
+    /// Advances the commit index; never decreases it.
     mutating func commit(through index: LogIndex) {
         guard index > commitIndex else { return }
         if role == .leader {
@@ -120,7 +122,7 @@ extension Raft {
             }
         }
         commitIndex = index
-        // A member that has caught up by the log needs no parts of a snapshot any more.
+        // A node that has caught up from the log no longer needs a partially received snapshot.
         if let incoming, !incoming.isSaving, incoming.point.index <= commitIndex {
             self.incoming = nil
         }

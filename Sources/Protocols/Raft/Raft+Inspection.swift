@@ -1,17 +1,17 @@
-/// What an exhaustive search reads of a member, beyond what a driver needs.
+/// State that the exhaustive search inspects and that a driver does not need.
 extension Raft {
-    /// Feeds all that decides what the member does from here on, and nothing else: no point in
-    /// time, no random state, no stamp of an entry, no absolute number of a write.
+    /// Hashes only the state that determines the node's future behavior. Instants, the random
+    /// state, entry timestamps and absolute write numbers are excluded.
     ///
-    /// Two members with equal fingerprints take the same steps if the driver advances time
-    /// only to a deadline, or by a whole `electionLower`. Only two facts about time are
-    /// included: whether a leader was heard lately, and whether a part of a snapshot is
-    /// overdue. Reads and handovers are included as far as in `digest(into:)`.
+    /// Two nodes with equal digests behave identically if the driver advances time only to a
+    /// deadline or by a full `electionLower`. Time enters in just two ways: whether there was
+    /// recent contact with a leader, and whether a snapshot chunk is overdue. Reads and leadership
+    /// transfers are included as in `digest(into:)`.
     ///
     /// - Parameters:
-    ///   - now: the member's present time.
-    ///   - names: the name of each member, by the number of its id; a search that treats all members
-    ///     alike renames them here.
+    ///   - now: the node's current time.
+    ///   - names: the name of each node, indexed by its raw ID. A search that uses symmetry
+    ///     reduction permutes the nodes here.
     public func abstractDigest(at now: Instant, names: [UInt32], into digest: inout Digest) {
         func name(_ member: NodeID?) -> UInt64 {
             member.map { UInt64(names[Int($0.rawValue)]) } ?? 0
@@ -28,7 +28,7 @@ extension Raft {
         log.abstractDigest(into: &digest)
         snapshot?.abstractDigest(into: &digest)
         durability.abstractDigest(names: names, into: &digest)
-        // A sum, for the order of the members changes with their names.
+        // Use a sum, because permuting the names changes the order of the nodes.
         var members: UInt64 = 0
         for (peer, granted) in votes {
             var part = Digest()
@@ -62,20 +62,20 @@ extension Raft {
         }
     }
 
-    /// True when a tick is due at once, to write and send what gathered.
+    /// True if an immediate tick is due, to write and send what was batched.
     public var wantsFlush: Bool { flushAt != nil }
 
-    /// True for a follower that heard a leader less than `electionLower` ago.
+    /// True for a follower whose last contact with a leader was less than `electionLower` ago.
     public func followsLiveLeader(at now: Instant) -> Bool {
         role != .leader && hearsLeader(now)
     }
 
-    /// Up to where a leader knows that the member's log equals its own; 0 in other roles.
+    /// The peer's match index on a leader; 0 in other roles.
     public func matchIndex(of peer: NodeID) -> LogIndex {
         progress.read(peer) { $0.match } ?? .zero
     }
 
-    /// True if a member has taken entries of this leader and has answered it lately.
+    /// True if the peer has acknowledged entries from this leader and has responded recently.
     package func hasAnswered(_ peer: NodeID, _ now: Instant) -> Bool {
         progress.read(peer) {
             $0.match > .zero && $0.lastContact + configuration.electionUpper > now
@@ -105,7 +105,7 @@ extension RaftLog {
 }
 
 extension Entry {
-    /// Feeds all but the stamp, on which no decision of consensus depends.
+    /// Hashes everything except the timestamp, which does not affect consensus.
     public func abstractDigest(into digest: inout Digest) {
         digest.combine(term.rawValue)
         digest.combine(UInt64(kind.rawValue))
@@ -114,7 +114,8 @@ extension Entry {
 }
 
 extension Snapshot {
-    /// Feeds point and content, since in another run the same index and term may have other content.
+    /// Hashes the content too, because the same index and term may have different content in
+    /// another run.
     public func abstractDigest(into digest: inout Digest) {
         digest.combine(point.index.rawValue)
         digest.combine(point.term.rawValue)
@@ -135,7 +136,8 @@ extension Durability {
             digest.combine(write.last?.term.rawValue ?? 0)
             digest.combine(write.hardState)
         }
-        // The order does not matter: messages of one write leave together and may overtake each other.
+        // Order does not matter: messages held for one write are sent together and may be
+        // reordered.
         var messages: UInt64 = 0
         for entry in held {
             var part = Digest()
@@ -170,7 +172,7 @@ extension Progress {
 }
 
 extension RaftMessage {
-    /// Feeds what the message says, but for the stamps of its entries.
+    /// Hashes the message, except for the timestamps of its entries.
     public func abstractDigest(into digest: inout Digest) {
         func combine(_ point: SnapshotPoint) {
             digest.combine(point.index.rawValue)
@@ -223,7 +225,7 @@ extension RaftMessage {
 }
 
 extension Raft {
-    /// Like `Node.holdings`: how many things are under way.
+    /// Counts the operations in progress, for the simulator's leak checks.
     package var holdings: [(name: StaticString, count: Int)] {
         [
             ("reads", reads.count),

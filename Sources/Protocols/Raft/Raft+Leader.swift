@@ -1,10 +1,10 @@
-/// A leader's part of replication: Raft section 5.3 and 5.4.2, pipelined (thesis 10.2.1).
+/// Log replication on the leader (Raft sections 5.3 and 5.4.2), with pipelining (thesis 10.2).
 extension Raft {
-    // MARK: Time
+    // MARK: Timers
 
     mutating func tickLeader(_ step: inout Step) {
         if let handover, step.now >= handover.deadline {
-            // The target did not take over. Serve again, or writes would be blocked forever.
+            // The target did not take over. Abort the transfer, or writes would be blocked forever.
             step.mark(.transferTimedOut)
             self.handover = nil
             progress.update(handover.target) { $0.hasDeclined = true }
@@ -28,8 +28,9 @@ extension Raft {
         if step.now >= heartbeatAt { broadcastHeartbeat(&step) }
     }
 
-    /// Check-quorum: a leader must step down if no majority has answered it for an election timeout,
-    /// since it cannot commit (6.2). This has its own timer, since reads postpone heartbeats.
+    /// CheckQuorum: a leader that has had no response from a majority for an election timeout
+    /// cannot commit and must step down (thesis 6.2). It has its own timer, because reads postpone
+    /// the heartbeat timer.
     private mutating func hearsQuorum(_ now: Instant) -> Bool {
         let heard = quorum.reached { peer in
             peer == id ? now : progress.read(peer) { $0.lastContact } ?? .zero
@@ -47,7 +48,7 @@ extension Raft {
         }
     }
 
-    /// Gives up everything that only a leader holds.
+    /// Clears all leader-only state.
     mutating func resignLeadership(_ step: inout Step) {
         progress = [:]
         handover = nil
@@ -80,7 +81,8 @@ extension Raft {
         appendOwn(kind, payload: payload, step.now)
     }
 
-    /// A proposal that a follower has forwarded. It must be a command; all other entries are the leader's own.
+    /// Handles a proposal forwarded by a follower. It must be a command: only the leader creates
+    /// other entries.
     mutating func onForward(
         _ kind: EntryKind, _ payload: [UInt8], from sender: NodeID, _ step: inout Step
     ) {
@@ -92,7 +94,7 @@ extension Raft {
         onPropose(kind, payload, &step)
     }
 
-    /// Appends an entry of the leader's own; it is written and sent at the coming flush.
+    /// Appends an entry in the current term. The next flush writes and replicates it.
     mutating func appendOwn(_ kind: EntryKind, payload: [UInt8], _ now: Instant) {
         let entry = Entry(
             index: log.lastIndex.next, term: term, stamp: clock.read(now), kind: kind,
@@ -102,7 +104,7 @@ extension Raft {
         scheduleFlush(now)
     }
 
-    /// Writes and sends what gathered since the last flush.
+    /// Writes and sends everything batched since the last flush.
     mutating func flush(_ step: inout Step) {
         flushAt = nil
         guard role == .leader else { return }
@@ -114,9 +116,9 @@ extension Raft {
 
     // MARK: Appends
 
-    /// Sends what the follower's state allows: entries, or news of the commit index. `probing`
-    /// sends an empty append even when there is neither, to learn whether earlier ones arrived:
-    /// entries are sent again only to a follower that says that it lacks them.
+    /// Sends entries or a commit index update, as far as the follower's progress state allows. With
+    /// `probing`, sends an empty append even if there is neither, to learn whether earlier appends
+    /// arrived. Entries are resent only after the follower has rejected an append.
     mutating func sendAppends(to peer: NodeID, probing: Bool = false, _ step: inout Step) {
         guard var known = takeProgress(of: peer) else { return }
         defer { progress.exchange(peer, with: known) }
@@ -133,7 +135,7 @@ extension Raft {
             sendAppend(to: peer, &known, bytes: bytes, &step)
             known.state = .probe(waiting: true)
         case .replicate(var inflight):
-            known.state = .probe(waiting: true)  // Gives the window up, so that it is not copied.
+            known.state = .probe(waiting: true)  // Keeps the window uniquely referenced.
             while known.next <= log.lastIndex {
                 guard !inflight.isFull(configuration) else {
                     step.mark(.inflightLimitHit)
@@ -151,13 +153,14 @@ extension Raft {
         }
     }
 
-    /// Takes the progress of a follower out of the table, to be changed and put back. With two
-    /// owners, each change would copy its in-flight window. Nil if the peer is no follower.
+    /// Moves a follower's progress out of the map; the caller must put it back. With two
+    /// references, every change would copy the in-flight window. Returns nil for an unknown peer.
     mutating func takeProgress(of peer: NodeID) -> Progress? {
         progress.exchange(peer, with: Progress(next: .zero, now: .zero))
     }
 
-    /// Sends one append with up to `bytes` of entries, or none; returns where it ends.
+    /// Sends one append with up to `bytes` of entries, or an empty one if `bytes` is nil. Returns
+    /// its last index and size.
     @discardableResult
     private mutating func sendAppend(
         to peer: NodeID, _ known: inout Progress, bytes: Int?, _ step: inout Step
@@ -221,19 +224,19 @@ extension Raft {
         case .snapshot:
             return
         case .replicate:
-            // A late answer to an earlier append: it says nothing new.
+            // Ignore a stale rejection of an earlier append.
             guard previous > known.match else { return }
             step.mark(.probeEntered)
             known.becomeProbe()
         case .probe:
             guard previous == known.next.previous else { return }
             if previous == known.match {
-                // Either the follower's disk has lost durable entries, or this answer is late.
-                // Asking again costs little, but counting on lost entries could lose committed ones.
+                // Either the follower's disk has lost durable entries, or this response is stale.
+                // Probing again is cheap, whereas counting lost entries could lose committed ones.
                 step.mark(.matchForgotten)
                 known.forgetMatch()
             }
-            // Skip whole terms on both sides (the fast back-up of section 5.3).
+            // Skip entire terms on both sides (fast backtracking, Raft section 5.3).
             let common = log.lastPoint(atMost: hint.index, termAtMost: hint.term)
             if common.index < previous.previous { step.mark(.hintSkippedTerm) }
             known.next = max(min(previous, common.index.next), known.match.next)
@@ -245,7 +248,7 @@ extension Raft {
         guard role == .leader, var known = takeProgress(of: sender) else { return }
         known.lastContact = step.now
         known.confirmedRound = max(known.confirmedRound, round)
-        // Appends or their answers may have been lost: one more append finds out.
+        // Appends or their responses may have been lost. Another append detects that.
         let behind = known.match < log.lastIndex || known.leaderCommit < commitIndex
         if case .snapshot(let transfer) = known.state {
             resendChunk(of: transfer, to: sender, &known, &step)
@@ -272,14 +275,15 @@ extension Raft {
 
     // MARK: Commitment
 
-    /// The last index that a majority has on disk.
+    /// The highest index that is durable on a majority.
     var held: LogIndex {
         quorum.reached { peer in
             peer == id ? durability.durableIndex : progress.read(peer) { $0.match } ?? .zero
         } ?? .zero
     }
 
-    /// Commits what a majority has on disk, if its last entry is of the leader's own term (section 5.4.2).
+    /// Commits the entries that are durable on a majority, provided that the last of them is from
+    /// the current term (Raft section 5.4.2).
     mutating func advanceCommit(_ step: inout Step) {
         let held = held
         guard held > commitIndex else { return }
@@ -294,13 +298,13 @@ extension Raft {
     }
 }
 
-/// A leader's view of cluster time: where it stood at the election, plus the monotonic time since.
+/// The leader's cluster time: its value at the election plus the monotonic time elapsed since.
 struct LeaderClock: Equatable, Sendable {
-    /// No stamp falls below this.
+    /// The lower bound for timestamps.
     var floor: ClusterTime
-    /// When the member began to lead.
+    /// When the node became leader.
     var since: Instant
 
-    /// Cluster time now; never goes back.
+    /// The current cluster time. Never decreases.
     func read(_ now: Instant) -> ClusterTime { floor + (now - since) }
 }

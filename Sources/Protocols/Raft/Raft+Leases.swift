@@ -1,52 +1,54 @@
-/// Read leases: with one, a member answers linearizable reads without asking another node.
+/// Read leases, which let a node serve linearizable reads without contacting another node.
 ///
 /// ```
-/// member                                  leader
-///   │ may I read alone? my clock: 7.0 ──►   │ begins a round: does a majority still follow?
-///   │ ◄── up to entry 17, until 7.2         │ commits nothing now that the member does not have
-///   │ reads what it has applied             │
+/// follower                                leader
+///   │ lease request, local time 7.0 ──►     │ confirms its leadership with a majority
+///   │ ◄── read index 17, expires at 7.2     │ now commits nothing that the follower lacks
+///   │ serves reads from its local state     │
 /// ```
 ///
-/// So every acknowledged write is in the log of every member with a lease. A member that
-/// has not applied its whole log asks the leader again. A lease begins when the member asks
-/// for it. All others wait a quarter longer than it lasts, because clocks differ. Until
-/// then the majority that confirmed it votes for no other leader, and the leader does not
-/// hand over. (Section 6.4.1 of the thesis, for every member instead of only the leader.)
+/// So every acknowledged write is in the log of every lease holder. A holder that has not applied
+/// its entire log falls back to ReadIndex.
+///
+/// A lease starts when the node requests it. To allow for clock drift, all other nodes treat it as
+/// lasting 25% longer. Until then, the majority that confirmed it votes for no other leader, and
+/// the leader does not transfer leadership. This extends thesis 6.4.1 from the leader to every
+/// node.
 struct Leases: Equatable, Sendable {
-    /// Until when this member may read alone, once everything up to `index` is applied.
+    /// Until this time, the node may serve local reads once it has applied `index`.
     var until = Instant.zero
     var index = LogIndex.zero
-    /// Until when another member may have a lease that this one has helped to confirm.
+    /// Until this time, another node may hold a lease that this node helped to confirm.
     var pledge = Instant.zero
-    /// Until when a removed member may still have a lease.
+    /// Until this time, a removed member may still hold a lease.
     var barrier = Instant.zero
-    /// This leader has asked another member to take over, so it gives no more leases.
+    /// This leader has sent `timeoutNow`, so it grants no more leases.
     var areOver = false
-    /// When a leader must check again what waits for the end of a lease.
+    /// When the leader must retry the commits and transfers that wait for a lease to expire.
     var checkAt: Instant?
 }
 
 extension Raft {
-    /// True if this member may answer linearizable reads from a state to which everything up to
-    /// `applied` is applied.
+    /// True if this node may serve linearizable reads from a state that is applied through
+    /// `applied`.
     package func mayReadAlone(at applied: LogIndex, _ now: Instant) -> Bool {
         now < leases.until && applied >= leases.index
             && applied == (role == .leader ? commitIndex : log.lastIndex)
     }
 
-    /// This member confirms a leader, itself or another. It helps no other leader until the
-    /// leases that rely on this have ended.
+    /// Called when this node confirms a leader, which may be itself. It helps to elect no other
+    /// leader until the leases that depend on the confirmation have expired.
     mutating func pledge(_ now: Instant) {
         guard configuration.readLease > .zero else { return }
         leases.pledge = now + configuration.readLease + configuration.readLease / 4
     }
 
-    // MARK: Leaders
+    // MARK: Leader
 
-    /// Gives the member a lease with the round of reads that begins now; false if it gets none.
+    /// Grants a lease with the read round that starts now. Returns false if the lease is denied.
     ///
-    /// A member gets no lease while it lacks entries that a majority has. Otherwise a
-    /// member with a hung disk could block all writes for as long as clients read there.
+    /// A node gets no lease while it lacks entries that a majority has. Otherwise a node with a
+    /// stalled disk could block all writes for as long as clients read from it.
     mutating func lease(to member: NodeID, _ now: Instant) -> Bool {
         guard configuration.readLease > .zero, handover == nil, !leases.areOver else {
             return false
@@ -62,7 +64,8 @@ extension Raft {
         return true
     }
 
-    /// Up to where all members with a lease have the log, `index` at the most. Only that may be committed.
+    /// The highest index, at most `index`, that every lease holder has. Nothing beyond it may be
+    /// committed.
     mutating func shared(_ index: LogIndex, _ now: Instant) -> LogIndex {
         if now < leases.barrier {
             scheduleCheck(at: leases.barrier)
@@ -79,7 +82,7 @@ extension Raft {
         return shared
     }
 
-    /// Schedules a check for the time at which a lease ends.
+    /// Schedules a check for the time at which a lease expires.
     mutating func scheduleCheck(at time: Instant) {
         leases.checkAt = min(leases.checkAt ?? time, time)
     }

@@ -1,11 +1,11 @@
-/// The voters and learners from a log entry on.
+/// The voters and learners that take effect at a log index.
 struct LoggedMembers: Equatable, Sendable {
     var index: LogIndex
     var voters: [NodeID]
-    /// They get the log and do not vote yet.
+    /// Learners receive the log but do not vote yet.
     var learners: [NodeID]
-    /// All of them with their directories. Empty for the membership at the start, which is
-    /// in the replicated state.
+    /// The voters and learners with their incarnations. Empty for the membership that the node
+    /// started with, which is in the replicated state.
     var named: [Member] = []
 }
 
@@ -17,33 +17,33 @@ extension LoggedMembers {
     }
 }
 
-/// Changes of the members, one voter at a time (thesis 4.1 and 4.2.1).
+/// Single-server membership changes (thesis 4.1 and 4.2.1).
 ///
 /// ```
-/// 1 2 3 (dead)   ──► 3.2 learns as well   ──► 1 2, and 3.2 learns   ──► 1 2 3.2
+/// 1 2 3 (dead)   ──► 1 2 3, learner 3.2   ──► 1 2, learner 3.2   ──► 1 2 3.2
 /// ```
 ///
-/// A membership is in force on a member as soon as it is in its log, committed or not. Any
-/// majority before a change of one voter has a member in common with any majority after it.
+/// A membership takes effect on a node as soon as it is in the node's log, committed or not. If
+/// only one voter changes, every old majority overlaps every new majority.
 extension Raft {
-    /// True while this leader may change the members: the last change is committed, and so
-    /// is an entry of its own term. Otherwise the changes of two leaders could lead to
-    /// majorities without a common member (Ongaro, raft-dev, 10 July 2015).
+    /// True if this leader may change the membership: the previous change is committed, and so is
+    /// an entry from its own term. Otherwise the changes of two leaders could produce disjoint
+    /// majorities (Ongaro, raft-dev, 10 July 2015).
     public var canChangeMembers: Bool {
         role == .leader && handover == nil && log.term(at: commitIndex) == term
             && memberships[memberships.count - 1].index <= commitIndex
     }
 
-    /// The members and learners of the newest membership, committed or not, with their directories.
+    /// The voters and learners of the latest membership, committed or not.
     public var namedMembers: [Member] { memberships[memberships.count - 1].named }
 
-    /// True if this member votes or learns in the newest membership of its log.
+    /// True if this node is a voter or learner in the latest membership in its log.
     package var isMember: Bool {
         isVoter || memberships[memberships.count - 1].learners.contains(id)
     }
 
-    /// Appends a new membership, which is in force at once. Changes at most one voter, and
-    /// never removes the leader itself.
+    /// Appends a new membership, which takes effect immediately. It may change at most one voter
+    /// and must not remove the leader.
     mutating func onChangeMembers(_ payload: MembershipPayload, _ step: inout Step) {
         let voters = Set(payload.members.map(\.id))
         guard canChangeMembers, voters.contains(id),
@@ -57,13 +57,13 @@ extension Raft {
             progress[peer] = Progress(next: log.lastIndex.next, now: step.now)
         }
         for (peer, known) in progress where !others.contains(peer) {
-            // A removed member may still have a read lease: nothing is committed before it ends.
+            // A removed member may still hold a read lease. Commit nothing until it expires.
             leases.barrier = max(leases.barrier, known.leasedUntil)
             progress[peer] = nil
         }
     }
 
-    /// Notes the membership in an entry, if it has a newer one.
+    /// Records the entry's membership, if it has one that is newer than the latest.
     mutating func noteMembership(in entry: Entry) {
         guard entry.kind == .membership, entry.index > memberships[memberships.count - 1].index,
             let named = try? MembershipPayload(decoding: entry.payload)
@@ -74,14 +74,14 @@ extension Raft {
         memberships.append(LoggedMembers(entry.index, named.members, named.learners))
     }
 
-    /// Goes back to the membership before `index`, since the log was cut there.
+    /// Reverts to the membership before `index`, where the log was truncated.
     mutating func forgetMemberships(from index: LogIndex) {
         guard memberships[memberships.count - 1].index >= index else { return }
         memberships.removeAll { $0.index >= index }
         adoptMembership()
     }
 
-    /// Puts the newest membership in force.
+    /// Puts the latest membership into effect.
     mutating func adoptMembership() {
         let last = memberships[memberships.count - 1]
         quorum = Quorum(last.voters)

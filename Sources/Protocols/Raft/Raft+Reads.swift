@@ -1,35 +1,36 @@
-/// Linearizable reads without a log entry: ReadIndex, section 6.4 of the thesis.
+/// Linearizable reads without a log entry: ReadIndex (thesis 6.4).
 ///
-/// The leader confirms reads in rounds. A round is a heartbeat with a number, and confirms
-/// every read that began before it. The leader numbers the rounds itself, since identifiers
-/// from followers could collide and confirm each other's reads (etcd raft issue 397).
+/// The leader confirms reads in rounds. A round is a numbered heartbeat, and confirms every read
+/// that arrived before it started. The leader assigns the numbers, because IDs from followers could
+/// collide and confirm each other's reads (etcd raft issue 397).
 package struct LeaderReads: Equatable, Sendable {
     struct Request: Equatable, Sendable {
         var origin: NodeID
         var read: ReadID
-        /// When the member asked for a lease, by its own clock; nil if it did not ask or gets none.
+        /// When the node requested a lease, by its own clock. Nil if it requested none or was
+        /// denied.
         var asked: Instant?
     }
 
     struct Waiting: Equatable, Sendable {
         var request: Request
-        /// The commit index when the round began.
+        /// The commit index when the round started.
         var index: LogIndex
         var round: UInt64
     }
 
-    /// The last round begun in this term.
+    /// The last round started in this term.
     var round: UInt64 = 0
-    /// Reads of rounds begun, in order of round.
+    /// Reads whose round has started, in round order.
     var waiting: [Waiting] = []
     /// Reads for the next round.
     var gathered: [Request] = []
-    /// Reads from before the leader had committed an entry of its own term.
+    /// Reads that arrived before the leader committed an entry in its own term.
     var deferred: [Request] = []
 
     var count: Int { waiting.count + gathered.count + deferred.count }
 
-    /// The most reads that wait for a round; more are refused.
+    /// The maximum number of pending reads; further ones fail.
     static let limit = 65_536
 
     package func digest(into digest: inout Digest) {
@@ -67,7 +68,7 @@ extension Raft {
             reads.gathered.append(.init(origin: origin, read: read, asked: asked))
             scheduleFlush(step.now)
         } else {
-            // Before its first own commit a leader does not know how far the log is committed.
+            // Until it commits an entry in its own term, a leader does not know the commit index.
             step.mark(.readIndexDeferred)
             reads.deferred.append(.init(origin: origin, read: read, asked: asked))
         }
@@ -80,7 +81,8 @@ extension Raft {
         scheduleFlush(now)
     }
 
-    /// Begins a round for the reads gathered: asks a majority whether this member still leads.
+    /// Starts a round for the queued reads: a majority must confirm that this node is still the
+    /// leader.
     mutating func startReadRound(_ step: inout Step) {
         guard !reads.gathered.isEmpty else { return }
         reads.round += 1
@@ -113,7 +115,7 @@ extension Raft {
         reads.waiting.removeFirst(done)
     }
 
-    /// Answers all reads that were not confirmed.
+    /// Fails all unconfirmed reads.
     mutating func failReads(_ step: inout Step) {
         let unconfirmed = reads.waiting.map(\.request) + reads.gathered + reads.deferred
         if !unconfirmed.isEmpty { step.mark(.readIndexAborted) }
@@ -134,7 +136,7 @@ extension Raft {
         }
     }
 
-    /// The leader's answer to a read of this member.
+    /// Handles the leader's response to a read from this node.
     mutating func onReadResponse(
         _ read: ReadID, index: LogIndex?, until: Instant?, _ step: inout Step
     ) {

@@ -1,9 +1,10 @@
-/// A member whose log may lack entries that it acknowledged.
+/// The state of a node whose log may lack entries that it acknowledged.
 ///
 /// ## Overview
-/// Damage at the very end of a log may be a write that a power cut tore, or rot in what was synced
-/// and acknowledged (Alagappan et al., "Protocol-aware recovery", FAST 2018). In both cases the
-/// member cuts the end, and gets lost entries back from the others before it votes as usual:
+/// Damage at the very end of a log may be a write torn by a power failure, or corruption of data
+/// that was synced and acknowledged (Alagappan et al., "Protocol-aware recovery", FAST 2018). In
+/// both cases the node truncates the log, and recovers any lost entries from its peers before it
+/// votes normally again:
 ///
 /// ```
 /// A  1 2 3 4 5      5 was acknowledged by A and B, and is committed.
@@ -12,29 +13,30 @@
 /// ```
 ///
 /// ## Function
-/// During the repair the member follows and acknowledges as usual, since it has what it
-/// acknowledges now. Its vote is restricted:
-/// - The repair ends when an entry that the member requested after its start is committed and
-///   durable here. Everything that it acknowledged before is before that entry in the leader's log.
-/// - If no leader can be elected without the member, it must first hear enough others, in a
-///   later term than any in which it made a promise. Enough are so many with whole logs that every
-///   majority with this member includes one of them, or else all others. Then it votes for logs
-///   that are at least as up to date as all of theirs, and leads if that many others vote for it.
+/// During repair, the node follows and acknowledges as usual, because it does have the entries that
+/// it acknowledges now. Only its vote is restricted:
+/// - Repair ends when an entry that the node proposed after its restart is committed and locally
+///   durable. Everything that it acknowledged earlier precedes that entry in the leader's log.
+/// - If no leader can be elected without the node, it must first learn where the logs of enough
+///   peers end, in a term later than any in which it voted or acknowledged. Enough means all peers,
+///   or so many with complete logs that every majority that includes this node also includes one of
+///   them. It then votes only for logs that are at least as up to date as all of theirs, and
+///   becomes leader only if that many peers vote for it.
 ///
-/// Term and vote themselves are never in doubt (`LogWriter`).
+/// The term and vote themselves are never lost (see `LogWriter`).
 @usableFromInline
 struct Repair: Equatable, Sendable {
-    /// The term at the start: all earlier promises are of this term or of one before.
+    /// The term at restart. All earlier votes and acknowledgments are from this term or before.
     let since: Term
-    /// What is known of the members that were heard in a later term.
+    /// The log ends that peers have reported in a later term.
     var heard: SortedMap<NodeID, Heard> = [:]
-    /// Once this entry is durable, the log has everything again; nil until the entry is known.
+    /// Repair is complete once this entry is durable. Nil until the entry is known.
     var provenBy: LogIndex?
 
     struct Heard: Equatable, Sendable {
-        /// The member's last entry, or a bound on it.
+        /// The peer's last entry, or an upper bound on it.
         let last: SnapshotPoint
-        /// False if the member is in repair itself: what it acknowledged may be gone there, too.
+        /// False if the peer is in repair too, and so may also have lost acknowledged entries.
         let isWhole: Bool
     }
 
@@ -51,27 +53,28 @@ struct Repair: Equatable, Sendable {
 }
 
 extension Raft {
-    /// True while the log may lack entries that the member acknowledged.
+    /// True while the log may lack entries that this node acknowledged.
     @inlinable public var isInRepair: Bool { repair != nil }
 
-    /// The members that must be heard before this one votes again, unless others elect a leader.
+    /// The peers that must still report their log end before this node votes again, unless the
+    /// others elect a leader without it.
     public var unheardForRepair: [NodeID] {
         guard let repair, leader == nil, !hasHeardEnough(repair) else { return [] }
         return quorum.voters.filter { $0 != id && !repair.heard.contains($0) }
     }
 
-    /// Of this many others, every majority with this member includes at least one.
+    /// Every majority that includes this node includes at least one of any set of this many peers.
     private var othersNeeded: Int { quorum.voters.count - quorum.majority + 1 }
 
-    /// True if one of the members heard so far must have everything that this member
-    /// acknowledged, or if no others are left to hear.
+    /// True if one of the peers that have reported must have everything that this node
+    /// acknowledged, or if all peers have reported.
     private func hasHeardEnough(_ repair: Repair) -> Bool {
         repair.heard.values.count(where: \.isWhole) >= othersNeeded
             || repair.heard.count == quorum.voters.count - 1
     }
 
-    /// Notes that the sender's log ends at or before `last`, if the sender is in a later
-    /// term than any in which this member made a promise.
+    /// Records that the sender's log ends at or before `last`. Ignored unless the term is later
+    /// than any in which this node voted or acknowledged before its restart.
     mutating func noteLogEnd(_ sender: NodeID, _ last: SnapshotPoint, isWhole: Bool) {
         guard let since = repair?.since, term > since, sender != id, quorum.contains(sender) else {
             return
@@ -79,8 +82,8 @@ extension Raft {
         repair?.heard[sender] = Repair.Heard(last: last, isWhole: isWhole)
     }
 
-    /// True if a vote for a log that ends at `last` cannot lose what this member acknowledged (Raft
-    /// section 5.4.1).
+    /// True if voting for a log that ends at `last` cannot lose entries that this node acknowledged
+    /// (Raft section 5.4.1).
     func mayVote(for last: SnapshotPoint) -> Bool {
         guard log.isCovered(by: last) else { return false }
         guard let repair else { return true }
@@ -88,13 +91,14 @@ extension Raft {
             && repair.heard.allSatisfy { last.isUpToDate(with: $0.value.last) }
     }
 
-    /// True if the sender should campaign only so that this member learns where its log ends.
+    /// True if the sender should be allowed to campaign just so that this node learns where its log
+    /// ends.
     func needsLogEnd(_ sender: NodeID) -> Bool {
         repair.map { !$0.heard.contains(sender) } ?? false
     }
 
-    /// True if so many others have voted for this member that its own log does not matter.
-    /// In a pre-vote, any answer counts.
+    /// True if so many peers have voted for this node that its own log does not matter. In a
+    /// pre-vote, any response counts.
     func winsInRepair() -> Bool {
         var count = 0
         for (peer, granted) in votes
@@ -104,12 +108,12 @@ extension Raft {
         return count >= othersNeeded
     }
 
-    /// The entry at `index` was proposed for this member after its start, and is committed.
+    /// The entry at `index` was proposed for this node after its restart, and is committed.
     mutating func onRejoined(at index: LogIndex) {
         if repair?.provenBy == nil { repair?.provenBy = index }
     }
 
-    /// Ends the repair when the log is durable up to the entry that proves it.
+    /// Ends repair once the log is durable through `completionIndex`.
     mutating func endRepairIfProven(_ step: inout Step) {
         guard let index = repair?.provenBy, index <= durableIndex else { return }
         step.mark(.repairEnded)

@@ -1,29 +1,29 @@
-/// Snapshots: taking them, and sending them in parts (Raft section 7, thesis chapter 5).
+/// Log compaction and chunked snapshot transfer (Raft section 7, thesis chapter 5).
 
-/// A snapshot that is arriving, part by part.
+/// A snapshot that is being received from the leader.
 package struct IncomingSnapshot: Equatable, Sendable {
     var point: SnapshotPoint
     var count: Int
     package var chunks: [[UInt8]] = []
-    /// All parts are here and the disk is at work.
+    /// All chunks have arrived, and the snapshot is being written to disk.
     var isSaving = false
 }
 
-/// A snapshot on its way to the member's own disk.
+/// A snapshot that is being written to the local disk.
 package struct SavingSnapshot: Equatable, Sendable {
     var sequence: UInt64
     var snapshot: Snapshot
-    /// The leader that sent it; `nil` for one of the member's own.
+    /// The leader that sent it; nil for a snapshot taken locally.
     var sender: NodeID?
 }
 
 extension Raft {
     // MARK: Taking
 
-    /// True when no snapshot is on its way to the disk.
+    /// True if no snapshot is being written to disk.
     public var canTakeSnapshot: Bool { savingSnapshots.isEmpty }
 
-    /// The state at an index that is committed here and durable.
+    /// Saves a local snapshot. Its index must be committed and durable on this node.
     mutating func onSnapshotTaken(_ taken: Snapshot, _ step: inout Step) {
         guard taken.point.index > snapshot?.point.index ?? .zero, savingSnapshots.isEmpty else {
             return
@@ -56,16 +56,16 @@ extension Raft {
         adopt(saved.snapshot, &step)
     }
 
-    /// Replaces the beginning of the log by a durable snapshot of it.
+    /// Replaces a prefix of the log with a durable snapshot that covers it.
     private mutating func adopt(_ durable: Snapshot, _ step: inout Step) {
         snapshot = durable
         var keep = log.trailingStart(
             before: durable.point.index, maximumBytes: configuration.trailingBytes)
-        // A follower that is receiving an earlier snapshot needs the entries behind it.
-        // Without them it would need this snapshot as well, then the next one, and so on.
+        // A follower that is receiving an older snapshot needs the entries that follow it. Without
+        // them it would need this snapshot as well, then the next one, and so on.
         if let next = oldestTransfer, next < keep {
             // The next snapshot is taken when the log has grown by the size of this one, or by a
-            // minimum. A follower that is much further behind needs another snapshot in any case.
+            // minimum amount. A follower that is much further behind needs another snapshot anyway.
             let most =
                 2 * max(configuration.trailingBytes * Raft.trailingForTransfers, durable.size)
             if next >= log.trailingStart(before: durable.point.index, maximumBytes: most) {
@@ -77,8 +77,8 @@ extension Raft {
         step.emit(.compactLog(through: durable.point.index))
     }
 
-    /// While a follower receives a snapshot, the log may keep twice this many times
-    /// `trailingBytes`, or twice the size of the newest snapshot if that is more.
+    /// While a follower is receiving a snapshot, the log may retain up to `2 *
+    /// max(trailingForTransfers * trailingBytes, size of the latest snapshot)` bytes.
     public static let trailingForTransfers = 8
 
     /// The index of the oldest snapshot that is being sent.
@@ -92,7 +92,8 @@ extension Raft {
         }.min()
     }
 
-    /// Drops some of the entries that are in the snapshot. Freeing millions at once would take too long.
+    /// Drops a batch of the entries that the snapshot covers. Freeing millions in one step would
+    /// take too long.
     mutating func compactSome() {
         guard log.start.index < compactable else { return }
         let last = min(compactable, log.start.index + Raft.compactedAtOnce)
@@ -104,7 +105,7 @@ extension Raft {
 
     // MARK: Sending
 
-    /// What the follower needs next is compacted: send the snapshot instead.
+    /// Sends the snapshot, because the next entry that the follower needs is compacted.
     mutating func beginSnapshot(to peer: NodeID, _ known: inout Progress, _ step: inout Step) {
         guard let snapshot else {
             preconditionFailure("\(id): the log starts at \(log.start) without a snapshot")
@@ -127,7 +128,7 @@ extension Raft {
             after: .nothing)
     }
 
-    /// Sends the last part again when its answer is overdue.
+    /// Resends the last chunk if its response is overdue.
     mutating func resendChunk(
         of transfer: SnapshotTransfer, to peer: NodeID, _ known: inout Progress, _ step: inout Step
     ) {
@@ -147,8 +148,8 @@ extension Raft {
         }
         switch response {
         case .wants(let number, let index):
-            // A duplicate answer asks for a part that was sent already. If that is lost,
-            // the timer sends it again.
+            // Ignore a duplicate response that requests the chunk already sent. If that chunk was
+            // lost, the timer resends it.
             if case .snapshot(let transfer) = known.state,
                 index == transfer.snapshot.point.index, number != transfer.number,
                 transfer.snapshot.chunks.indices.contains(number)
@@ -181,7 +182,7 @@ extension Raft {
             return
         }
         if log.matches(chunk.point) {
-            // The log has all that the snapshot stands for: nothing needs to be replaced.
+            // The log already contains every entry that the snapshot covers, so keep it.
             step.mark(.snapshotKeptSuffix)
             incoming = nil
             commit(through: chunk.point.index)
@@ -211,12 +212,13 @@ extension Raft {
         incoming = arriving
     }
 
-    /// A leader's snapshot is durable: it replaces the log, unless the log has overtaken it.
+    /// Replaces the log with a leader's snapshot that is now durable, unless the log has caught up
+    /// in the meantime.
     private mutating func install(_ saved: SavingSnapshot, _ step: inout Step) {
         let point = saved.snapshot.point
         if incoming?.point == point { incoming = nil }
         if point.index <= commitIndex {
-            // The log has overtaken the snapshot meanwhile.
+            // The commit index passed the snapshot while it was being saved.
             step.mark(.snapshotIgnoredStale)
         } else if log.matches(point) {
             step.mark(.snapshotKeptSuffix)

@@ -1,77 +1,79 @@
-/// One member of one replicated log: elections, replication, snapshots, linearizable reads.
+/// One node of a Raft group: elections, replication, snapshots and linearizable reads.
 ///
 /// ## Overview
-/// Raft after Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014), with pre-vote and
-/// check-quorum (9.6, 6.2), leadership transfer (3.10), pipelining under limits by count and by
-/// bytes (10.2.1), chunked snapshots (5) and ReadIndex (6.4).
+/// Follows Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014), with pre-vote (9.6),
+/// CheckQuorum (6.2), leadership transfer (3.10), pipelining limited by count and bytes (10.2),
+/// chunked snapshots (5) and ReadIndex (6.4).
 ///
 /// ## Function
-/// Entries are batched: a proposal asks for a tick at once (`deadline` is then not after `now`), and
-/// that tick writes and sends all that gathered meanwhile. Ordering rules:
-/// - `persist` effects complete in order; each completion covers all before it.
-/// - A message that promises something durable is held back until every write that was put out
-///   before it is durable (`Raft+Durability.swift`). Appends, heartbeats and rejections are not held.
-/// - The leader counts itself only for what is durable on its own disk, and need not wait for its
-///   own disk where a majority of the others has an entry.
+/// Entries are batched. A proposal requests an immediate tick (`deadline` is then at or before
+/// `now`), and that tick writes and sends everything proposed in the meantime. Ordering rules:
+/// - `persist` effects complete in order; each completion covers all earlier ones.
+/// - A vote or acknowledgment is held until every write issued before it is durable
+///   (`Raft+Durability.swift`). Append rejections and heartbeat responses wait only for the hard
+///   state. Appends and heartbeats are not held.
+/// - The leader counts itself toward a majority only for entries that are durable on its own disk.
+///   It need not wait for that disk if the followers alone form a majority.
 ///
-/// After each step, `commitIndex` says what is committed.
+/// After each step, the caller reads `commitIndex` to learn what is committed.
 public struct Raft: Machine {
     /// The input of the machine.
     public enum Event: Equatable, Sendable {
-        /// The deadline has come.
+        /// `deadline` was reached.
         case tick
-        /// A member sent a message.
+        /// A message arrived from a peer.
         case message(NodeID, RaftMessage)
-        /// Append this to the log. A follower forwards it to the leader; without a leader
-        /// it is dropped. There is no answer: the proposer must look for the entry among
-        /// the committed ones, and may have to propose it again.
+        /// Proposes an entry. A follower forwards it to the leader; without a leader it is dropped.
+        /// There is no response: the proposer must watch for the entry to commit, and may have to
+        /// propose it again.
         case propose(EntryKind, payload: [UInt8])
-        /// Find an index at which a read is linearizable. With `alone`, also ask for a read lease.
+        /// Requests a read index. With `alone`, also requests a read lease.
         case read(ReadID, alone: Bool = false)
         /// All writes up to this token are durable.
         case persisted(PersistToken)
-        /// The snapshot of this token is durable.
+        /// The snapshot with this token is durable.
         case snapshotSaved(PersistToken)
-        /// The state at a committed, durable index, for compaction.
+        /// A snapshot of the state at a committed, durable index, for log compaction.
         case snapshotTaken(Snapshot)
-        /// A new link to the member was opened. Messages under way on the old one are lost.
+        /// A new link to the peer was opened. Messages in flight on the old one are lost.
         case peerUp(NodeID)
-        /// Hand leadership over to this member; if nil, to the live one whose log reaches furthest.
+        /// Transfers leadership to this node or, if nil, to the active voter with the highest match
+        /// index.
         case transfer(NodeID?)
-        /// Change the members to these, if `canChangeMembers`.
+        /// Changes the membership, if `canChangeMembers` is true.
         case changeMembers(MembershipPayload)
-        /// The entry at this index was proposed for this member after its start, and is committed.
+        /// The entry at this index was proposed for this node after its restart, and is committed.
         case rejoined(at: LogIndex)
     }
 
     /// The output of the machine.
     public enum Effect: Equatable, Sendable {
-        /// Send to a member; may be lost, doubled or reordered.
+        /// Send to a peer. The message may be lost, duplicated or reordered.
         case send(NodeID, RaftMessage)
-        /// Make durable, in order.
+        /// Persist the write, in order with other writes.
         case persist(LogWrite, PersistToken)
-        /// Make durable. Snapshots and `persist` effects need not wait for each other.
+        /// Persist the snapshot. It need not be ordered with `persist` effects.
         case saveSnapshot(Snapshot, PersistToken)
-        /// Remove the log up to here: a durable snapshot has everything in it.
+        /// Discard the log through this index, which a durable snapshot covers.
         case compactLog(through: LogIndex)
-        /// The state is replaced by a leader's snapshot; `commitIndex` is its index at least.
+        /// Replace the state with a leader's snapshot. `commitIndex` is at least its index.
         case restore(Snapshot)
         /// The read is linearizable once this index is applied.
         case readReady(ReadID, LogIndex)
-        /// The read was not confirmed; it may be asked for again.
+        /// The read was not confirmed and may be retried.
         case readFailed(ReadID)
-        /// The log has everything again that the member acknowledged before its start.
+        /// The log again holds every entry that the node acknowledged before its restart.
         case repaired
-        /// The leader's log differs at an index that is committed here: a majority has lost
-        /// data. This member takes no part until the log of a leader agrees.
+        /// The leader's log conflicts with a locally committed entry, so a majority has lost data.
+        /// This node accepts no entries until a leader's log matches again.
         case contradicted(by: NodeID, at: LogIndex)
-        /// The disk has lost entries that this member had acknowledged. The leader sends them again.
+        /// The disk has lost entries that this node acknowledged. The leader will resend them.
         case entriesLost(after: LogIndex, through: LogIndex)
-        /// The member sent a message that no correct member sends. It was ignored.
+        /// The peer sent a message that violates the protocol. The message was ignored.
         case peerFaulty(NodeID, PeerFault)
     }
 
-    /// The step that is being carried out: its time and output.
+    /// The time and output of the current step.
     struct Step {
         let now: Instant
         var out = Outbox<Effect>()
@@ -80,42 +82,38 @@ public struct Raft: Machine {
         mutating func mark(_ mark: Mark) { out.mark(mark) }
     }
 
-    /// The member's own id.
     public let id: NodeID
-    /// The replicated log that this member belongs to.
     public let group: GroupID
-    /// The present start of the member. Tokens and reads carry it, so that answers to an
-    /// earlier start are ignored.
+    /// The node's current boot. Tokens and reads carry it, so that responses meant for an earlier
+    /// boot are ignored.
     public let boot: Boot
-    /// Times and limits.
     public let configuration: RaftConfiguration
 
-    /// The voters. Without any, the member is passive and waits for `bootstrap`.
+    /// The voters. While there are none, the node is passive and waits for `bootstrap`.
     public internal(set) var quorum: Quorum
-    /// The other members that get the log: voters and learners.
+    /// All other voters and learners.
     public internal(set) var others: [NodeID]
-    /// True if this member votes.
     package var isVoter = false
-    /// The memberships that the log names, the last one in force; the others may still be undone.
+    /// The memberships in the log. The last one is in effect; truncation may revert to an earlier
+    /// one.
     var memberships: [LoggedMembers]
     /// The latest term seen.
     public internal(set) var term: Term
-    /// The candidate that this member voted for in that term.
+    /// The candidate that this node voted for in the current term.
     public internal(set) var vote: NodeID?
-    /// Its role in that term.
+    /// The node's role in the current term.
     public internal(set) var role: Role = .follower
-    /// The leader of that term, once known.
+    /// The leader of the current term, if known.
     public internal(set) var leader: NodeID?
-    /// The log.
     public internal(set) var log: RaftLog
-    /// Everything up to here is committed; never goes back.
+    /// The highest index known to be committed. Never decreases.
     public internal(set) var commitIndex: LogIndex
-    /// The newest durable snapshot.
+    /// The latest durable snapshot.
     public internal(set) var snapshot: Snapshot?
-    /// Entries up to here are no longer needed in the log. They are dropped a few at a time.
+    /// Entries through this index are no longer needed and are dropped incrementally.
     var compactable = LogIndex.zero
 
-    // Waiting
+    // Timers
     package var prng: Prng
     var electionDeadline: Instant
     package var lastLeaderContact: Instant?
@@ -123,42 +121,43 @@ public struct Raft: Machine {
     // Durability
     package var durability: Durability
     package var savingSnapshots: [SavingSnapshot] = []
-    /// Set while the log may lack entries that the member acknowledged.
+    /// Set while the log may lack entries that the node acknowledged.
     @usableFromInline var repair: Repair?
     // Candidates
     package var votes: SortedMap<NodeID, Bool> = [:]
     // Followers
     package var incoming: IncomingSnapshot?
-    /// True while the leader's log differs from what is committed here.
+    /// True while the leader's log conflicts with a locally committed entry.
     public internal(set) var isContradicted = false
-    /// The last lost entry that `entriesLost` has reported.
+    /// The highest index that `entriesLost` has reported.
     var lostThrough = LogIndex.zero
-    /// Up to here the log equals that of the present leader, as its appends have shown.
+    /// The highest index that appends from the current leader have shown to match its log.
     var agreed = LogIndex.zero
-    /// The highest commit index in an append of the present leader.
+    /// The highest commit index received in an append from the current leader.
     package var leaderCommit = LogIndex.zero
     // Leaders
     package var progress: SortedMap<NodeID, Progress> = [:]
     var heartbeatAt: Instant
-    /// When to check again whether a majority still answers. Never later than the time at
-    /// which it may have stopped.
+    /// When to check again that a majority is responding: no later than an election timeout after
+    /// the last contact with one.
     var quorumCheckAt: Instant
     var clock: LeaderClock
-    /// The stamp up to which the log is compacted: no new one may fall below it.
+    /// The timestamp of the last compacted entry, a lower bound for new timestamps.
     var stampFloor: ClusterTime
     package var reads = LeaderReads()
     var leases = Leases()
     var handover: Handover?
-    /// The bytes of uncommitted entries that this leader has appended; 0 in other roles. Entries of
-    /// earlier leaders do not count, since they may be committed without this leader knowing it yet.
+    /// The size of the uncommitted entries that this leader has appended; 0 in other roles. Entries
+    /// from earlier leaders do not count, because they may be committed without this leader knowing
+    /// it yet.
     public internal(set) var uncommittedBytes = 0
 
-    /// Makes a member from what its disk holds.
+    /// Creates a node from its durable state.
     ///
     /// - Parameters:
-    ///   - voters: the members at the snapshot, or none when there is no snapshot and no membership yet.
-    ///   - learners: the members at the snapshot that get the log and do not vote.
-    ///   - stampFloor: the stamp of the state in the snapshot, below which no stamp may fall.
+    ///   - voters: the voters as of the snapshot; empty if there is no snapshot or membership yet.
+    ///   - learners: the learners as of the snapshot.
+    ///   - stampFloor: the snapshot's timestamp, a lower bound for new timestamps.
     public init(
         id: NodeID, group: GroupID = .main, boot: Boot, voters: [NodeID], learners: [NodeID] = [],
         durable: DurableState, configuration: RaftConfiguration, stampFloor: ClusterTime,
@@ -173,11 +172,12 @@ public struct Raft: Machine {
         others = []
         memberships = [LoggedMembers(index: start.index, voters: voters, learners: learners)]
         log = RaftLog(start: start, entries: durable.entries)
-        // A leader's snapshot may have become durable before the term in which it came.
+        // A leader's snapshot may have been persisted before the term in which it was sent.
         term = max(durable.hardState.term, log.lastTerm)
         vote = term == durable.hardState.term ? durable.hardState.vote : nil
         snapshot = durable.snapshot
-        // The first membership is the same on every member, so its commitment needs no vote.
+        // The initial membership entry is identical on every node, so it is committed without a
+        // quorum.
         commitIndex = start.index == .zero && !durable.entries.isEmpty ? LogIndex(1) : start.index
         prng = Prng(seed: seed)
         durability = Durability(durableIndex: log.lastIndex, unwritten: log.lastIndex.next)
@@ -189,22 +189,25 @@ public struct Raft: Machine {
         for entry in durable.entries { noteMembership(in: entry) }
         adoptMembership()
         if durable.mayLackTail {
-            // A sole voter cannot ask others for lost entries, so its repair ends at once.
-            // That must be on disk before other members vote.
+            // A sole voter has no peer to recover entries from, so its repair ends immediately.
+            // That must be persisted before other voters are added.
             if quorum.voters == [id] {
                 durability.endsRepair = true
             } else {
                 repair = Repair(since: term)
             }
         }
-        // Before this start the member may have confirmed a leader, on which read leases rely.
+        // Before the restart, the node may have confirmed a leader, and read leases may depend on
+        // it.
         pledge(now)
         resetElectionTimer(now)
     }
 
-    /// Gives a new member its first entry, which is the same on every member, and the voters.
+    /// Initializes a new node with the voters and the first entry, which is identical on every
+    /// node.
     ///
-    /// The entry counts as committed at once. The member sends nothing that relies on it before it is durable.
+    /// The entry is committed immediately. No message that depends on it is sent until it is
+    /// durable.
     public mutating func bootstrap(
         voters: [NodeID], entry: Entry, at now: Instant, into out: inout Outbox<Effect>
     ) {
@@ -223,7 +226,6 @@ public struct Raft: Machine {
         finishStep(&step)
     }
 
-    /// Takes one event.
     public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
         var step = Step(now: now)
         swap(&step.out, &out)
@@ -233,8 +235,8 @@ public struct Raft: Machine {
         case .message(let sender, let message): onMessage(sender, message, &step)
         case .propose(let kind, let payload): onPropose(kind, payload, &step)
         case .read(let read, let alone):
-            // Until an append of this leader has matched, the follower may lack entries
-            // that the leader believes it has. So it gets no lease before.
+            // Until an append from this leader has matched, the follower may lack entries that the
+            // leader believes it has, so it must not request a lease.
             let mayAsk = alone && (role == .leader || agreed > .zero)
             onRead(read, from: id, asked: mayAsk ? now : nil, &step)
         case .persisted(let token): onPersisted(token, &step)
@@ -249,7 +251,8 @@ public struct Raft: Machine {
         finishStep(&step)
     }
 
-    /// The earliest of the election, heartbeat, quorum, transfer, disk and flush times.
+    /// The earliest of the election, heartbeat, CheckQuorum, transfer, lease, disk and flush
+    /// timers.
     @inline(__always)
     public var deadline: Instant? {
         guard !quorum.voters.isEmpty else { return nil }
@@ -270,15 +273,15 @@ public struct Raft: Machine {
         role == .leader ? clock.read(now) : nil
     }
 
-    /// Takes over the stamp and members of a leader's snapshot that has replaced the log.
-    /// Must be called before the next step.
+    /// Adopts the timestamp and membership of a leader's snapshot that has replaced the log. Must
+    /// be called before the next step.
     package mutating func restored(stamp: ClusterTime, members: [Member], learners: [Member]) {
         stampFloor = max(stampFloor, stamp)
         memberships = [LoggedMembers(log.start.index, members, learners)]
         adoptMembership()
     }
 
-    // MARK: Events that every role takes
+    // MARK: Events in all roles
 
     private mutating func onTick(_ step: inout Step) {
         if role == .leader {
@@ -290,8 +293,8 @@ public struct Raft: Machine {
     }
 
     private mutating func onMessage(_ sender: NodeID, _ message: RaftMessage, _ step: inout Step) {
-        // Messages of unknown members are accepted: this member may not know the newest
-        // membership yet (thesis 4.1).
+        // Accept messages from unknown nodes: this node may not have the latest membership yet
+        // (thesis 4.1).
         guard message.group == group, sender != id, !quorum.voters.isEmpty else { return }
         guard acceptTerm(of: message, from: sender, &step) else { return }
         if role == .leader, message.term == term, message.body.isOfLeader {
@@ -326,13 +329,14 @@ public struct Raft: Machine {
         }
     }
 
-    /// Ignores a message that no correct member sends, and reports it.
+    /// Reports a message that violates the protocol. The caller ignores the message.
     func refuse(_ sender: NodeID, _ fault: PeerFault, _ step: inout Step) {
         step.mark(.faultyPeerRefused)
         step.emit(.peerFaulty(sender, fault))
     }
 
-    /// Compares terms (Raft section 5.1); false when the message has been dealt with.
+    /// Applies the term rules (Raft section 5.1). Returns false if the message needs no further
+    /// handling.
     private mutating func acceptTerm(
         of message: RaftMessage, from sender: NodeID, _ step: inout Step
     ) -> Bool {
@@ -342,7 +346,7 @@ public struct Raft: Machine {
             case .preVoteRequest, .preVoteResponse(granted: true):
                 return true
             case .voteRequest(let request) where !request.transfer && hearsLeader(step.now):
-                // A member that was away must not depose a leader that a majority hears (6.2.3).
+                // A node that was cut off must not disrupt an active leader (thesis 4.2.3).
                 step.mark(.voteRefusedLeaderAlive)
                 return false
             case .append, .heartbeat, .snapshotChunk:
@@ -356,7 +360,8 @@ public struct Raft: Machine {
         }
         switch message.body {
         case .append, .heartbeat, .snapshotChunk:
-            // An old leader that hears only this member would otherwise never learn (6.2.3).
+            // A stale leader that can reach only this node would otherwise never learn the new
+            // term.
             step.mark(.oldLeaderToldOfHigherTerm)
             send(sender, .heartbeatResponse(round: 0), after: .term)
         case .preVoteRequest:

@@ -1,4 +1,4 @@
-/// The byte that names the kind of a message between nodes. The first and the last three are not Raft's.
+/// The tag byte of a peer message. The first and the last three are not Raft messages.
 package enum PeerMessageKind: UInt8 {
     case hello = 0
     case preVoteRequest, preVoteResponse, voteRequest, voteResponse
@@ -47,7 +47,7 @@ extension RaftMessage: Writable {
         }
     }
 
-    /// Reads what follows the kind.
+    /// Decodes the bytes after the tag.
     package init(_ kind: PeerMessageKind, from reader: inout ByteReader) throws(DecodeError) {
         let group = try GroupID(from: &reader)
         let term: Term = try reader.read()
@@ -102,13 +102,11 @@ extension RaftMessage: Writable {
 extension EntryKind: WireCase {}
 
 extension SnapshotPoint: Wire {
-    /// Writes index and term.
     public func write(to writer: inout ByteWriter) {
         writer.write(index.rawValue)
         writer.write(term.rawValue)
     }
 
-    /// Reads index and term.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(index: try reader.read(), term: try reader.read())
     }
@@ -121,7 +119,6 @@ extension VoteRequest: Wire {
         writer.write(byte: (transfer ? 1 : 0) | (isInRepair ? 2 : 0))
     }
 
-    /// Reads a request.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let last: SnapshotPoint = try reader.read()
         let flags = try reader.byte()
@@ -131,17 +128,15 @@ extension VoteRequest: Wire {
 }
 
 extension ReadID: Wire {
-    /// Writes boot and number.
     public func write(to writer: inout ByteWriter) { writer.write(fields: boot, sequence) }
 
-    /// Reads boot and number.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(boot: try reader.read(), sequence: try reader.read())
     }
 }
 
 extension AppendRequest: Wire {
-    /// Writes all but the indexes of the entries.
+    /// Omits the entries' indexes, which follow from `previous`.
     public func write(to writer: inout ByteWriter) {
         writer.bytes.reserveCapacity(writer.bytes.count + entries.reduce(32) { $0 + $1.size })
         previous.write(to: &writer)
@@ -155,11 +150,11 @@ extension AppendRequest: Wire {
         }
     }
 
-    /// Reads entries whose terms do not fall.
+    /// Entries whose terms decrease are malformed.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         let previous: SnapshotPoint = try reader.read()
         let commit: LogIndex = try reader.read()
-        // An entry takes four bytes at the least, so the count is bounded before room is made.
+        // An entry takes at least four bytes, which bounds the count before memory is reserved.
         let count = try reader.count(limit: reader.remaining / 4)
         var entries: [Entry] = []
         entries.reserveCapacity(count)
@@ -178,15 +173,15 @@ extension AppendRequest: Wire {
 }
 
 extension SnapshotChunk: Wire {
-    /// The most parts a snapshot may have. A large value is a part of its own, so that many are small.
+    /// The maximum number of chunks in a snapshot. A large value gets its own chunk, so many chunks
+    /// are small.
     package static let maximumCount = 1 << 24
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: point, UInt64(number), UInt64(count), bytes)
     }
 
-    /// Reads a part of a snapshot that is not too large.
+    /// Enforces the limits on chunk size and count.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             point: try reader.read(), number: try reader.count(limit: SnapshotChunk.maximumCount),

@@ -1,27 +1,27 @@
-/// Times and limits of consensus.
+/// Raft's timeouts and limits.
 public struct RaftConfiguration: Equatable, Sendable {
-    /// How often a leader says that it is alive.
+    /// The interval between the leader's heartbeats.
     public var heartbeat = Interval.milliseconds(100)
-    /// The shortest silence after which a follower campaigns; drawn anew for each wait.
+    /// The minimum election timeout. The timeout is randomized each time the timer is reset.
     public var electionLower = Interval.milliseconds(400)
-    /// The longest silence after which a follower campaigns.
+    /// The maximum election timeout.
     public var electionUpper = Interval.milliseconds(800)
-    /// How long a member may read alone without asking the leader again; zero for not at all. The
-    /// same on all members, and shorter than `electionLower`.
+    /// The duration of a read lease; zero disables leases. Must be equal on all nodes and shorter
+    /// than `electionLower`.
     public var readLease = Interval.zero
-    /// How long one write may take before a leader gives up its role.
+    /// How long a write may take before the leader steps down.
     public var diskStall = Interval.milliseconds(1_500)
-    /// The most appends on their way to one follower.
+    /// The maximum number of in-flight appends per follower.
     public var inflightCount = 256
-    /// The most bytes of appends on their way to one follower.
+    /// The maximum size of the in-flight appends per follower.
     public var inflightBytes = 4 << 20
-    /// The most bytes of entries in one append; a single larger entry still goes alone.
+    /// The maximum size of the entries in one append. A larger entry is sent on its own.
     public var appendBytes = 256 << 10
-    /// The most bytes of entries that are not committed; proposals beyond are refused.
+    /// The maximum size of the uncommitted entries. Further proposals are dropped.
     public var uncommittedBytes = 32 << 20
-    /// The most bytes of entries kept after a snapshot's point for followers that lag a little.
+    /// The maximum size of the entries retained before a snapshot's index, for followers that lag
+    /// slightly.
     public var trailingBytes = 4 << 20
 
-    /// Makes the default configuration.
     public init() {}
 }

@@ -1,67 +1,65 @@
-/// The part of the replicated log that a member holds in memory: everything after `start`.
+/// The in-memory part of the replicated log: all entries after `start`.
 ///
-/// Entries are consecutive and their terms never go back. `Raft` knows which of them are
-/// durable and committed. They are stored in blocks of equal length, so that a log of
-/// millions of entries can grow, and drop its beginning, without moving the rest.
+/// Indexes are consecutive and terms never decrease. `Raft` tracks which entries are durable and
+/// committed. Entries are stored in fixed-length blocks, so that a log with millions of entries can
+/// grow and be compacted without moving the rest.
 public struct RaftLog: Equatable, Sendable {
-    /// The entry before the first one held; earlier ones are in a snapshot.
+    /// The entry before the first one in memory. It and all earlier entries are in a snapshot.
     public private(set) var start: SnapshotPoint
-    /// The bytes that the entries count for in limits.
+    /// The sum of the entries' sizes.
     public private(set) var byteCount = 0
-    /// The number of entries held.
     private var count = 0
-    /// All but the last are full.
+    /// All blocks but the last are full.
     private var blocks: [[Entry]] = []
-    /// How many entries of the first block are before the first one held.
+    /// The number of compacted entries at the start of the first block.
     private var skipped = 0
 
     private static let blockLength = 256
 
-    /// Makes a log that holds `entries` after `start`; they must be consecutive.
+    /// `entries` must be consecutive and directly follow `start`.
     public init(start: SnapshotPoint = .zero, entries: [Entry] = []) {
         self.start = start
         append(entries[...])
     }
 
-    /// The first entry held, or the one that would be.
+    /// The index after `start`, even if the log is empty.
     public var firstIndex: LogIndex { start.index.next }
-    /// The last entry held, or `start` when there is none.
+    /// The index of the last entry, or of `start` if the log is empty.
     public var lastIndex: LogIndex { start.index + count }
-    /// The term of the last entry.
     public var lastTerm: Term { blocks.last?.last?.term ?? start.term }
-    /// The last entry's index and term.
     public var last: SnapshotPoint { SnapshotPoint(index: lastIndex, term: lastTerm) }
-    /// The last entry's stamp, `nil` when no entry is held.
+    /// The last entry's timestamp; nil if the log is empty.
     public var lastStamp: ClusterTime? { blocks.last?.last?.stamp }
 
-    /// The term at an index: known for every entry held and for `start`.
+    /// The term at `index`. Nil unless `index` is in the log or is that of `start`.
     public func term(at index: LogIndex) -> Term? {
         if index == start.index { return start.term }
         return entry(at: index)?.term
     }
 
-    /// The entry at an index, if held.
+    /// Nil if the entry is compacted or beyond the end of the log.
     public func entry(at index: LogIndex) -> Entry? {
         guard index > start.index, index <= lastIndex else { return nil }
         return held(index - firstIndex)
     }
 
-    /// The entry at a position, counted from the first one held.
+    /// The entry at a zero-based position from `firstIndex`.
     @inline(__always)
     private func held(_ position: Int) -> Entry {
         let place = skipped + position
         return blocks[place / RaftLog.blockLength][place % RaftLog.blockLength]
     }
 
-    /// True when the log holds this very entry (log matching, Raft section 5.3).
+    /// True if the log has an entry with this index and term (log matching, Raft section 5.3).
     public func matches(_ point: SnapshotPoint) -> Bool { term(at: point.index) == point.term }
 
-    /// True when a log that ends here has all that this one may have committed (section 5.4.1).
+    /// True if a log that ends at `other` is at least as up to date as this one (section 5.4.1).
     public func isCovered(by other: SnapshotPoint) -> Bool {
         other.isUpToDate(with: last)
     }
 
-    /// The entries from `index` on, at most `maximumBytes` of them but always one.
+    /// The entries starting at `index`, limited to `maximumBytes`. The first one is returned even
+    /// if it exceeds the limit.
     public func slice(from index: LogIndex, maximumBytes: Int) -> [Entry] {
         guard index >= firstIndex, index <= lastIndex else { return [] }
         let lower = index - firstIndex
@@ -75,9 +73,8 @@ public struct RaftLog: Equatable, Sendable {
         return (lower..<upper).map { held($0) }
     }
 
-    /// The last index, at most `index`, whose term is at most `term`, with its term; the part of
-    /// the log after it cannot match a log that has `term` at `index` (the fast back-up of
-    /// section 5.3).
+    /// The last entry at or before `index` whose term is at most `term`. No later entry can match a
+    /// log that has `term` at `index` (fast backtracking, section 5.3).
     public func lastPoint(atMost index: LogIndex, termAtMost term: Term) -> SnapshotPoint {
         var index = min(index, lastIndex)
         while index > start.index {
@@ -88,12 +85,12 @@ public struct RaftLog: Equatable, Sendable {
         return start
     }
 
-    /// Appends entries that follow the last one.
+    /// The entries must directly follow the last one.
     public mutating func append(_ new: ArraySlice<Entry>) {
         for entry in new { append(entry) }
     }
 
-    /// Appends one entry, which must follow the last one.
+    /// The entry must directly follow the last one.
     public mutating func append(_ entry: Entry) {
         precondition(
             entry.index == lastIndex.next && entry.term >= lastTerm,
@@ -119,7 +116,7 @@ public struct RaftLog: Equatable, Sendable {
         if count == 0 { skipped = 0 }
     }
 
-    /// Drops the entries up to `index`, which must be held or be `start`.
+    /// Drops the entries through `index`, which must be in the log or be that of `start`.
     public mutating func compact(through index: LogIndex) {
         guard index > start.index, let term = term(at: index) else { return }
         let drop = index - start.index
@@ -135,12 +132,13 @@ public struct RaftLog: Equatable, Sendable {
         }
     }
 
-    /// Drops everything and starts anew after a snapshot's point.
+    /// Drops all entries and restarts the log after `point`.
     public mutating func reset(to point: SnapshotPoint) {
         self = RaftLog(start: point)
     }
 
-    /// The least index whose entries after it up to `end` count for at most `maximumBytes`.
+    /// The lowest index such that the entries after it, through `end`, total at most
+    /// `maximumBytes`.
     public func trailingStart(before end: LogIndex, maximumBytes: Int) -> LogIndex {
         var index = end
         var bytes = 0
@@ -152,7 +150,6 @@ public struct RaftLog: Equatable, Sendable {
         return start.index
     }
 
-    /// Feeds the log.
     public func digest(into digest: inout Digest) {
         digest.combine(start.index.rawValue)
         digest.combine(start.term.rawValue)
@@ -163,7 +160,6 @@ public struct RaftLog: Equatable, Sendable {
         }
     }
 
-    /// True when both hold the same entries after the same start.
     public static func == (a: RaftLog, b: RaftLog) -> Bool {
         a.start == b.start && a.count == b.count
             && (0..<a.count).allSatisfy { a.held($0) == b.held($0) }

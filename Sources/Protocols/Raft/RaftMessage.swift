@@ -1,71 +1,64 @@
-/// A message between members of one replication group.
+/// A message between the nodes of one Raft group.
 ///
-/// Every message carries the group and the sender's term. In a pre-vote request the term is the
-/// one the sender would campaign in, which it has not taken yet (thesis 9.6).
+/// Every message carries the group and the sender's term. A pre-vote request instead carries the
+/// term in which the sender would campaign, and a granted pre-vote echoes that term (thesis 9.6).
 public struct RaftMessage: Equatable, Sendable {
-    /// The replicated log.
     public var group: GroupID
-    /// The sender's term; for pre-votes see above.
     public var term: Term
-    /// The content.
     public var body: Body
 
-    /// Makes a message.
     public init(group: GroupID, term: Term, body: Body) {
         self.group = group
         self.term = term
         self.body = body
     }
 
-    /// The kinds of message.
+    /// The type and content of a message.
     public enum Body: Equatable, Sendable {
-        /// Would you vote for me in this term?
+        /// Asks whether the receiver would grant its vote in this term.
         case preVoteRequest(VoteRequest)
-        /// I would, or not; a refusal carries the refuser's own term.
+        /// A rejection carries the sender's own term.
         case preVoteResponse(granted: Bool)
-        /// Vote for me in this term.
+        /// The paper's RequestVote.
         case voteRequest(VoteRequest)
-        /// You have my vote, durably, or not.
+        /// Sent only after the vote is durable.
         case voteResponse(granted: Bool)
-        /// Append these entries.
+        /// The paper's AppendEntries.
         case append(AppendRequest)
-        /// The answer to an append.
         case appendResponse(AppendResponse)
-        /// The leader is alive. `commit` is its commit index, but never more than the
-        /// receiver is known to have.
+        /// `commit` is the leader's commit index, capped at the receiver's match index.
         case heartbeat(commit: LogIndex, round: UInt64)
-        /// The receiver still follows; echoes the round, which confirms reads.
+        /// Echoes the heartbeat's round, which confirms pending reads.
         case heartbeatResponse(round: UInt64)
-        /// A part of a snapshot.
+        /// The paper's InstallSnapshot.
         case snapshotChunk(SnapshotChunk)
-        /// The answer to a part of a snapshot.
         case snapshotResponse(SnapshotResponse)
-        /// Campaign at once: leadership is handed to you (thesis 3.10).
+        /// Tells the target of a leadership transfer to campaign immediately (thesis 3.10).
         case timeoutNow
-        /// Append this for me; sent by a follower to its leader.
+        /// A proposal that a follower forwards to the leader.
         case forward(kind: EntryKind, payload: [UInt8])
-        /// Tell me an index that is safe to read at; sent by a follower to its leader. With `asked`,
-        /// the time by its own clock, the follower also asks for a read lease from then on.
+        /// A follower's ReadIndex request. With `leaseRequestedAt`, a time on its own clock, the
+        /// follower also requests a read lease that starts then.
         case readRequest(ReadID, asked: Instant? = nil)
-        /// It is safe to read once this index is applied; `nil`: ask again later. `until`
-        /// is the end of the read lease by the follower's clock; `nil` if it gets none.
+        /// The read is safe once `index` is applied; nil means retry later. `until` is the expiry
+        /// of the read lease by the follower's clock, or nil if none was granted.
         case readResponse(ReadID, index: LogIndex?, until: Instant? = nil)
     }
 }
 
-/// What is wrong with a message that no correct member sends. The message changes nothing; the
-/// member that sent it is broken, and an operator should know.
+/// A protocol violation by a peer. The message is ignored, and the operator is told that the peer
+/// is faulty.
 public enum PeerFault: UInt8, Equatable, Sendable {
-    /// It leads a term that the receiver leads itself (Raft section 5.2: at most one does).
+    /// The peer claims to lead a term that the receiver leads (election safety, Raft section 5.2).
     case secondLeader
-    /// It claims to hold entries that the term's leader never had.
+    /// The peer acknowledges entries that the leader never had.
     case claimBeyondLog
-    /// It asks the leader to append what only a leader itself decides on.
+    /// The peer forwards a kind of entry that only the leader may create.
     case foreignEntry
 }
 
 extension RaftMessage.Body {
-    /// One message that replaces both; `nil` if both are needed.
+    /// A single message that is equivalent to both; nil if they cannot be merged.
     func joined(with later: Self) -> Self? {
         if case .heartbeatResponse(let a) = self, case .heartbeatResponse(let b) = later {
             return .heartbeatResponse(round: max(a, b))
@@ -90,26 +83,24 @@ extension RaftMessage.Body {
     }
 }
 
-/// A request for a vote or a pre-vote (Raft section 5.2 and 5.4.1).
+/// A request for a vote or pre-vote (Raft sections 5.2 and 5.4.1).
 public struct VoteRequest: Equatable, Sendable {
     /// The candidate's last entry.
     public var last: SnapshotPoint
-    /// The leader itself asked for this election; a live leader is then no reason to refuse.
+    /// The leader requested this election, so an active leader is no reason to reject it.
     public var transfer: Bool
-    /// The candidate's log may lack what it acknowledged, so its last entry proves nothing.
+    /// The candidate's log may lack entries that it acknowledged, so `last` proves nothing.
     public var isInRepair = false
 }
 
 /// Entries for a follower's log (Raft section 5.3).
 public struct AppendRequest: Equatable, Sendable {
-    /// The entry before the first one sent.
+    /// The entry that precedes `entries`: the paper's prevLogIndex and prevLogTerm.
     public var previous: SnapshotPoint
-    /// The leader's commit index.
     public var commit: LogIndex
     /// Consecutive entries; empty for a probe.
     public var entries: [Entry]
 
-    /// Makes a request.
     public init(previous: SnapshotPoint, commit: LogIndex, entries: [Entry]) {
         self.previous = previous
         self.commit = commit
@@ -117,27 +108,25 @@ public struct AppendRequest: Equatable, Sendable {
     }
 }
 
-/// The answer to an append.
+/// A follower's response to an append.
 public enum AppendResponse: Equatable, Sendable {
-    /// The follower's log equals the leader's up to here, durably.
+    /// The follower's log matches the leader's through this index, and is durable.
     case matched(LogIndex)
-    /// The follower has no entry equal to `previous`. The hint is the follower's last entry, or an
-    /// earlier one, that could still match: none of its entries after the hint does.
+    /// The follower has no matching entry at `previous`. `hint` is the last entry in its log that
+    /// could still match.
     case rejected(previous: LogIndex, hint: SnapshotPoint)
 }
 
-/// A part of a snapshot on its way to a follower (Raft section 7).
+/// One chunk of a snapshot that is being sent to a follower (Raft section 7).
 public struct SnapshotChunk: Equatable, Sendable {
-    /// The last entry that the whole snapshot includes.
+    /// The last entry that the snapshot includes.
     public var point: SnapshotPoint
-    /// Which part this is, from 0.
+    /// The zero-based number of this chunk.
     public var number: Int
-    /// How many parts there are, at least 1.
+    /// The total number of chunks, at least 1.
     public var count: Int
-    /// The part.
     public var bytes: [UInt8]
 
-    /// Makes a part.
     public init(point: SnapshotPoint, number: Int, count: Int, bytes: [UInt8]) {
         self.point = point
         self.number = number
@@ -146,19 +135,19 @@ public struct SnapshotChunk: Equatable, Sendable {
     }
 }
 
-/// The answer to a part of a snapshot.
+/// A follower's response to a snapshot chunk.
 public enum SnapshotResponse: Equatable, Sendable {
-    /// The follower wants this part of the snapshot at this index next.
+    /// Requests the next chunk of the snapshot at this index.
     case wants(number: Int, of: LogIndex)
-    /// The follower's log reaches this index durably; no more parts are needed.
+    /// The follower's log is durable through this index, so no more chunks are needed.
     case installed(LogIndex)
 }
 
 /// Identifies one linearizable read of a node; unique within a boot.
 public struct ReadID: Hashable, Comparable, Sendable {
-    /// The boot of the node that reads; an answer to an earlier boot is dropped.
+    /// The reading node's boot. Responses meant for an earlier boot are dropped.
     public var boot: Boot
-    /// Counts up within the boot, from 1.
+    /// Increases within the boot, starting at 1.
     public var sequence: UInt64
 
     package init(boot: Boot, sequence: UInt64) {
@@ -166,7 +155,6 @@ public struct ReadID: Hashable, Comparable, Sendable {
         self.sequence = sequence
     }
 
-    /// Orders by boot, then by sequence.
     public static func < (a: ReadID, b: ReadID) -> Bool {
         (a.boot, a.sequence) < (b.boot, b.sequence)
     }

@@ -1,12 +1,12 @@
-/// What a member is in its term (Raft section 5.2; pre-candidates: Ongaro's thesis, 9.6).
+/// A node's role in the current term (Raft section 5.2; for pre-candidates, Ongaro's thesis 9.6).
 public enum Role: UInt8, Equatable, Sendable {
     /// Follows a leader, or waits for one.
     case follower
-    /// Asks whether an election could be won, without raising its term.
+    /// Requests pre-votes, without incrementing its term.
     case preCandidate
-    /// Asks for votes.
+    /// Requests votes.
     case candidate
-    /// Orders entries.
+    /// Appends and replicates entries.
     case leader
 }
 

@@ -3,11 +3,10 @@ extension ClientEdge.State {
     typealias Context = ClientEdge.Context
     typealias Effects = Outbox<EdgeEffect>
 
-    /// A body of this length is written apart from its head, so that it is not copied and the driver can
-    /// share it between connections.
+    /// A body of at least this size is written separately from the head, so that it is not copied
+    /// and the driver can share it between connections.
     private static let separateBodyBytes = 32 << 10
 
-    /// The state after an event.
     consuming func after(_ event: EdgeEvent, in context: Context, _ out: inout Effects) -> Self {
         switch consume self {
         case .reading(let reading):
@@ -66,7 +65,8 @@ extension ClientEdge.State {
             while true {
                 switch try reading.parser.nextKeepingHead() {
                 case .needsBytes:
-                    // On a slow line a body may take long, as long as bytes keep coming.
+                    // On a slow link, a body may take any amount of time as long as bytes keep
+                    // arriving.
                     if reading.parser.isInBody {
                         reading.deadline = context.now + context.limits.handshakeTimeout
                     }
@@ -145,7 +145,7 @@ extension ClientEdge.State {
         return readFrames(session, context, &out)
     }
 
-    /// Passes on the parts of a streamed body that have arrived.
+    /// Emits the parts of a streamed body that have arrived.
     private static func readBody(
         _ answering: consuming ClientEdge.Answering, _ context: Context, _ out: inout Effects
     ) -> Self {
@@ -173,20 +173,21 @@ extension ClientEdge.State {
             answering.parser.feed(bytes)
             answering.heardAt = context.now
             if answering.parser.isStreaming { return readBody(answering, context, &out) }
-            // `wantsBytes` turned false long before; a driver may overshoot by what it had read.
+            // `wantsBytes` became false long ago; a driver may overshoot by what it had already
+            // read.
             guard answering.parser.bufferedBytes <= 8 * context.limits.maximumBacklogBytes else {
                 return disconnect(&out)
             }
             return .answering(answering)
         case .endOfStream where answering.parser.isStreaming:
-            // The rest of the body will never come.
+            // The rest of the body will never arrive.
             return disconnect(&out)
         case .endOfStream, .close:
-            // A client that only half-closed still reads its answer.
+            // A client that has only half-closed can still read the response.
             answering.keepsAlive = false
             return .answering(answering)
         case .overfull:
-            // The request that is being answered still gets its answer; pipelined ones behind it are dropped.
+            // The current request still gets its response; pipelined requests are dropped.
             _ = answering.parser.takeRest()
             answering.keepsAlive = false
             return .answering(answering)
@@ -203,7 +204,7 @@ extension ClientEdge.State {
             return answering.missing > 0
                 ? .answering(answering) : answered(answering, context, &out)
         case .respond(let response):
-            // A client that is answered before it has sent its whole body is disconnected after the answer.
+            // If the response precedes the end of the request body, close the connection after it.
             answering.keepsAlive =
                 answering.keepsAlive && !response.closes && !answering.parser.isStreaming
             let isSeparate =
@@ -223,7 +224,7 @@ extension ClientEdge.State {
         }
     }
 
-    /// The answer is complete: the next request can come.
+    /// Called when the response is complete. Reads the next request or closes the connection.
     private static func answered(
         _ answering: consuming ClientEdge.Answering, _ context: Context, _ out: inout Effects
     ) -> Self {
@@ -296,8 +297,8 @@ extension ClientEdge.State {
                 case .binary(let message): out.emit(.binary(message))
                 case .compressed(let kind, let bytes): out.emit(.compressed(kind, bytes))
                 case .ping(let payload):
-                    // Each of a few pings is answered where it stands; of a flood only the
-                    // latest, which the protocol allows (RFC 6455, 5.5.3).
+                    // Answer the first few pings in order. In a flood, answer only the latest of
+                    // the rest, as RFC 6455, 5.5.3 allows.
                     if pongs < context.limits.maximumPongsPerBatch {
                         pongs += 1
                         out.emit(.write(WebSocketFrame.encoded(.pong, payload)))
@@ -318,7 +319,7 @@ extension ClientEdge.State {
         return .open(session)
     }
 
-    /// Ends a conversation whose other side breaks the protocol (RFC 6455, 7.1.7).
+    /// Fails the connection after a protocol violation by the client (RFC 6455, 7.1.7).
     private static func fail(
         _ error: WebSocketError, _ context: Context, _ out: inout Effects
     ) -> Self {
@@ -350,7 +351,7 @@ extension ClientEdge.State {
         }
     }
 
-    // MARK: The end
+    // MARK: Closing
 
     private static func lingering(
         _ deadline: Instant, _ event: EdgeEvent, _ context: Context, _ out: inout Effects

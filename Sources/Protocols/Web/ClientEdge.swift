@@ -1,27 +1,24 @@
-/// Everything that happens on one client's connection, from accept to close.
+/// The state machine of one client connection, from accept to close.
 ///
 /// ## Overview
-/// It composes the HTTP/1 and WebSocket parsers with the time limits of a connection:
+/// It combines the HTTP/1 and WebSocket parsers with the connection's timeouts:
 ///
-///     reading ──► answering ──► reading ...             an HTTP port
-///        │            └──► lingering / over
-///        ├──► open ──► closing ──► over                  WebSocket
-///        ├──► lingering ──► over                         refused
-///        └──► over                                       a peer took the stream
+///     reading ──► responding ──► reading ...             an HTTP port
+///        │            └──► lingering / finished
+///        ├──► open ──► closing ──► finished              WebSocket
+///        ├──► lingering ──► finished                     rejected
+///        └──► finished                                   upgraded to a peer link
 ///
 /// ## Function
-/// One HTTP request is out at a time; pipelined ones wait in the parser, so answers are in order
-/// whatever the node does (RFC 9112, 9.3.2). Application messages do not pass through here on
-/// their way out: the driver writes frames that were encoded once for many connections, as long
-/// as `isOpen`.
+/// One HTTP request is outstanding at a time. Pipelined requests wait in the parser, so responses
+/// are always in order (RFC 9112, 9.3.2). Outbound application messages bypass this machine: while
+/// `isOpen` is true, the driver writes frames that were encoded once for many connections.
 public struct ClientEdge: Equatable, Sendable {
-    /// What the port serves.
     public let kind: EdgeKind
-    /// The limits of the connection.
     public let limits: EdgeLimits
     private var state: State
 
-    /// Makes the machine of a connection that was accepted at `now`.
+    /// `now` is the time at which the connection was accepted.
     public init(kind: EdgeKind, limits: EdgeLimits = EdgeLimits(), at now: Instant) {
         self.kind = kind
         self.limits = limits
@@ -36,22 +33,23 @@ public struct ClientEdge: Equatable, Sendable {
         if case .open = state { true } else { false }
     }
 
-    /// True when messages may be sent compressed, as long as `isOpen`.
+    /// True if the WebSocket is open and messages may be sent compressed.
     public var allowsCompression: Bool { standing.allowsCompression }
 
-    /// True after `disconnect` or `upgradePeer`, when the machine can be dropped.
+    /// True after `disconnect` or `upgradePeer`, when the machine can be discarded.
     public var isOver: Bool {
         if case .over = state { true } else { false }
     }
 
-    /// False while the driver should not read, since the client sends faster than it is answered.
+    /// False while the driver should stop reading, because the client sends faster than it is
+    /// served.
     public var wantsBytes: Bool { standing.wantsBytes }
-    /// The bytes of unfinished requests and messages that the connection holds.
+    /// The buffered bytes of incomplete requests and messages.
     public var heldBytes: Int { standing.heldBytes }
-    /// When the connection wants a tick.
+    /// When the connection next needs a tick.
     public var deadline: Instant? { standing.deadline }
 
-    /// All of that with one look at the state.
+    /// All of the properties above, computed with a single switch over the state.
     @inline(__always)
     public var standing: ConnectionStatus {
         var standing = ConnectionStatus()
@@ -79,18 +77,17 @@ public struct ClientEdge: Equatable, Sendable {
         return standing
     }
 
-    /// Decides what an event changes.
     public mutating func step(
         _ event: EdgeEvent, at now: Instant, into out: inout Outbox<EdgeEffect>
     ) {
-        // The state is moved out, so that its parser's buffers are changed in place.
+        // Move the state out, so that its parser's buffers are modified in place.
         let current = exchange(&state, with: .over)
         state = current.after(event, in: Context(kind: kind, limits: limits, now: now), &out)
     }
 }
 
 extension ClientEdge {
-    /// A request is coming in. Can become any other state but `closing`.
+    /// A request is being received. Can transition to any state except `closing`.
     struct Reading: Equatable, Sendable {
         var parser: HTTP1Parser
         var deadline: Instant
@@ -100,19 +97,20 @@ extension ClientEdge {
         var isHeadReported = false
     }
 
-    /// The node works on a request. Can become `reading`, `answering`, `lingering` or `over`.
+    /// The node is handling a request. Can transition to `reading`, `responding`, `lingering` or
+    /// `finished`.
     struct Answering: Equatable, Sendable {
         var parser: HTTP1Parser
         var isHead: Bool
         var version: HTTPVersion
         var keepsAlive: Bool
-        /// When the last bytes came: a body may take hours, but it must go on.
+        /// When bytes last arrived. A streamed body may take hours, but must not stall.
         var heardAt: Instant
-        /// How many bytes of the answer's body are still to come.
+        /// The number of bytes of the response body that are still to be written.
         var missing = 0
     }
 
-    /// The WebSocket is open. Can become `closing`, `lingering` or `over`.
+    /// The WebSocket is open. Can transition to `closing`, `lingering` or `finished`.
     struct Session: Equatable, Sendable {
         var parser: WebSocketParser
         var lastHeard: Instant
@@ -124,7 +122,8 @@ extension ClientEdge {
         }
     }
 
-    /// Our close frame was sent, and the client's has not arrived yet. Can become `over`.
+    /// The server's close frame was sent, and the client's has not arrived yet. Can transition to
+    /// `finished`.
     struct Closing: Equatable, Sendable {
         var parser: WebSocketParser
         var deadline: Instant
@@ -142,7 +141,8 @@ extension ClientEdge {
         case answering(Answering)
         case open(Session)
         case closing(Closing)
-        /// The last response or close frame was sent; input is dropped. Can become `over`.
+        /// The last response or close frame was sent, and input is discarded. Can transition to
+        /// `finished`.
         case lingering(until: Instant)
         case over
     }

@@ -1,25 +1,24 @@
-/// A resource that all connections share, such as memory or descriptors. Decides which connection is
-/// closed when it runs short.
+/// A resource that all connections share, such as memory or file descriptors. Decides which
+/// connection to close when it runs out.
 ///
 /// ## Overview
 /// Each connection is charged an amount, and belongs to a caller or is anonymous. Connections are
 /// evicted in this order:
 ///
-/// 1. Anonymous ones. Every client is anonymous until its token has arrived, so they keep a sixteenth
-///    of the pool as long as a caller holds more than that. Otherwise one caller who keeps the pool
-///    full would lock out all new connections.
+/// 1. Anonymous ones. Every client is anonymous until its token has arrived, so they keep a
+///    sixteenth of the pool as long as a caller holds more than that. Otherwise one caller who
+///    keeps the pool full would lock out all new connections.
 /// 2. Those of the caller who holds the most, the largest first.
 ///
 /// If clients need tokens, the oldest anonymous connection goes first, because a legitimate client
 /// authenticates at once. Otherwise the largest goes first.
 ///
 /// ## Function
-/// Every operation takes logarithmic time. An evicted connection is removed from the pool at once; the
-/// driver must close it.
+/// Every operation takes logarithmic time. An evicted connection is removed from the pool
+/// immediately; the driver must close it.
 public struct ClientPool: Equatable, Sendable {
     /// A connection that must be closed.
     public struct Eviction: Equatable, Sendable {
-        /// The connection.
         public let connection: ConnectionID
         /// Its caller; nil if it is anonymous.
         public let caller: String?
@@ -28,18 +27,18 @@ public struct ClientPool: Equatable, Sendable {
     private struct Holding: Equatable, Sendable {
         var caller: String?
         var amount: Int
-        /// Ascends in the order in which connections were opened.
+        /// Increases in the order in which connections were opened.
         let sequence: UInt64
 
         var account: TextKey { TextKey(caller ?? "") }
     }
 
-    /// The account, the negated amount and the sequence, so that an account's first key is evicted first.
+    /// The account, the negated amount and the sequence. An account's first key is evicted first.
     private typealias Rank = Pair<TextKey, Pair<Int, UInt64>>
 
-    /// How much all connections may hold together.
+    /// The maximum total for all connections.
     public let limit: Int
-    /// How much they hold.
+    /// The current total for all connections.
     public private(set) var used = 0
     private let requiresTokens: Bool
     private var anonymous = 0
@@ -50,13 +49,13 @@ public struct ClientPool: Equatable, Sendable {
     /// The callers by their negated totals.
     private var callers = OrderedMap<Pair<Int, TextKey>, String>()
 
-    /// Makes an empty pool.
     public init(limit: Int, requiresTokens: Bool) {
         self.limit = limit
         self.requiresTokens = requiresTokens
     }
 
-    /// The state of the pool for logs and metrics. Anonymous clients count as the caller `no token`.
+    /// The pool's usage, for logs and metrics. Anonymous clients are reported as the caller `no
+    /// token`.
     public func usage(_ name: String) -> PoolUsage {
         let caller = largestCaller.flatMap { $0.total > anonymous ? $0.name : nil }
         return PoolUsage(name, used: used, limit: limit, caller: caller ?? "no token")
@@ -86,13 +85,13 @@ public struct ClientPool: Equatable, Sendable {
         insert(holding, connection)
     }
 
-    /// Releases all that a connection holds. Ignores unknown connections.
+    /// Releases a connection's entire amount. Ignores unknown connections.
     public mutating func close(_ connection: ConnectionID) { _ = remove(connection) }
 
     /// Evicts connections until the pool is within its limit.
     ///
-    /// `grown` is the connection that was charged last. It goes before others of the same caller and
-    /// size, so that transfers that are under way can finish.
+    /// `grown` is the connection that was charged last. It is evicted before others with the same
+    /// caller and size, so that transfers in progress can finish.
     public mutating func evictExcess(after grown: ConnectionID? = nil) -> [Eviction] {
         var evictions: [Eviction] = []
         while used > limit, var victim = nextVictim {
@@ -106,8 +105,9 @@ public struct ClientPool: Equatable, Sendable {
         return evictions
     }
 
-    /// Evicts one connection in favor of a new one. Nil if all belong to callers who hold no more than a
-    /// sixteenth of the pool: those are not displaced by a client that has not shown a token yet.
+    /// Evicts one connection in favor of a new one. Returns nil if all connections belong to
+    /// callers who hold at most a sixteenth of the pool: an unauthenticated client does not
+    /// displace those.
     public mutating func makeRoom() -> Eviction? {
         guard anonymous > 0 || hasLargeCaller, let victim = nextVictim else { return nil }
         return evict(victim)

@@ -1,24 +1,25 @@
-/// How a conversation stands after a step.
+/// The status of a client connection after a step.
 public struct ConnectionStatus: Equatable, Sendable {
     /// WebSocket messages may be sent.
     public var isOpen = false
-    /// They may be sent compressed.
+    /// WebSocket messages may be sent compressed.
     public var allowsCompression = false
-    /// The machine can be dropped.
+    /// The machine can be discarded.
     public var isOver = false
-    /// The last response or close frame was written, and input is dropped.
+    /// The last response or close frame was written, and input is discarded.
     public var isLingering = false
-    /// False while the client should not be read from, since it sends more than is answered.
+    /// False while the driver should stop reading, because the client sends faster than it is
+    /// served.
     public var wantsBytes = true
-    /// The machine wants to hear after the next flush how much is unread, also if it is nothing.
+    /// After the next flush, the driver must report the number of unread bytes, even if it is 0.
     public var awaitsReading = false
-    /// A list of rooms is being made for another cluster, or that has not read it yet.
+    /// A room list is being built for a remote cluster, or that cluster has not read it yet.
     public var isListing = false
-    /// The bytes of unfinished requests and messages.
+    /// The buffered bytes of incomplete requests and messages.
     public var heldBytes = 0
-    /// The bytes of responses that are not written yet, and of uploads that the node has not taken yet.
+    /// The bytes of responses not yet written, and of uploads not yet consumed by the node.
     public var pendingBytes = 0
-    /// When the connection wants a tick.
+    /// When the connection next needs a tick.
     public var deadline: Instant?
 
     package init() {}

@@ -1,45 +1,47 @@
-/// What a client's port serves.
+/// The protocols that a client port serves.
 public enum EdgeKind: UInt8, Equatable, Sendable {
-    /// WebSocket alone; any other request is answered with 426.
+    /// WebSocket only; any other request gets a 426 response.
     case webSocket
-    /// HTTP, peers that ask to upgrade to `parley-peer`, and WebSocket if the limits allow it.
+    /// HTTP, upgrades to `parley-peer`, and WebSocket if `allowsWebSocket` is set.
     case http
 }
 
-/// The limits of one client connection: memory and times.
+/// The memory limits and timeouts of one client connection.
 public struct EdgeLimits: Equatable, Sendable {
     /// The limits of one HTTP request.
     public var http = HTTP1Limits()
-    /// Bytes of one WebSocket message.
+    /// The maximum size of a WebSocket message.
     public var maximumMessageBytes = 1 << 20
-    /// Bytes held back while a request is being answered; the driver stops reading there.
+    /// The input buffered while a request is being handled. The driver stops reading at this limit.
     public var maximumBacklogBytes = 65_536
-    /// Unread bytes of answers over HTTP behind which another one is still written. How much may wait for a chat client,
-    /// the node decides.
+    /// Another HTTP response is written only while the client's unread bytes are within this limit.
+    /// The node sets the limit for chat clients.
     public var maximumUnreadBytes = 65_536
-    /// Unread bytes of WebSocket messages beyond which the client is not read from.
+    /// The driver stops reading from a client that has more unread bytes of WebSocket messages than
+    /// this.
     public var maximumUnreadMessageBytes = 1 << 20
-    /// The same for a client that needs a token and has shown none. It also limits an incomplete message of
-    /// such a client, so it must leave room for a token of 16 KiB.
+    /// The same limit for a client that still has to authenticate. It also limits such a client's
+    /// incomplete message, so it must leave room for a 16 KiB token.
     public var maximumAnonymousBytes = 32 << 10
-    /// How many messages such a client may send.
+    /// The number of messages that a client may send before it authenticates.
     public var maximumAnonymousMessages = 64
-    /// Pings of one batch that are answered each; of further ones only the latest.
+    /// The number of pings in one read that each get a pong. Of any further pings, only the latest
+    /// does.
     public var maximumPongsPerBatch = 16
-    /// From the connection, or from a request's first byte, to the end of its head. After that, how long the
-    /// next bytes of the body may take.
+    /// The time allowed from the accept, or from a request's first byte, to the end of its head.
+    /// After that, the maximum pause within its body.
     public var handshakeTimeout = Interval.seconds(10)
-    /// How long an HTTP connection may wait for its next request.
+    /// How long an HTTP connection may be idle between requests.
     public var keepAliveTimeout = Interval.seconds(75)
-    /// How long the next bytes of a body that comes in parts may take.
+    /// The maximum pause within a streamed body.
     public var bodyTimeout = Interval.seconds(60)
-    /// Silence after which a WebSocket client is pinged.
+    /// The idle time after which a WebSocket client is pinged.
     public var pingInterval = Interval.seconds(25)
-    /// Further silence after that ping, after which the connection is closed.
+    /// The further idle time after that ping, after which the connection is closed.
     public var pongTimeout = Interval.seconds(20)
-    /// How long to wait for the client's close frame after ours.
+    /// How long to wait for the client's close frame after sending the server's.
     public var closeTimeout = Interval.seconds(5)
-    /// How long a refused client may go on sending before the socket is closed under it.
+    /// How long a rejected client may keep sending before the socket is closed.
     public var lingerTimeout = Interval.seconds(2)
     /// Accept a client's offer to compress WebSocket messages. The driver must then inflate them.
     public var allowsCompression = false
@@ -48,73 +50,74 @@ public struct EdgeLimits: Equatable, Sendable {
     /// Emit `head` and `refusing`.
     public var reportsHeads = false
 
-    /// The usual limits.
     public init() {}
 }
 
 /// The input of `ClientEdge`.
 public enum EdgeEvent: Equatable, Sendable {
-    /// Bytes arrived.
     case received([UInt8])
     /// The client will send no more (FIN).
     case endOfStream
-    /// The connection broke; nothing can be sent any more.
+    /// The connection was reset; nothing more can be sent.
     case reset
-    /// Time passed; early ticks do nothing.
+    /// A tick before the deadline has no effect.
     case tick
-    /// The node ends the conversation; the code must be sendable. On HTTP the request that is
-    /// being answered still gets its answer.
+    /// The node closes the connection; the code must be sendable. On HTTP, the current request
+    /// still gets its response.
     case close(WebSocketCloseCode, reason: String)
-    /// The memory for clients is exhausted. This connection drops its unfinished input, tells the client,
-    /// and ends.
+    /// The memory for clients is exhausted. The connection drops its incomplete input, notifies the
+    /// client and closes.
     case overfull
-    /// Refuses the request whose `head` was handed out last, without reading its body.
+    /// Rejects the request whose `head` was emitted last, without reading its body.
     indirect case refuse(HTTPResponse)
-    /// A compressed message that was handed out cannot be inflated, or is invalid. Ignored
-    /// unless the WebSocket is open: a close frame behind the message may have ended it already.
+    /// An emitted compressed message cannot be inflated or is invalid. Ignored unless the WebSocket
+    /// is open, because a close frame after the message may already have closed it.
     case unreadable(WebSocketError)
-    /// The answer to the request that was handed out last; ignored if there is none.
+    /// The response to the request that was emitted last; ignored if there is none.
     indirect case respond(HTTPResponse)
-    /// More of that answer's body, if it has a `length`.
+    /// The next part of that response's body, if it has a `length`.
     case respondPart([UInt8])
 }
 
 /// The output of `ClientEdge`.
 public enum EdgeEffect: Equatable, Sendable {
-    /// Send these bytes, after all that was to be sent before.
+    /// Send these bytes, after all earlier writes.
     case write([UInt8])
-    /// The WebSocket is open; frames may be sent until `closed`. `isForeign` if a page of another site
-    /// opened it.
+    /// The WebSocket is open; frames may be sent until `closed`. `isForeign` is true if a
+    /// cross-site page opened it.
     case opened(isForeign: Bool)
-    /// A whole text message, valid UTF-8.
+    /// A complete text message, valid UTF-8.
     case text([UInt8])
-    /// A whole binary message.
+    /// A complete binary message.
     case binary([UInt8])
-    /// A whole compressed message of this kind. Inflate it within the message limit, check a text
-    /// for UTF-8, and use it as if it had come plain; or else step `unreadable` at once.
+    /// A complete compressed message. The driver must inflate it within the message limit, validate
+    /// text as UTF-8 and treat it like an uncompressed message. On failure it must deliver
+    /// `unreadable` immediately.
     case compressed(WebSocketOpcode, [UInt8])
-    /// A request to be answered with `respond`; the next comes only after that.
+    /// A request to be answered with `respond`. The next request is emitted only after that.
     indirect case request(HTTPRequest)
-    /// The head of a request whose long body has not arrived yet; the last effect of its step. Step
-    /// `refuse`, or else write `100 Continue` if the client expects it.
+    /// The head of a request whose long body has not arrived yet; always the last effect of its
+    /// step. The driver must either deliver `refuse` or, if the client expects it, write `100
+    /// Continue`.
     indirect case head(HTTPRequest, expectsContinue: Bool)
-    /// What is known of the request that the next `write` refuses.
+    /// The parsed part of the request that the next `write` rejects.
     indirect case refusing(HTTPRequest)
-    /// More of the body of a request whose body comes in parts.
+    /// The next part of a streamed request body.
     case part([UInt8])
-    /// That body is complete.
+    /// The streamed request body is complete.
     case bodyEnd
-    /// The stream belongs to a peer link from here on; these bytes are its first. The machine
-    /// takes no further event.
+    /// The stream now belongs to a peer link, starting with the `leftover` bytes. The machine
+    /// accepts no further events.
     indirect case upgradePeer(HTTPRequest, leftover: [UInt8])
-    /// The WebSocket is no longer open; comes once after `opened`. The code is the client's if it
-    /// closed first, else ours; 1005 when a close had none, 1006 when there was no close.
+    /// The WebSocket has closed; emitted once after `opened`. The code is the client's if it closed
+    /// first, and otherwise the server's. It is 1005 for a close frame without a code, and 1006 if
+    /// there was no close frame.
     case closed(WebSocketCloseCode)
-    /// A request was refused or timed out, and was answered with this status: for one debug line.
+    /// A request was rejected or timed out with this status. Used for a debug log line.
     case refused(HTTPStatus)
-    /// Flush, then shut down the sending half and go on reading, so that a client that is still
-    /// sending reads our last words before the socket is reset (RFC 9112, 9.6).
+    /// Flush, then shut down the write side and keep reading, so that a client that is still
+    /// sending receives the last response before the socket is reset (RFC 9112, 9.6).
     case endOutput
-    /// Flush what can be flushed, then close the socket. The last effect of a connection.
+    /// Flush as much as possible, then close the socket. Always a connection's last effect.
     case disconnect
 }

@@ -1,39 +1,33 @@
-/// The limits of one document of XML-RPC.
+/// The limits for one XML-RPC document.
 public struct RPCLimits: Equatable, Sendable {
-    /// The bytes of the document.
     public var maximumBytes = 1 << 20
-    /// How deep values may be nested; a parameter is at depth 1.
+    /// The maximum nesting depth of values. A parameter is at depth 1.
     public var maximumDepth = 32
-    /// The values and members of the whole document.
+    /// The maximum number of values and struct members in the document.
     public var maximumValues = 100_000
 
-    /// The limits of a call.
     public static let call = RPCLimits()
-    /// The limits of an answer: a join brings a hundred messages of 5,000 characters. A
-    /// list has 15 values for each room.
+    /// Responses need higher limits: a join returns 100 messages of up to 5,000 characters, and a
+    /// room list has 15 values per room.
     public static let reply = RPCLimits(maximumBytes: 16 << 20, maximumValues: 400_000)
 }
 
-/// Why bytes are no document of XML-RPC.
+/// The reason that input is not a valid XML-RPC document.
 public enum RPCParseError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// Not well-formed XML; the text is the parser's.
+    /// The XML is not well formed. Carries the XML parser's message.
     case notWellFormed(String)
-    /// An encoding that the parser does not know.
+    /// The XML parser does not support the character encoding.
     case unknownEncoding
-    /// A document type declaration: nothing here needs one, and entities are declared in it.
+    /// A document type declaration, which XML-RPC does not need and which could declare entities.
     case documentType
-    /// Longer than the limit.
     case tooLarge
-    /// Nested deeper than the limit.
     case tooDeep
-    /// More values than the limit.
     case tooManyValues
-    /// An element where it must not stand, or one that is missing.
+    /// An element is missing or not allowed at its position.
     case misplaced(String)
     /// The content of this element is invalid.
     case badContent(String)
 
-    /// One line for a person.
     public var description: String {
         switch self {
         case .notWellFormed(let why): "not well-formed XML: \(why)"
@@ -47,7 +41,7 @@ public enum RPCParseError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The fault that answers a call with this error.
+    /// The fault to return for a call with this error.
     public var fault: RPCFault {
         switch self {
         case .notWellFormed, .documentType: .notWellFormed(description)
@@ -58,15 +52,16 @@ public enum RPCParseError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Makes a document of XML-RPC from the elements of an XML parser, as they come.
+/// Builds an XML-RPC document from the events of a streaming XML parser.
 ///
 /// ## Overview
-/// The parser reports the start and end of elements and the text between; the builder decides whether an
-/// element is allowed there, and which value it gives. Errors are final: after one the builder must be dropped.
+/// The parser reports start tags, end tags and character data. The builder checks that each element
+/// is allowed at its position and computes its value. Errors are final: the builder must then be
+/// discarded.
 ///
 /// ## Function
-/// Attributes are ignored, as is space between elements. A `<value>` without an element inside is a
-/// string. The prefix `ex:` of Apache's extensions is taken off.
+/// Attributes and whitespace between elements are ignored. A `<value>` without a child element is a
+/// string. The `ex:` prefix of Apache's extensions is stripped.
 public struct RPCBuilder: Equatable, Sendable {
     private enum Element: String {
         case methodCall, methodName, methodResponse, params, param, fault, value
@@ -75,7 +70,7 @@ public struct RPCBuilder: Equatable, Sendable {
         case null = "nil"
         case array, data, structure = "struct", member, name
 
-        /// Elements that hold text and nothing else.
+        /// True for elements that contain only text.
         var isText: Bool {
             switch self {
             case .methodName, .int, .i1, .i2, .i4, .i8, .boolean, .string, .double, .base64,
@@ -88,11 +83,11 @@ public struct RPCBuilder: Equatable, Sendable {
         }
     }
 
-    /// An element that was begun and not ended, with what is known of its content.
+    /// An open element and its content so far.
     private struct Frame: Equatable {
         var element: Element
         var name: String?
-        /// The one value or answer that the element holds.
+        /// The element's single child value.
         var value: RPCValue?
         /// Values of `params` and `data`.
         var values: [RPCValue]?
@@ -102,16 +97,15 @@ public struct RPCBuilder: Equatable, Sendable {
 
     private let limits: RPCLimits
     private var stack: [Frame] = []
-    /// Text since the last start or end of an element.
+    /// The character data since the last start or end tag.
     private var text: [UInt8] = []
     private var depth = 0
     private var count = 0
     private var document: RPCDocument?
 
-    /// Makes a builder for one document.
     public init(limits: RPCLimits = .call) { self.limits = limits }
 
-    /// An element begins.
+    /// Handles a start tag.
     public mutating func start(_ name: String) throws(RPCParseError) {
         let plain = name.utf8.starts(with: "ex:".utf8) ? String(name.dropFirst(3)) : name
         guard let element = Element(rawValue: plain) else {
@@ -134,12 +128,12 @@ public struct RPCBuilder: Equatable, Sendable {
         stack.append(frame)
     }
 
-    /// Text, or a part of it.
+    /// Handles character data, which may arrive in several pieces.
     public mutating func characters(_ bytes: UnsafeRawBufferPointer) {
         text.append(contentsOf: bytes)
     }
 
-    /// The element begun last and not ended yet ends.
+    /// Handles the end tag of the innermost open element.
     public mutating func end() throws(RPCParseError) {
         guard let frame = stack.popLast() else {
             throw .misplaced("an element ends that was not begun")
@@ -179,13 +173,13 @@ public struct RPCBuilder: Equatable, Sendable {
         text.removeAll(keepingCapacity: true)
     }
 
-    /// The whole document, once its last element has ended.
+    /// Returns the document. Throws unless its root element has ended.
     public func finish() throws(RPCParseError) -> RPCDocument {
         guard let document else { throw .misplaced("the document has no end") }
         return document
     }
 
-    // MARK: Where elements may stand
+    // MARK: Grammar
 
     private func mayStart(_ element: Element) -> Bool {
         guard let parent = stack.last else {
@@ -211,10 +205,10 @@ public struct RPCBuilder: Equatable, Sendable {
         element.isText && element != .methodName && element != .name
     }
 
-    // MARK: What elements are worth
+    // MARK: Values
 
     private mutating func take(name element: Element) throws(RPCParseError) {
-        // A method's name has no space; around it some clients put a line break.
+        // A method name contains no whitespace, but some clients surround it with line breaks.
         let trimmed = element == .methodName ? trimmedText : text[...]
         guard !trimmed.isEmpty || element == .name else { throw .badContent("methodName") }
         stack[stack.count - 1].name = String(decoding: trimmed, as: UTF8.self)
@@ -274,7 +268,7 @@ public struct RPCBuilder: Equatable, Sendable {
             else { throw .badContent("fault") }
             return .fault(RPCFault(code, text))
         }
-        // Some servers answer a method without a result by no parameter at all.
+        // Some servers return no parameter at all for a method without a result.
         guard let values = frame.values, values.count <= 1 else {
             throw .misplaced("an answer has one result")
         }
@@ -316,7 +310,7 @@ public struct RPCBuilder: Equatable, Sendable {
         return hasDigit
     }
 
-    /// The decoded bytes of base64 text. Space is ignored; `nil` if the text is invalid or lacks its padding.
+    /// Decodes the text as Base64, ignoring whitespace. Nil if it is invalid or lacks its padding.
     private var decodedBase64: [UInt8]? {
         let digits = text.filter { !RPCBuilder.isSpaceByte($0) }
         let padding = digits.suffix(2).count { $0 == UInt8(ascii: "=") }

@@ -1,15 +1,13 @@
-/// Writes documents of XML-RPC.
+/// Encodes XML-RPC documents.
 ///
-/// Characters that XML 1.0 cannot carry at all (most control characters, U+FFFE, U+FFFF) become
-/// U+FFFD. If they were refused, one message of a user would block all later ones to a peer.
+/// Characters that XML 1.0 cannot represent (most control characters, U+FFFE and U+FFFF) become
+/// U+FFFD. If they were rejected, one user's message would block all later messages to a peer.
 public struct RPCWriter: Sendable {
     /// The document so far, in UTF-8.
     public private(set) var bytes: [UInt8] = []
 
-    /// Makes an empty writer.
     public init() {}
 
-    /// The bytes of a call.
     public static func encode(_ call: RPCCall) -> [UInt8] {
         var writer = RPCWriter()
         writer.literal(declaration)
@@ -25,7 +23,6 @@ public struct RPCWriter: Sendable {
         return writer.bytes
     }
 
-    /// The bytes of an answer.
     public static func encode(_ reply: RPCReply) -> [UInt8] {
         var writer = RPCWriter()
         switch reply {
@@ -41,7 +38,7 @@ public struct RPCWriter: Sendable {
         }
     }
 
-    /// The bytes of an answer whose result is written already, as `<value>...</value>`.
+    /// Encodes a response whose result is already encoded as `<value>...</value>`.
     package static func encode(result: [UInt8]) -> [UInt8] {
         var writer = RPCWriter()
         writer.bytes.reserveCapacity(result.count + 128)
@@ -52,7 +49,7 @@ public struct RPCWriter: Sendable {
         return writer.bytes
     }
 
-    /// A fault as the struct that stands for it.
+    /// The struct that represents a fault.
     package static func structure(of fault: RPCFault) -> RPCValue {
         .structure([
             RPCMember("faultCode", .int(Int64(fault.code))),
@@ -64,8 +61,8 @@ public struct RPCWriter: Sendable {
 
     /// Appends `<value>...</value>`.
     ///
-    /// It calls itself for what is inside; values made here are a few levels deep, and values that
-    /// were read at most `RPCLimits.maximumDepth`.
+    /// The recursion is bounded: values built by Parley are only a few levels deep, and parsed
+    /// values at most `RPCLimits.maximumDepth`.
     public mutating func write(_ value: RPCValue) {
         literal("<value>")
         switch value {
@@ -113,7 +110,7 @@ public struct RPCWriter: Sendable {
         literal(">")
     }
 
-    /// Appends text in which nothing can be taken for markup (XML 1.0, 2.4).
+    /// Appends character data with markup characters escaped (XML 1.0, 2.4).
     private mutating func escaped(_ text: String) {
         var text = text
         text.withUTF8 { utf8 in

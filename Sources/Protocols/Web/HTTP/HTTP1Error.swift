@@ -1,50 +1,45 @@
-/// Why a request is refused; the connection cannot be used for another after it.
+/// The reason that a request is rejected. The connection cannot be reused afterward.
 ///
-/// Anything that two readers could understand differently is refused, for such requests are how
-/// one is smuggled inside another (RFC 9112, 11.2).
+/// Anything that two parsers could interpret differently is rejected, to prevent request smuggling
+/// (RFC 9112, 11.2).
 public enum HTTP1Error: String, Error, Equatable, Sendable, CaseIterable {
-    /// Not `method SP target SP version`, or a character that must not be there.
+    /// Not `method SP target SP version`, or contains an invalid character.
     case badRequestLine = "the request line is malformed"
-    /// A line that ends in LF alone.
     case bareLineFeed = "a line ends in LF without CR"
-    /// Not a path, an absolute `http` address or, for OPTIONS, `*`; or a broken escape in it.
+    /// Not in origin form, absolute form or, for OPTIONS, `*`; or has invalid percent-encoding.
     case badTarget = "the request target is malformed"
     /// Not `name: value`, a space before the colon, or a control character.
     case badField = "a header field is malformed"
-    /// A field continued on a second line (RFC 9112, 5.2).
+    /// Obsolete line folding (RFC 9112, 5.2).
     case foldedField = "a header field is folded over two lines"
-    /// No Host in 1.1, more than one, or one that is no host.
+    /// Host is missing in HTTP/1.1, repeated or invalid.
     case badHost = "exactly one valid Host is needed"
-    /// A Content-Length that is repeated or no number.
     case badContentLength = "Content-Length is repeated or no number"
-    /// Content-Length together with Transfer-Encoding.
     case conflictingLength = "Content-Length and Transfer-Encoding exclude each other"
-    /// A Transfer-Encoding whose last coding is not one `chunked`, or one in HTTP/1.0.
+    /// The last transfer coding is not `chunked`, `chunked` is repeated, or the version is
+    /// HTTP/1.0.
     case badTransferCoding = "Transfer-Encoding must be exactly chunked, and needs HTTP/1.1"
-    /// A chunk whose size or end is wrong.
+    /// A chunk has an invalid size or terminator.
     case badChunk = "a chunk is malformed"
-    /// A request line over its limit.
+    /// The request line exceeds its limit.
     case targetTooLong = "the request line is too long"
-    /// Fields or trailers over their limit of bytes.
+    /// The header or trailer section exceeds its size limit.
     case fieldsTooLarge = "the header fields are too large"
-    /// More fields than the limit.
     case tooManyFields = "there are too many header fields"
-    /// A body over its limit, or chunk extensions out of proportion.
+    /// The body or its chunk extensions exceed their limit.
     case bodyTooLarge = "the body is too large"
-    /// An Expect that is not `100-continue`.
+    /// An Expect value other than `100-continue`.
     case unknownExpectation = "only 100-continue can be expected"
     /// A transfer coding other than `chunked`.
     case unknownTransferCoding = "the transfer coding is not supported"
     /// A method that is not in `HTTPMethod`.
     case unknownMethod = "the method is not supported"
-    /// Another major version.
+    /// A major version other than 1.
     case unsupportedVersion = "only HTTP/1.1 and HTTP/1.0 are spoken here"
-    /// Not `version SP three digits SP reason`; of a response alone.
+    /// Not `version SP three digits SP reason`. Only for responses.
     case badStatusLine = "the status line is malformed"
-    /// The connection ended inside a response.
     case truncated = "the connection ended inside a response"
 
-    /// The status to answer with.
     public var status: HTTPStatus {
         switch self {
         case .badRequestLine, .bareLineFeed, .badTarget, .badField, .foldedField, .badHost,
@@ -60,25 +55,27 @@ public enum HTTP1Error: String, Error, Equatable, Sendable, CaseIterable {
         }
     }
 
-    /// What to tell the person at the other end, one line without a full stop.
+    /// A one-line message for the client, without a final period.
     public var explanation: String { rawValue }
 }
 
 /// The limits of one HTTP/1 request.
 public struct HTTP1Limits: Equatable, Sendable {
-    /// Bytes of the request line without its CRLF.
+    /// The maximum size of the request line, excluding its CRLF.
     public var maximumRequestLineBytes: Int
-    /// Bytes of all field lines together; trailers and chunk extensions have the same again.
+    /// The maximum total size of the field lines. Trailers and chunk extensions each have the same
+    /// limit.
     public var maximumFieldBytes: Int
-    /// Field lines; trailer lines have the same again.
+    /// The maximum number of field lines. Trailers have the same limit.
     public var maximumFields: Int
-    /// Bytes of the decoded body.
+    /// The maximum size of the decoded body.
     public var maximumBodyBytes: Int
-    /// Hand out requests with bytes of an image before their body, which comes in parts and may have
-    /// any length. These are all PATCH requests, and POST requests with the content type of tus.
+    /// Streams the bodies of image uploads: the request is returned before its body, which may have
+    /// any length. Applies to all PATCH requests, and to POST requests to `/images` with the tus
+    /// content type.
     public var streamsPatches = false
 
-    /// Makes limits; every one must be positive, the body's may be 0.
+    /// All limits must be positive, except that the body limit may be 0.
     public init(
         maximumRequestLineBytes: Int = 8_192, maximumFieldBytes: Int = 16_384,
         maximumFields: Int = 100, maximumBodyBytes: Int = 1 << 20

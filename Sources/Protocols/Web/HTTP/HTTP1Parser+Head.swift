@@ -1,4 +1,4 @@
-/// The rules for everything before the body: request line, fields, and how they frame the message.
+/// Parsing of the request head: the request line, the fields and the framing of the body.
 extension HTTP1Parser {
     /// Reads `method SP target SP version` (RFC 9112, 3).
     mutating func parseRequestLine(_ line: Range<Int>) throws(HTTP1Error) {
@@ -52,7 +52,8 @@ extension HTTP1Parser {
         draft.target = path.utf8.first == UInt8(ascii: "/") ? path : "/" + path
     }
 
-    /// Consumes a field line; empty ranges at the end of the section, `nil` when it is not whole.
+    /// Consumes a field line. Returns empty ranges at the end of the section, and nil if the line
+    /// is incomplete.
     mutating func nextField() throws(HTTP1Error) -> (name: Range<Int>, value: Range<Int>)? {
         guard
             let line = try nextLine(
@@ -82,7 +83,8 @@ extension HTTP1Parser {
         )
     }
 
-    /// Decides how the body is framed (RFC 9112, 6.3); true if the client waits for `100 Continue`.
+    /// Determines the body's framing (RFC 9112, 6.3). Returns true if the client expects `100
+    /// Continue`.
     mutating func finishHead() throws(HTTP1Error) -> Bool {
         try checkHost()
         let hasBody = try chooseFraming()
@@ -91,8 +93,8 @@ extension HTTP1Parser {
         let expectations = draft.fields.tokens(of: "expect")
         guard !expectations.isEmpty, draft.version == .http11 else { return false }
         guard expectations == ["100-continue"] else { throw .unknownExpectation }
-        // Only the length counts. The client may have sent the body already without
-        // waiting, but whether that has arrived depends on segmentation.
+        // Decide by the framing alone. The client may have sent the body without waiting, but
+        // whether it has arrived yet depends on TCP segmentation.
         return hasBody
     }
 
@@ -105,7 +107,7 @@ extension HTTP1Parser {
         if draft.host.isEmpty { draft.host = String(decoding: value, as: UTF8.self) }
     }
 
-    /// Sets the phase that reads the body; true when there is one.
+    /// Enters the phase that reads the body. Returns true if there is a body.
     mutating func chooseFraming() throws(HTTP1Error) -> Bool {
         let lengths = draft.fields.count(of: "content-length")
         guard draft.fields.count(of: "transfer-encoding") > 0 else {
@@ -118,7 +120,7 @@ extension HTTP1Parser {
         guard draft.version == .http11, codings.last == "chunked",
             !codings.dropLast().contains("chunked")
         else {
-            // A single unknown coding is framed correctly, and only not supported.
+            // A single unknown coding is well formed, but unsupported.
             let unknown = draft.version == .http11 && codings.count == 1
             throw unknown ? .unknownTransferCoding : .badTransferCoding
         }
@@ -157,13 +159,14 @@ extension HTTP1Parser {
     @inline(__always)
     static func isDigit(_ byte: UInt8) -> Bool { byte >= 0x30 && byte <= 0x39 }
 
-    /// True for `host [":" port]`, where the host may be empty or an address in brackets.
+    /// True for `host [":" port]`, where the host may be empty or an IP literal in brackets.
     static func isHost(_ bytes: ArraySlice<UInt8>) -> Bool {
         var rest = bytes
         if rest.first == UInt8(ascii: "[") {
             guard let close = rest.firstIndex(of: UInt8(ascii: "]")) else { return false }
             let address = rest[(rest.startIndex + 1)..<close]
-            // Hexadecimal groups, an embedded IPv4 address, and a zone as some clients send it.
+            // Allow hexadecimal groups, an embedded IPv4 address, and the zone ID that some clients
+            // send.
             guard !address.isEmpty,
                 address.allSatisfy({ isTokenByte($0) || $0 == UInt8(ascii: ":") })
             else { return false }

@@ -1,6 +1,6 @@
-/// What is known of a request before it is complete.
+/// Access to a request that is not complete yet.
 extension HTTP1Parser {
-    /// A body up to this length costs less to buffer than a separate check of its head.
+    /// A body up to this size is cheaper to buffer than to check its head separately.
     private static let shortBodyBytes = 4 << 10
 
     /// True when the head is complete, and the body is incomplete and long or of unknown length.
@@ -9,11 +9,11 @@ extension HTTP1Parser {
         return draft.body.count + remaining > Self.shortBodyBytes
     }
 
-    /// The request under construction, without its body.
+    /// The request being parsed, without its body.
     ///
-    /// A head may be refused before its `Origin` was parsed, for example because an earlier line is too
-    /// long. A browser hides the refusal from the page unless it has CORS headers, so the fields that
-    /// decide them are also looked for in the unparsed bytes.
+    /// A head may be rejected before its `Origin` is parsed, for example because an earlier line is
+    /// too long. A browser hides a response without CORS headers from the page, so the unparsed
+    /// bytes are also searched for the fields that determine those headers.
     var partialHead: HTTPRequest {
         var head = draft
         head.body = []

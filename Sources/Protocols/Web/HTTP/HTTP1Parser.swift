@@ -1,25 +1,25 @@
-/// Turns the bytes of one connection into HTTP/1 requests (RFC 9112), strictly and in order.
+/// A strict, incremental parser for the HTTP/1 requests of one connection (RFC 9112).
 ///
 /// ## Overview
-/// Bytes come in segments of any size; the result does not depend on where they were cut. Errors
-/// are final: the parser throws the same one for ever, and nothing after the fault is read.
+/// Input may arrive in segments of any size; the result does not depend on the segmentation. Errors
+/// are final: the parser keeps throwing the same error and reads nothing more.
 ///
 /// ## Function
-/// `feed` adds bytes, `next` yields one step at a time and reads nothing past the request that it
-/// returns, so that after an upgrade `takeRest` has exactly the bytes of the new protocol.
-/// A request without a length has no body; 411 is never asked for, since `curl -X POST` sends none.
+/// `feed` adds bytes. `next` returns one step at a time and never reads past the request that it
+/// returns, so after an upgrade `takeRest` returns exactly the bytes of the new protocol. A request
+/// without a length has no body. It does not get a 411, because `curl -X POST` sends no length.
 public struct HTTP1Parser: Equatable, Sendable {
-    /// What `next` found.
+    /// The result of `next`.
     public enum Step: Equatable, Sendable {
-        /// Nothing whole; feed more.
+        /// More input is needed.
         case needsBytes
-        /// The client holds its body back until it reads `100 Continue` (RFC 9110, 10.1.1).
+        /// The client waits for `100 Continue` before it sends the body (RFC 9110, 10.1.1).
         case expectsContinue
-        /// A complete request, or one whose body comes in parts.
+        /// A complete request, or the head of one whose body is streamed.
         case request(HTTPRequest)
-        /// The next part of that body.
+        /// The next part of a streamed body.
         case part([UInt8])
-        /// That body is complete.
+        /// The streamed body is complete.
         case end
     }
 
@@ -32,42 +32,41 @@ public struct HTTP1Parser: Equatable, Sendable {
         case chunkData(remaining: Int)
         case chunkEnd(position: Int)
         case trailers
-        /// Before a status line, in a parser of responses.
+        /// Before a status line; used only when parsing responses.
         case statusLine
-        /// In a response whose body goes on to the end of the connection.
+        /// In a response body that is delimited by the close of the connection.
         case openBody
         case failed(HTTP1Error)
     }
 
-    /// The limits of a request.
     public let limits: HTTP1Limits
     var buffer: [UInt8] = []
-    /// The first byte that is not consumed.
+    /// The offset of the first unconsumed byte.
     var start = 0
-    /// Up to where no line end was found, so that a trickle of bytes is not searched again.
+    /// The offset up to which no LF was found, so that input that trickles in is not rescanned.
     var searched = 0
     var phase: Phase = .requestLine(skippedEmptyLine: false)
-    /// The request under construction.
+    /// The request being parsed.
     var draft = HTTP1Parser.emptyDraft
-    /// Bytes of field lines, later of trailers and chunk extensions, counted against the limit.
+    /// The bytes of field lines, or later of chunk extensions or trailers, that count against the
+    /// limit.
     var chargedBytes = 0
     var chargedLines = 0
-    /// The request was handed out, and its body comes in parts.
+    /// True after a request's head was returned, while its body is being streamed.
     public private(set) var isStreaming = false
-    /// What `HTTP1ResponseParser` knows of the response under construction; `nil` for requests.
+    /// The state of the response that `HTTP1ResponseParser` is parsing; nil for requests.
     var response: ResponseHead?
 
     static var emptyDraft: HTTPRequest { HTTPRequest(method: .get, target: "") }
 
-    /// Makes a parser for a new connection.
     public init(limits: HTTP1Limits = HTTP1Limits()) { self.limits = limits }
 
-    /// True when no byte of an unfinished request was seen.
+    /// True if no byte of the next request has arrived.
     public var isIdle: Bool {
         phase == .requestLine(skippedEmptyLine: false) && start == buffer.count
     }
 
-    /// True when the head of a request is whole and its body is not.
+    /// True if the head of a request is complete and its body is not.
     public var isInBody: Bool {
         switch phase {
         case .fixedBody, .chunkSize, .chunkData, .chunkEnd, .trailers, .openBody: true
@@ -75,15 +74,14 @@ public struct HTTP1Parser: Equatable, Sendable {
         }
     }
 
-    /// How many bytes were fed and not consumed.
+    /// The number of bytes fed but not yet consumed.
     public var bufferedBytes: Int { buffer.count - start }
 
-    /// How many bytes the parser holds: those, and the parts of an unfinished request.
+    /// `bufferedBytes` plus the fields and body of the incomplete request.
     public var heldBytes: Int {
         bufferedBytes + draft.fields.bytes.count + draft.body.count
     }
 
-    /// Adds bytes at the end.
     public mutating func feed(_ bytes: [UInt8]) {
         if start == buffer.count {
             buffer = bytes
@@ -94,14 +92,15 @@ public struct HTTP1Parser: Equatable, Sendable {
         }
     }
 
-    /// Takes the bytes that no request consumed, for the protocol that follows an upgrade.
+    /// Removes and returns the unconsumed bytes, for the protocol that follows an upgrade.
     public mutating func takeRest() -> [UInt8] {
         let rest = start == 0 ? buffer : Array(buffer[start...])
         releaseAll()
         return rest
     }
 
-    /// Finds the next step; call until it needs bytes. Throws the reason of a refusal.
+    /// Returns the next step; call it until it returns `needsBytes`. Throws if the request must be
+    /// rejected.
     public mutating func next() throws(HTTP1Error) -> Step {
         do {
             return try nextKeepingHead()
@@ -113,7 +112,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         }
     }
 
-    /// Like `next`, but after an error `partialHead` is still there. The parser must then be dropped.
+    /// Like `next`, but preserves `partialHead` after an error. The parser must then be discarded.
     mutating func nextKeepingHead() throws(HTTP1Error) -> Step {
         while true {
             if let step = try advance() {
@@ -125,7 +124,7 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     // MARK: Phases
 
-    /// Does one phase's work; `nil` means that the next phase can go on at once.
+    /// Runs the current phase. Returns nil if the next phase can run immediately.
     private mutating func advance() throws(HTTP1Error) -> Step? {
         switch phase {
         case .requestLine(let skipped): return try readRequestLine(skippedEmptyLine: skipped)
@@ -143,7 +142,7 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     private mutating func readRequestLine(skippedEmptyLine: Bool) throws(HTTP1Error) -> Step? {
         guard start < buffer.count else { return .needsBytes }
-        // A TLS greeting or other noise is refused at its first byte, not at a timeout.
+        // Reject a TLS handshake or other garbage at its first byte, rather than by a timeout.
         if buffer[start] == 0x0D {
             guard start + 1 < buffer.count else { return .needsBytes }
             guard buffer[start + 1] == 0x0A, !skippedEmptyLine else { throw .badRequestLine }
@@ -169,7 +168,7 @@ public struct HTTP1Parser: Equatable, Sendable {
             return nil
         }
         if response != nil { return try finishResponseHead() }
-        // Some clients can only POST, and name the method that they mean in this field.
+        // Some clients can only send POST, and put the intended method in this field.
         if limits.streamsPatches, draft.method == .post,
             let range = draft.fields.firstValue(of: "x-http-method-override"),
             let method = HTTPMethod(draft.fields.bytes[range]), [.patch, .delete].contains(method)
@@ -184,7 +183,6 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     var bodyIsEmpty: Bool { phase == .fixedBody(remaining: 0) }
 
-    /// True if the body of the request under construction is to come in parts.
     var streamsDraft: Bool {
         guard limits.streamsPatches else { return false }
         guard draft.method == .post else { return draft.method == .patch }
@@ -192,7 +190,7 @@ public struct HTTP1Parser: Equatable, Sendable {
             && draft.fields.mediaType == "application/offset+octet-stream"
     }
 
-    /// Hands out the request before its body. The caller must answer `Expect: 100-continue`.
+    /// Returns the request before its body. The caller must handle `Expect: 100-continue`.
     private mutating func beginStreaming() -> Step {
         isStreaming = true
         let request = draft
@@ -211,12 +209,12 @@ public struct HTTP1Parser: Equatable, Sendable {
     private mutating func readFixedBody(_ remaining: Int) -> Step? {
         let rest = remaining - moveToBody(remaining)
         phase = .fixedBody(remaining: rest)
-        // A part that is not handed out yet goes before the end.
+        // Return any pending part before the end of the body.
         return takePart() ?? (rest == 0 ? finishRequest() : .needsBytes)
     }
 
     private mutating func readChunkSize() throws(HTTP1Error) -> Step? {
-        // 16 digits hold any size; extensions are allowed and ignored (RFC 9112, 7.1.1).
+        // A size has at most 15 hex digits. Extensions are allowed and ignored (RFC 9112, 7.1.1).
         guard let line = try nextLine(limit: 256, else: .badChunk) else { return .needsBytes }
         var index = line.lowerBound
         var size = 0
@@ -268,7 +266,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         return name.isEmpty ? finishRequest() : nil
     }
 
-    /// Ends the message under construction; a response's fields and body come as a request's.
+    /// Completes the current message. A response's fields and body are returned as a request.
     mutating func finishRequest() -> Step {
         let request = exchange(&draft, with: HTTP1Parser.emptyDraft)
         let step = isStreaming ? Step.end : .request(request)
@@ -278,13 +276,13 @@ public struct HTTP1Parser: Equatable, Sendable {
         return step
     }
 
-    // MARK: The buffer
+    // MARK: Buffer
 
-    /// Consumes a line and returns where it lies without its CRLF; `nil` when it is not whole.
+    /// Consumes a line and returns its range without the CRLF; nil if the line is incomplete.
     mutating func nextLine(
         limit: Int, else tooLong: HTTP1Error
     ) throws(HTTP1Error) -> Range<Int>? {
-        // The length is judged before anything else, so that segmentation does not matter.
+        // Check the length first, so that the error does not depend on segmentation.
         guard let end = buffer.firstPlace(of: 0x0A, from: max(start, searched)) else {
             searched = buffer.count
             guard buffer.count - start <= limit + 1 else { throw tooLong }
@@ -309,7 +307,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         searched = start
     }
 
-    /// Gives up the storage behind the consumed bytes; an idle connection holds none.
+    /// Frees the consumed bytes, so that an idle connection holds no buffer.
     private mutating func compact() {
         guard start > 0 else { return }
         searched -= start

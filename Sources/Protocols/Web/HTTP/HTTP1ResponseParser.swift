@@ -1,26 +1,25 @@
-/// Turns the bytes of one connection into HTTP/1 responses (RFC 9112). It is as strict as
-/// `HTTP1Parser`, and uses its rules for lines, fields, lengths and chunks.
+/// An incremental parser for the HTTP/1 responses of one connection (RFC 9112). It shares the
+/// strict rules of `HTTP1Parser` for lines, fields, lengths and chunks.
 ///
-/// Informational responses are skipped. 101 is an error, since no upgrade was requested. Errors are final.
+/// Informational responses are skipped. 101 is an error, because no upgrade was requested. Errors
+/// are final.
 public struct HTTP1ResponseParser: Equatable, Sendable {
     private var parser: HTTP1Parser
 
-    /// Makes a parser for a new connection. With `isForHead`, responses have no body,
-    /// whatever length they name.
+    /// With `isForHead`, responses have no body, whatever length they declare.
     public init(limits: HTTP1Limits = HTTP1Limits(), isForHead: Bool = false) {
         parser = HTTP1Parser(limits: limits)
         parser.phase = .statusLine
         parser.response = HTTP1Parser.ResponseHead(isForHead: isForHead)
     }
 
-    /// True when no byte of an unfinished response was seen.
+    /// True if no byte of the next response has arrived.
     public var isIdle: Bool { parser.phase == .statusLine && parser.bufferedBytes == 0 }
 
-    /// Adds bytes at the end.
     public mutating func feed(_ bytes: [UInt8]) { parser.feed(bytes) }
 
-    /// Finds the next complete response; `nil` when it needs bytes. Its `closes` says that the
-    /// connection cannot be used for another request.
+    /// Returns the next complete response, or nil if more input is needed. If the response's
+    /// `closes` is true, the connection cannot be reused.
     public mutating func next() throws(HTTP1Error) -> HTTPResponse? {
         switch try parser.next() {
         case .needsBytes: return nil
@@ -30,8 +29,8 @@ public struct HTTP1ResponseParser: Equatable, Sendable {
         }
     }
 
-    /// To be called when the server has closed the connection. Returns the response whose body
-    /// ends with the connection; `nil` between responses. Throws if a response is cut off.
+    /// Call when the server has closed the connection. Returns the response if its body is
+    /// delimited by the close, and nil between responses. Throws if a response is truncated.
     public mutating func end() throws(HTTP1Error) -> HTTPResponse? {
         guard parser.phase == .openBody, case .request(let message) = parser.finishRequest() else {
             if isIdle { return nil }
@@ -50,23 +49,23 @@ public struct HTTP1ResponseParser: Equatable, Sendable {
 }
 
 extension HTTP1Parser {
-    /// What a response has besides fields and body.
+    /// The state of a response, apart from its fields and body.
     struct ResponseHead: Equatable, Sendable {
         var isForHead = false
         var status = HTTPStatus.ok
-        /// The body ends with the connection.
+        /// The body ends when the connection closes.
         var isOpen = false
-        /// Informational responses before it.
+        /// The number of informational responses skipped so far.
         var skipped = 0
     }
 
-    /// The most informational responses before a real one.
+    /// The maximum number of informational responses before the final one.
     private static let maximumInformational = 8
 
-    /// Reads `version SP status SP reason` (RFC 9112, 4); some servers leave out the last space.
+    /// Parses `version SP status SP reason` (RFC 9112, 4). Some servers omit the last space.
     mutating func readStatusLine() throws(HTTP1Error) -> Step? {
         guard bufferedBytes > 0 else { return .needsBytes }
-        // Another protocol's greeting is refused at its first byte.
+        // Reject another protocol's greeting at its first byte.
         guard buffer[start] == UInt8(ascii: "H") else { throw .badStatusLine }
         guard let line = try nextLine(limit: limits.maximumRequestLineBytes, else: .badStatusLine)
         else { return .needsBytes }
@@ -92,7 +91,7 @@ extension HTTP1Parser {
         return nil
     }
 
-    /// Decides how the body is framed (RFC 9112, 6.3).
+    /// Determines the body's framing (RFC 9112, 6.3).
     mutating func finishResponseHead() throws(HTTP1Error) -> Step? {
         guard let head = response else { preconditionFailure("this parser reads requests") }
         if head.status.code < 200 {
@@ -117,7 +116,7 @@ extension HTTP1Parser {
         return bodyIsEmpty ? finishRequest() : nil
     }
 
-    /// Takes all bytes that have arrived. The body is complete when `end` is called.
+    /// Consumes all buffered bytes. The body is complete when `end` is called.
     mutating func readOpenBody() throws(HTTP1Error) -> Step? {
         guard bufferedBytes <= limits.maximumBodyBytes - draft.body.count else {
             throw .bodyTooLarge

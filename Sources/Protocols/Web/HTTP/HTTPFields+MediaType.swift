@@ -1,5 +1,5 @@
 extension HTTPFields {
-    /// The `Content-Type` in lower case, without its parameters (RFC 9110, 8.3.1); nil if there is none.
+    /// The lowercased `Content-Type` without its parameters (RFC 9110, 8.3.1); nil if it is absent.
     public var mediaType: String? {
         guard let value = firstValue(of: "content-type") else { return nil }
         let end = bytes[value].firstIndex(of: UInt8(ascii: ";")) ?? value.upperBound

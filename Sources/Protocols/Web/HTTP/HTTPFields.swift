@@ -1,37 +1,36 @@
 /// The header fields of one HTTP message, in the order in which they were sent (RFC 9110, 5).
 ///
-/// All names and values share one array, so that a request costs two allocations however many
-/// fields it has. Names are compared without regard to the case of ASCII letters.
+/// All names and values share one array, so a request costs two allocations however many fields it
+/// has. Names are compared case-insensitively (ASCII only).
 public struct HTTPFields: Equatable, Sendable {
     struct Span: Equatable, Sendable {
         var nameStart: UInt32
         var valueStart: UInt32
         var valueEnd: UInt32
 
-        /// Where the name lies in `bytes`.
+        /// The range of the name in `bytes`.
         var name: Range<Int> { Int(nameStart)..<Int(valueStart) }
-        /// Where the value lies in `bytes`.
+        /// The range of the value in `bytes`.
         var value: Range<Int> { Int(valueStart)..<Int(valueEnd) }
     }
 
     private(set) var bytes: [UInt8] = []
     private(set) var spans: [Span] = []
-    /// A bit for the length of each name: most fields that are looked for are not there.
+    /// A bit set of the name lengths. It rejects most lookups of absent fields, which are the
+    /// common case.
     private var lengths: UInt64 = 0
 
-    /// Makes an empty list.
     public init() {}
 
     /// The number of fields; a repeated name counts each time.
     public var count: Int { spans.count }
 
-    /// Adds a field at the end.
     public mutating func append(_ name: String, _ value: String) {
         var (name, value) = (name, value)
         name.withUTF8 { name in value.withUTF8 { append(name, $0) } }
     }
 
-    /// Adds a field that lies in these bytes.
+    /// Appends a field whose name and value are ranges of `line`.
     mutating func append(name: Range<Int>, value: Range<Int>, in line: [UInt8]) {
         line.withUnsafeBufferPointer {
             append(.init(rebasing: $0[name]), .init(rebasing: $0[value]))
@@ -51,7 +50,6 @@ public struct HTTPFields: Equatable, Sendable {
         spans.append(Span(nameStart: start, valueStart: middle, valueEnd: UInt32(bytes.count)))
     }
 
-    /// How many fields have this name.
     public func count(of name: String) -> Int {
         var (count, position) = (0, 0)
         while let (next, _) = place(of: name, from: position) {
@@ -60,7 +58,7 @@ public struct HTTPFields: Equatable, Sendable {
         return count
     }
 
-    /// The value of the first field of this name; bytes that are not UTF-8 are replaced.
+    /// The value of the first field with this name. Invalid UTF-8 is replaced with U+FFFD.
     public subscript(name: String) -> String? {
         guard let range = firstValue(of: name) else { return nil }
         return String(decoding: bytes[range], as: UTF8.self)
@@ -76,13 +74,14 @@ public struct HTTPFields: Equatable, Sendable {
         }
     }
 
-    /// True when the comma-separated lists under this name contain the token (RFC 9110, 5.6.1).
+    /// True if a comma-separated list in a field with this name contains the token (RFC 9110,
+    /// 5.6.1).
     public func contains(token: String, in name: String) -> Bool {
         let tokens = tokens(of: name)
         return !tokens.isEmpty && tokens.contains(HTTPFields.lowercased(token.utf8))
     }
 
-    /// The members of all comma-separated lists under this name, in lower case, in order.
+    /// The lowercased elements of the comma-separated lists in all fields with this name, in order.
     public func tokens(of name: String) -> [String] {
         guard mayHave(name) else { return [] }
         var found: [String] = []
@@ -96,13 +95,12 @@ public struct HTTPFields: Equatable, Sendable {
         return found
     }
 
-    /// The values of all fields of this name.
     func values(of name: String) -> [ArraySlice<UInt8>] { places(of: name).map { bytes[$0] } }
 
-    /// Where the value of the first field of this name lies in `bytes`.
+    /// The range in `bytes` of the first value with this name.
     func firstValue(of name: String) -> Range<Int>? { place(of: name, from: 0)?.value }
 
-    /// Where the values of all fields of this name lie in `bytes`.
+    /// The ranges in `bytes` of all values with this name.
     private func places(of name: String) -> [Range<Int>] {
         var found: [Range<Int>] = []
         var position = 0
@@ -116,7 +114,7 @@ public struct HTTPFields: Equatable, Sendable {
     @inline(__always)
     private func mayHave(_ name: String) -> Bool { lengths & 1 &<< UInt64(name.utf8.count) != 0 }
 
-    /// The first field of this name from a position on.
+    /// The first field with this name at or after position `start`.
     @inline(__always)
     private func place(of name: String, from start: Int) -> (position: Int, value: Range<Int>)? {
         mayHave(name) ? search(name, from: start) : nil
@@ -124,7 +122,7 @@ public struct HTTPFields: Equatable, Sendable {
 
     private func search(_ name: String, from start: Int) -> (position: Int, value: Range<Int>)? {
         var name = name
-        // Unlike `name.utf8`, this has a buffer, whose bytes are read ten times as fast.
+        // Reading from a contiguous buffer is ten times as fast as reading from `name.utf8`.
         return name.withUTF8 { name in
             for position in start..<spans.count where spans[position].name.count == name.count {
                 let first = spans[position].name.lowerBound
@@ -138,13 +136,13 @@ public struct HTTPFields: Equatable, Sendable {
         }
     }
 
-    /// An ASCII capital letter in lower case; any other byte as it is.
+    /// Lowercases an ASCII letter and leaves any other byte unchanged.
     @inline(__always)
     static func folded(_ byte: UInt8) -> UInt8 {
         byte >= 0x41 && byte <= 0x5A ? byte | 0x20 : byte
     }
 
-    /// The part of `range` without spaces and tabs at its ends.
+    /// `range` without leading and trailing spaces and tabs.
     static func trimmed(_ bytes: [UInt8], _ range: Range<Int>) -> Range<Int> {
         var low = range.lowerBound
         var high = range.upperBound
@@ -153,14 +151,14 @@ public struct HTTPFields: Equatable, Sendable {
         return low..<high
     }
 
-    /// Text with ASCII capital letters in lower case.
+    /// Lowercases ASCII letters only.
     static func lowercased(_ text: some Collection<UInt8>) -> String {
         String(decoding: text.lazy.map(folded), as: UTF8.self)
     }
 }
 
 extension HTTPFields: ExpressibleByDictionaryLiteral {
-    /// Makes a list from literal pairs; a repeated name is kept.
+    /// Repeated names are kept.
     public init(dictionaryLiteral pairs: (String, String)...) {
         for (name, value) in pairs { append(name, value) }
     }

@@ -1,18 +1,11 @@
-/// The request methods that the parser knows; any other is answered with 501 (RFC 9110, 9.1).
+/// The supported request methods. Any other method gets a 501 response (RFC 9110, 9.1).
 public enum HTTPMethod: String, Equatable, Sendable, CaseIterable {
-    /// Read.
     case get = "GET"
-    /// Read without the body.
     case head = "HEAD"
-    /// Process.
     case post = "POST"
-    /// Replace.
     case put = "PUT"
-    /// Remove.
     case delete = "DELETE"
-    /// Ask what is possible.
     case options = "OPTIONS"
-    /// Change in part.
     case patch = "PATCH"
 
     /// The name on the wire, which is case-sensitive.
@@ -24,30 +17,26 @@ public enum HTTPMethod: String, Equatable, Sendable, CaseIterable {
     }
 }
 
-/// The protocol version that a request is handled as; 1.2 and later minors count as 1.1.
+/// The version that a request is handled as. HTTP/1.2 and later minor versions count as 1.1.
 public enum HTTPVersion: UInt8, Equatable, Sendable {
-    /// HTTP/1.0: no chunks, closes unless asked not to.
+    /// No chunked coding, and the connection closes unless the client asks for keep-alive.
     case http10
-    /// HTTP/1.1.
     case http11
 }
 
-/// One complete HTTP request, its body decoded.
+/// A complete HTTP request with its decoded body.
 public struct HTTPRequest: Equatable, Sendable {
-    /// What is to be done.
     public var method: HTTPMethod
-    /// The version it is handled as.
     public var version: HTTPVersion
     /// Path and query as sent, still percent-encoded; starts with `/`, or is `*` for OPTIONS.
     public var target: String
-    /// The host that was asked for; an absolute target's wins over the field (RFC 9112, 3.2.2).
+    /// The requested host. An absolute-form target overrides the Host field (RFC 9112, 3.2.2).
     public var host: String
-    /// The header fields; those of the trailer are dropped.
+    /// The header fields. Trailer fields are discarded.
     public var fields: HTTPFields
     /// The decoded body; empty when there is none.
     public var body: [UInt8]
 
-    /// Makes a request.
     public init(
         method: HTTPMethod, version: HTTPVersion = .http11, target: String, host: String = "",
         fields: HTTPFields = HTTPFields(), body: [UInt8] = []
@@ -69,8 +58,8 @@ public struct HTTPRequest: Equatable, Sendable {
         }
     }
 
-    /// True if a page of another site made a browser send this. Browsers send forms and plain text
-    /// to any host without asking it first (CORS), also to hosts that the site itself cannot reach.
+    /// True for a cross-site request from a browser. Browsers send forms and plain text to any host
+    /// without a CORS preflight, even to hosts that the site itself cannot reach.
     public var isFromForeignPage: Bool {
         if let site = fields["sec-fetch-site"] { return site == "cross-site" }
         guard let origin = fields["origin"] else { return false }
@@ -80,19 +69,19 @@ public struct HTTPRequest: Equatable, Sendable {
         return name(origin.split(separator: "/").last ?? "") != name(host[...])
     }
 
-    /// True for a GET from a browser. Without TLS, browsers do not say which page caused
-    /// it. PowerShell also calls itself `Mozilla/`, but sends no `Accept-Language`.
+    /// True for a GET from a browser. Without TLS, browsers do not reveal which page caused it.
+    /// PowerShell's user agent also starts with `Mozilla/`, but it sends no `Accept-Language`.
     public var isBrowsersGet: Bool {
         method == .get && fields["accept-language"] != nil
             && fields["user-agent"]?.hasPrefix("Mozilla/") == true
     }
 
-    /// True if this may come from a page whose site has pointed its own name at the node
-    /// (DNS rebinding), so that the browser takes it for a page of the node.
+    /// True if the request may be a DNS rebinding attack: a site has pointed its own name at the
+    /// node, so that the browser treats its page as the node's origin.
     ///
-    /// Every browser sends `Accept-Language`, which a page can change but not remove. With
-    /// TLS it also sends `Sec-Fetch-Mode`, and the node has no certificate for a foreign
-    /// name. An address, or a name without a dot, cannot belong to such a site.
+    /// Every browser sends `Accept-Language`, which a page can change but not remove. With TLS it
+    /// also sends `Sec-Fetch-Mode`, and the node has no certificate for another site's name. An IP
+    /// address or a name without a dot cannot belong to such a site.
     public var mayBeRebound: Bool {
         guard fields["sec-fetch-mode"] == nil, !host.hasPrefix("["),
             (fields["accept-language"] ?? fields["origin"]) != nil
@@ -109,7 +98,8 @@ public struct HTTPRequest: Equatable, Sendable {
         }
     }
 
-    /// True when the client asks to go on with this protocol (RFC 9110, 7.8); never in 1.0.
+    /// True if the client requests an upgrade to this protocol (RFC 9110, 7.8). Never true in
+    /// HTTP/1.0.
     public func asksUpgrade(to name: String) -> Bool {
         version == .http11 && fields.contains(token: name, in: "upgrade")
             && fields.contains(token: "upgrade", in: "connection")
@@ -118,13 +108,12 @@ public struct HTTPRequest: Equatable, Sendable {
 
 /// One `name=value` of a query.
 public struct HTTPParameter: Equatable, Sendable {
-    /// The decoded name.
     public var name: String
     /// The decoded value; empty when there is no `=`.
     public var value: String
 }
 
-/// A request target taken apart and percent-decoded (RFC 3986, 3.3 and 3.4).
+/// A parsed and percent-decoded request target (RFC 3986, 3.3 and 3.4).
 ///
 /// The path is split before it is decoded, so `%2F` stays inside its segment. Decoded
 /// control characters are accepted here: the caller must check names by its own rules.
@@ -134,7 +123,7 @@ public struct HTTPTarget: Equatable, Sendable {
     /// The query's parameters in order; `+` stands for a space.
     public var query: [HTTPParameter]
 
-    /// Takes a target apart; a broken escape or one that is not UTF-8 is a `badTarget`.
+    /// Throws `badTarget` if the percent-encoding is invalid or does not decode to UTF-8.
     public init(_ target: String) throws(HTTP1Error) {
         var target = target
         segments = []
@@ -174,10 +163,10 @@ public struct HTTPTarget: Equatable, Sendable {
         return nil
     }
 
-    /// Undoes percent-encoding; nil if an escape is broken or the result is not UTF-8.
+    /// Percent-decodes. Returns nil if an escape is invalid or the result is not UTF-8.
     private static func decoded(_ bytes: Bytes, plusIsSpace: Bool) -> String? {
         guard bytes.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
-            // Always valid UTF-8: a string that was cut at ASCII characters.
+            // Always valid UTF-8, because the string was split at ASCII characters.
             return String(decoding: UnsafeBufferPointer(rebasing: bytes), as: UTF8.self)
         }
         var plain: [UInt8] = []

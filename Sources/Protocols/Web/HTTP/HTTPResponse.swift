@@ -1,57 +1,37 @@
 /// A response status (RFC 9110, 15).
 public struct HTTPStatus: Hashable, Sendable {
-    /// The three digits.
     public let code: UInt16
 
-    /// Makes a status from its code, which must be 100 to 599.
+    /// `code` must be in 100...599.
     public init(_ code: UInt16) {
         precondition(code >= 100 && code <= 599, "\(code) is no HTTP status")
         self.code = code
     }
 
-    /// 100: go on with the body.
     public static let `continue` = HTTPStatus(100)
-    /// 101: the connection goes on with another protocol.
     public static let switchingProtocols = HTTPStatus(101)
-    /// 200.
     public static let ok = HTTPStatus(200)
-    /// 202: taken on, not done yet.
     public static let accepted = HTTPStatus(202)
-    /// 400.
     public static let badRequest = HTTPStatus(400)
-    /// 404.
     public static let notFound = HTTPStatus(404)
-    /// 405.
     public static let methodNotAllowed = HTTPStatus(405)
-    /// 408: the request took too long to arrive.
     public static let requestTimeout = HTTPStatus(408)
-    /// 409: the request does not fit the present state.
     public static let conflict = HTTPStatus(409)
-    /// 413.
     public static let contentTooLarge = HTTPStatus(413)
-    /// 414.
     public static let uriTooLong = HTTPStatus(414)
-    /// 415: the body is of a kind that is not understood here.
     public static let unsupportedMediaType = HTTPStatus(415)
-    /// 417.
     public static let expectationFailed = HTTPStatus(417)
-    /// 426: this port speaks another protocol.
     public static let upgradeRequired = HTTPStatus(426)
-    /// 431.
     public static let requestHeaderFieldsTooLarge = HTTPStatus(431)
-    /// 501.
     public static let notImplemented = HTTPStatus(501)
-    /// 502: what another server answered is not valid.
     public static let badGateway = HTTPStatus(502)
-    /// 503.
     public static let serviceUnavailable = HTTPStatus(503)
-    /// 505.
     public static let versionNotSupported = HTTPStatus(505)
 
     /// True when a response of this status never has a body (RFC 9110, 6.4.1).
     public var forbidsBody: Bool { code < 200 || code == 204 || code == 304 }
 
-    /// The customary words; readers must not depend on them.
+    /// The standard reason phrase. Clients must not depend on it.
     public var reason: String {
         switch code {
         case 100: "Continue"
@@ -93,20 +73,18 @@ public struct HTTPStatus: Hashable, Sendable {
     }
 }
 
-/// A response, before it is known how the connection goes on.
+/// An HTTP response, without the fields that depend on the state of the connection.
 public struct HTTPResponse: Equatable, Sendable {
-    /// The status.
     public var status: HTTPStatus
-    /// The fields besides Content-Length, Connection and Transfer-Encoding, which the encoder owns.
+    /// The header fields. The encoder sets Content-Length, Connection and Transfer-Encoding itself.
     public var fields: HTTPFields
     /// The body; ignored where the status forbids one.
     public var body: [UInt8]
-    /// True when the connection is to be closed after this response.
+    /// True if the connection must be closed after this response.
     public var closes: Bool
-    /// How long the body is, if it follows in parts; the first may be in `body`.
+    /// The total length of a streamed body, whose first part may be in `body`.
     public var length: Int?
 
-    /// Makes a response.
     public init(
         _ status: HTTPStatus, fields: HTTPFields = HTTPFields(), body: [UInt8] = [],
         closes: Bool = false
@@ -117,8 +95,8 @@ public struct HTTPResponse: Equatable, Sendable {
         self.closes = closes
     }
 
-    /// A response that says why a request was not carried out (RFC 9457). `detail` must not
-    /// have quotation marks.
+    /// A problem details response (RFC 9457). `detail` is not escaped and must not contain
+    /// quotation marks.
     public static func problem(
         _ status: HTTPStatus, _ detail: String, fields: HTTPFields = HTTPFields(),
         closes: Bool = false
@@ -133,14 +111,14 @@ public struct HTTPResponse: Equatable, Sendable {
 
     /// The bytes to send, with an exact Content-Length (RFC 9112, 4 to 6).
     ///
-    /// `keepsAlive` says whether the connection stays open; `omitsBody` answers HEAD, which has
-    /// the length without the body. An `Upgrade` field is named in Connection, as it must be.
-    /// Control characters in a value become spaces, so that no value can add a field.
+    /// `keepsAlive` says whether the connection stays open. `omitsBody` is for HEAD, whose response
+    /// has the length but no body. An `Upgrade` field is also listed in Connection, as required.
+    /// Control characters in values become spaces, to prevent header injection.
     public func encoded(
         keepsAlive: Bool, version: HTTPVersion = .http11, omitsBody: Bool = false
     ) -> [UInt8] {
         let hasBody = !omitsBody && !status.forbidsBody
-        // The status line and the fields of the encoder take less than 160 bytes.
+        // The status line and the encoder's own fields take less than 160 bytes.
         let most = 160 + fields.bytes.count + 4 * fields.count + (hasBody ? body.count : 0)
         return [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
             var out = Cursor(buffer: buffer)
@@ -182,7 +160,8 @@ public struct HTTPResponse: Equatable, Sendable {
     }
 }
 
-/// Fills a buffer that is known to be long enough. An array would look at its owners and its room for each piece.
+/// Writes into a buffer that is known to be large enough. Appending to an array would check
+/// uniqueness and capacity for every piece.
 private struct Cursor {
     let buffer: UnsafeMutableBufferPointer<UInt8>
     var count = 0
@@ -208,7 +187,7 @@ private struct Cursor {
     }
 
     mutating func put(field name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
-        // `encoded` writes these three itself.
+        // Skip the three fields that the encoder controls.
         let owned =
             switch name.count {
             case 10: "connection"

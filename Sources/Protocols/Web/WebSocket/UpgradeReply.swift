@@ -1,15 +1,15 @@
-/// A server's answer to a request to upgrade, as the client reads it (RFC 9110, 7.8).
+/// A server's response to an upgrade request, as parsed by the client (RFC 9110, 7.8).
 ///
-/// Only the head is read: it is followed by the new protocol, or by an explanation.
+/// Only the head is parsed. It is followed by the new protocol, or by an error body.
 public struct UpgradeReply: Equatable, Sendable {
-    /// The status; 101 when the server agrees.
+    /// 101 if the server accepts the upgrade.
     public let status: HTTPStatus
-    /// The header fields.
     public let fields: HTTPFields
     /// The bytes after the head.
     public let rest: [UInt8]
 
-    /// The bytes that ask a server to go on with `upgrade`; the values must hold no line ends.
+    /// Encodes a request to upgrade to the protocol `upgrade`. The values must not contain line
+    /// breaks.
     public static func request(
         host: String, target: String, upgrade: String, fields: HTTPFields = HTTPFields()
     ) -> [UInt8] {
@@ -19,9 +19,9 @@ public struct UpgradeReply: Equatable, Sendable {
         return Array((text + "\r\n").utf8)
     }
 
-    /// Reads the head of all bytes received so far; `nil` while it is not whole.
+    /// Parses the head from all bytes received so far. Returns nil while it is incomplete.
     ///
-    /// Give it the whole input again each time: a handshake is short, and limited.
+    /// Pass the entire input on each call; a handshake is short and its size is limited.
     public static func read(
         _ bytes: [UInt8], limits: HTTP1Limits = HTTP1Limits()
     ) throws(HTTP1Error) -> UpgradeReply? {

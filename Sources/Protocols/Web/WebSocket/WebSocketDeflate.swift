@@ -1,26 +1,25 @@
-/// Decides whether messages of a conversation are compressed: permessage-deflate (RFC 7692).
+/// Negotiates WebSocket compression: permessage-deflate (RFC 7692).
 ///
 /// ## Overview
-/// Either side begins each message with an empty window ("no context takeover"). So an idle
-/// connection keeps no compressor and no window, and a message that goes to many receivers is
-/// compressed once for all of them.
+/// Both sides start each message with an empty window ("no context takeover"). So an idle
+/// connection keeps no compressor or window, and a message for many receivers is compressed only
+/// once.
 ///
 /// ## Function
-/// The server takes the first offer that it can keep. What is sent needs a window of
-/// `sentWindowBits`, so an offer that allows the server less is declined; what is received may use
-/// any window. An offer with a parameter that is unknown, repeated or out of range is declined, as
-/// RFC 7692, 7.1 demands, and the conversation goes on without compression.
+/// The server accepts the first offer that it can support. Outgoing messages need a window of
+/// `sentWindowBits`, so an offer that limits the server to less is declined. Incoming messages may
+/// use any window. An offer with an unknown, repeated or out-of-range parameter is declined, as RFC
+/// 7692, 7.1 requires, and the connection continues without compression.
 public enum WebSocketDeflate {
-    /// The extension's name.
     public static let name = "permessage-deflate"
-    /// The window that a receiver of our messages needs, as a power of two: 4 KiB.
+    /// The base-2 logarithm of the window size for outgoing messages: 4 KiB.
     ///
-    /// Widespread clients offer no more, and chat messages are rarely longer.
+    /// Common clients offer no more, and chat messages are rarely longer.
     public static let sentWindowBits = 12
-    /// Shorter messages are sent as they are: little would be saved.
+    /// Shorter messages are sent uncompressed, because little would be saved.
     public static let minimumBytes = 256
 
-    /// What a client of ours asks for.
+    /// The offer that Parley's clients send.
     public static let offer = WebSocketExtension(
         name, [.init(serverStartsAnew), .init(clientStartsAnew)])
 
@@ -29,7 +28,7 @@ public enum WebSocketDeflate {
     private static let serverWindow = "server_max_window_bits"
     private static let clientWindow = "client_max_window_bits"
 
-    /// The server's answer to the first offer that it can keep; `nil` to go on uncompressed.
+    /// The server's response to the first offer that it can support; nil to continue uncompressed.
     public static func answer(to offers: [WebSocketExtension]) -> WebSocketExtension? {
         for offer in offers where offer.name == name {
             guard let terms = Terms(offer, isOffer: true),
@@ -44,14 +43,15 @@ public enum WebSocketDeflate {
         return nil
     }
 
-    /// True when a server's answer agrees to our `offer`, whose terms it must repeat.
+    /// True if a server's response is a valid acceptance of `offer`.
     public static func isAgreement(_ answer: WebSocketExtension) -> Bool {
         guard let terms = Terms(answer, isOffer: false) else { return false }
-        // We did not offer to limit our own window, so the server must not ask for it (7.1.2.2).
+        // The offer does not allow limiting the client's window, so the server must not ask for it
+        // (7.1.2.2).
         return terms.serverStartsAnew && !terms.limitsClient
     }
 
-    /// The parameters of an offer or an answer (RFC 7692, 7.1).
+    /// The parameters of an offer or a response (RFC 7692, 7.1).
     private struct Terms {
         var serverStartsAnew = false
         var serverWindow: Int?
@@ -70,7 +70,7 @@ public enum WebSocketDeflate {
                 case WebSocketDeflate.serverStartsAnew where isBare: serverStartsAnew = true
                 case WebSocketDeflate.clientStartsAnew where isBare: break
                 case WebSocketDeflate.serverWindow where bits != nil: serverWindow = bits
-                // Only a client may leave the number out: it says that it knows the parameter.
+                // Only a client may omit the value, to signal that it supports the parameter.
                 case WebSocketDeflate.clientWindow where bits != nil || isBare && isOffer:
                     limitsClient = true
                 default: return nil
@@ -81,7 +81,7 @@ public enum WebSocketDeflate {
 }
 
 extension WebSocketExtension {
-    /// The extension as a header field has it.
+    /// The extension in header field syntax.
     public var encoded: String {
         var text = name
         for parameter in parameters {

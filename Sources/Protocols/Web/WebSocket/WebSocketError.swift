@@ -1,33 +1,27 @@
-/// Why a WebSocket conversation is failed; no frame after the fault is read (RFC 6455, 7.1.7).
+/// The reason that a WebSocket connection is failed. No later frame is read (RFC 6455, 7.1.7).
 public enum WebSocketError: String, Error, Equatable, Sendable, CaseIterable {
-    /// An RSV bit without an extension that gives it a meaning, or where that gives it none.
+    /// An RSV bit is set that no negotiated extension defines for this frame.
     case reservedBits = "reserved bits are set"
     /// An opcode that is not in `WebSocketOpcode`.
     case reservedOpcode = "the opcode is reserved"
-    /// A client's frame without a mask.
     case missingMask = "a client's frames must be masked"
-    /// A server's frame with a mask.
     case unexpectedMask = "a server's frames must not be masked"
-    /// A control frame in fragments.
     case fragmentedControl = "a control frame is fragmented"
-    /// A control frame of more than 125 bytes.
     case oversizeControl = "a control frame is longer than 125 bytes"
-    /// A length in more bytes than it needs, or with its highest bit set.
+    /// A length is not minimally encoded, or has its most significant bit set.
     case badLength = "a length is not in its shortest form"
-    /// A continuation of nothing.
+    /// A continuation frame outside a fragmented message.
     case unexpectedContinuation = "a continuation without a beginning"
-    /// A new message inside a fragmented one.
+    /// A new message starts inside a fragmented one.
     case interleavedMessage = "a message begins inside another"
-    /// A close frame of one byte, or with a code that must not be sent.
+    /// A close frame with a one-byte payload, or with a code that must not be sent.
     case badClose = "the close frame is malformed"
-    /// A text or a close reason that is not UTF-8.
+    /// A text message or close reason is not valid UTF-8.
     case invalidUTF8 = "text is not UTF-8"
-    /// A compressed message that does not end where it should, or cannot be read.
+    /// A compressed message is truncated or cannot be inflated.
     case badCompression = "a compressed message cannot be read"
-    /// A message over the limit.
     case messageTooBig = "the message is too big"
 
-    /// The code to close with.
     public var closeCode: WebSocketCloseCode {
         switch self {
         case .reservedBits, .reservedOpcode, .missingMask, .unexpectedMask, .fragmentedControl,
@@ -38,6 +32,6 @@ public enum WebSocketError: String, Error, Equatable, Sendable, CaseIterable {
         }
     }
 
-    /// What to tell the person at the other end, as the close frame's reason.
+    /// The reason to send in the close frame.
     public var explanation: String { rawValue }
 }

@@ -1,35 +1,32 @@
-/// One extension that a client offers or a server agrees to (RFC 6455, 9.1).
+/// An extension that a client offers or a server accepts (RFC 6455, 9.1).
 public struct WebSocketExtension: Equatable, Sendable {
     /// A parameter of an extension.
     public struct Parameter: Equatable, Sendable {
-        /// Its name, in lower case.
+        /// Lowercased.
         public var name: String
-        /// What follows the equals sign, without quotes; `nil` when there is none.
+        /// The unquoted value; nil if the parameter has none.
         public var value: String?
 
-        /// Makes a parameter.
         public init(_ name: String, _ value: String? = nil) {
             self.name = name
             self.value = value
         }
     }
 
-    /// The header field in which both sides name extensions.
     public static let field = "Sec-WebSocket-Extensions"
 
-    /// Its name, in lower case.
+    /// Lowercased.
     public var name: String
-    /// Its parameters in order; a repeated one is there each time.
+    /// The parameters in order, including duplicates.
     public var parameters: [Parameter]
 
-    /// Makes an extension.
     public init(_ name: String, _ parameters: [Parameter] = []) {
         self.name = name
         self.parameters = parameters
     }
 
-    /// All extensions that a message names, in order; `nil` when a field does not have the form
-    /// of RFC 6455, 9.1, for which the handshake must fail.
+    /// All extensions listed in the fields, in order. Returns nil if a field violates the grammar
+    /// of RFC 6455, 9.1, in which case the handshake must fail.
     public static func list(in fields: HTTPFields) -> [WebSocketExtension]? {
         var all: [WebSocketExtension] = []
         for value in fields.values(of: field) {
@@ -40,12 +37,13 @@ public struct WebSocketExtension: Equatable, Sendable {
         return all
     }
 
-    /// Reads the list of one field.
+    /// Parses the value of one field.
     private struct Reader {
         let bytes: [UInt8]
         var position = 0
 
-        /// At least one extension between commas; empty places are allowed (RFC 9110, 5.6.1.2).
+        /// A comma-separated list of at least one extension. Empty elements are allowed (RFC 9110,
+        /// 5.6.1.2).
         mutating func list() -> [WebSocketExtension]? {
             var found: [WebSocketExtension] = []
             while true {
@@ -59,7 +57,7 @@ public struct WebSocketExtension: Equatable, Sendable {
             }
         }
 
-        /// `token *( ";" token [ "=" ( token / quoted-string ) ] )`, and the spaces behind it.
+        /// `token *( ";" token [ "=" ( token / quoted-string ) ] )`, and any trailing whitespace.
         private mutating func element() -> WebSocketExtension? {
             guard let name = token() else { return nil }
             var result = WebSocketExtension(HTTPFields.lowercased(name))
@@ -88,7 +86,7 @@ public struct WebSocketExtension: Equatable, Sendable {
             return position > start ? bytes[start..<position] : nil
         }
 
-        /// What is left of a quoted string; without its quotes it must be a token as well.
+        /// Parses a quoted string after its opening quote. Once unescaped, it must be a token.
         private mutating func quoted() -> ArraySlice<UInt8>? {
             var value: ArraySlice<UInt8> = []
             while !isAtEnd {

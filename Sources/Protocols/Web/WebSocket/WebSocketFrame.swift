@@ -1,37 +1,36 @@
-/// The kinds of frames (RFC 6455, 5.2); the other ten opcodes are reserved.
+/// The frame opcodes (RFC 6455, 5.2). The other ten are reserved.
 public enum WebSocketOpcode: UInt8, Equatable, Sendable, CaseIterable {
-    /// Goes on with a fragmented message.
+    /// Continues a fragmented message.
     case continuation = 0
-    /// Begins a message of UTF-8.
+    /// Starts a UTF-8 message.
     case text = 1
-    /// Begins a message of bytes.
+    /// Starts a binary message.
     case binary = 2
-    /// Ends the conversation.
+    /// Starts or completes the closing handshake.
     case close = 8
     /// Asks for a pong with the same payload.
     case ping = 9
-    /// Answers a ping.
     case pong = 10
 
     /// Control frames are short and never fragmented (RFC 6455, 5.5).
     public var isControl: Bool { rawValue >= 8 }
 }
 
-/// The four bytes with which a client masks a frame, drawn at random for each (RFC 6455, 5.3).
+/// The masking key of a client's frame, chosen at random for each frame (RFC 6455, 5.3).
 public struct WebSocketMask: Equatable, Sendable {
-    /// The key; its first byte on the wire is the highest.
+    /// The most significant byte comes first on the wire.
     public let key: UInt32
 
-    /// Makes a mask from a key.
     public init(_ key: UInt32) { self.key = key }
 
-    /// Applies the mask to bytes that begin `position` bytes into the payload; twice undoes it.
+    /// Masks or unmasks bytes in place. They start at offset `position` in the payload.
     static func apply(_ key: UInt32, at position: Int, to bytes: UnsafeMutableRawBufferPointer) {
         guard key != 0 else { return }
         copy(UnsafeRawBufferPointer(bytes), at: position, to: bytes, key: key)
     }
 
-    /// Copies bytes and applies the mask on the way; both buffers are of one size, or the same.
+    /// Copies and masks in one pass. The buffers must have the same size, and may be the same
+    /// buffer.
     static func copy(
         _ source: UnsafeRawBufferPointer, at position: Int = 0,
         to bytes: UnsafeMutableRawBufferPointer, key: UInt32
@@ -51,7 +50,7 @@ public struct WebSocketMask: Equatable, Sendable {
         }
     }
 
-    /// The key twice over in memory order, turned so that it fits a payload at `position`.
+    /// The key repeated twice in memory order, rotated to align with payload offset `position`.
     private static func repeated(_ key: UInt32, at position: Int) -> UInt64 {
         let shift = UInt32(position & 3) * 8
         let turned = shift == 0 ? key : key << shift | key >> (32 - shift)
@@ -59,36 +58,34 @@ public struct WebSocketMask: Equatable, Sendable {
     }
 }
 
-/// Why a conversation ends (RFC 6455, 7.4).
+/// The status code of a close frame (RFC 6455, 7.4).
 public struct WebSocketCloseCode: Hashable, Sendable {
-    /// The number.
     public let rawValue: UInt16
 
-    /// Makes a code from its number.
     public init(_ rawValue: UInt16) { self.rawValue = rawValue }
 
-    /// 1000: the purpose is fulfilled.
+    /// Normal closure.
     public static let normal = WebSocketCloseCode(1000)
-    /// 1001: the end goes away.
+    /// The endpoint is shutting down or navigating away.
     public static let goingAway = WebSocketCloseCode(1001)
-    /// 1002: a frame breaks the protocol.
+    /// A frame violates the protocol.
     public static let protocolError = WebSocketCloseCode(1002)
-    /// 1005: stands for a close frame without a code; never sent.
+    /// Reported for a close frame without a code; never sent.
     public static let noStatus = WebSocketCloseCode(1005)
-    /// 1006: stands for an end without a close frame; never sent.
+    /// Reported if the connection ends without a close frame; never sent.
     public static let abnormal = WebSocketCloseCode(1006)
-    /// 1007: a text that is not UTF-8.
+    /// The payload is invalid, such as text that is not UTF-8.
     public static let invalidData = WebSocketCloseCode(1007)
-    /// 1009: a message over the limit.
+    /// A message exceeds the limit.
     public static let messageTooBig = WebSocketCloseCode(1009)
-    /// 1011: this end cannot go on.
+    /// The endpoint cannot continue.
     public static let internalError = WebSocketCloseCode(1011)
-    /// 1012: this node restarts; come back, to another one.
+    /// This node is restarting; reconnect to another one.
     public static let serviceRestart = WebSocketCloseCode(1012)
-    /// 1013: too much for now; come back later.
+    /// This node is overloaded; reconnect later.
     public static let tryAgainLater = WebSocketCloseCode(1013)
 
-    /// True for the codes that may stand in a close frame (RFC 6455, 7.4.2, and IANA's registry).
+    /// True for the codes that are allowed in a close frame (RFC 6455, 7.4.2, and IANA's registry).
     public var isSendable: Bool {
         switch rawValue {
         case 1000...1003, 1007...1014, 3000...4999: true
@@ -97,12 +94,12 @@ public struct WebSocketCloseCode: Hashable, Sendable {
     }
 }
 
-/// Writes frames. A frame without a mask can be sent to any number of clients.
+/// Encodes frames. An unmasked frame can be sent to any number of clients.
 public enum WebSocketFrame {
-    /// One frame; a client must give a mask and a server must not (RFC 6455, 5.1).
+    /// Encodes one frame. A client must pass a mask, and a server must not (RFC 6455, 5.1).
     ///
-    /// A control frame's payload must be at most 125 bytes and `isFinal` true. `isCompressed` says
-    /// that the message which begins here is compressed (RFC 7692, 6).
+    /// A control frame must be final and have at most 125 bytes of payload. `isCompressed` marks
+    /// the message that starts with this frame as compressed (RFC 7692, 6).
     public static func encoded(
         _ opcode: WebSocketOpcode, _ payload: [UInt8], isFinal: Bool = true,
         isCompressed: Bool = false, mask: WebSocketMask? = nil
@@ -129,16 +126,17 @@ public enum WebSocketFrame {
         return frame
     }
 
-    /// Appends a server's frame with a whole text.
+    /// Appends an unmasked frame with a complete text message.
     public static func append(text: ArraySlice<UInt8>, to frames: inout [UInt8]) {
         frames.append(0x80 | WebSocketOpcode.text.rawValue)
         append(length: text.count, maskBit: 0, to: &frames)
         frames.append(contentsOf: text)
     }
 
-    /// A close frame; the reason is cut at a character's end to fit into 123 bytes.
+    /// Encodes a close frame. The reason is truncated to 123 bytes at a scalar boundary.
     ///
-    /// Without a code the payload is empty, as in answer to such a frame. A code must be sendable.
+    /// Without a code, the payload is empty, as in the reply to such a frame. A code must be
+    /// sendable.
     public static func close(
         _ code: WebSocketCloseCode?, reason: String = "", mask: WebSocketMask? = nil
     ) -> [UInt8] {

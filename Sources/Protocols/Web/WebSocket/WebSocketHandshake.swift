@@ -1,19 +1,19 @@
-/// Why a request does not open a WebSocket (RFC 6455, 4.2).
+/// The reason that an opening handshake is rejected (RFC 6455, 4.2).
 public enum WebSocketRefusal: UInt8, Error, Equatable, Sendable, CaseIterable {
-    /// Plain HTTP, or an upgrade to something else.
+    /// Plain HTTP, or an upgrade to another protocol.
     case notAnUpgrade
-    /// Another method than GET.
+    /// A method other than GET.
     case wrongMethod
-    /// A request with a body, whose bytes could be taken for frames.
+    /// A request with a body, whose bytes could be mistaken for frames.
     case unexpectedBody
-    /// No version, or another than 13.
+    /// The version is missing or is not 13.
     case unsupportedVersion
     /// A key that is missing, repeated or not 16 bytes in base64.
     case badKey
-    /// Extensions that are not in the form of RFC 6455, 9.1.
+    /// The extension list violates the grammar of RFC 6455, 9.1.
     case badExtensions
 
-    /// The answer; the connection ends after it.
+    /// The error response, after which the connection is closed.
     public var response: HTTPResponse {
         switch self {
         case .notAnUpgrade:
@@ -40,11 +40,12 @@ public enum WebSocketRefusal: UInt8, Error, Equatable, Sendable, CaseIterable {
     }
 }
 
-/// The opening handshake, both sides of it (RFC 6455, 4).
+/// The opening handshake, for both client and server (RFC 6455, 4).
 public enum WebSocketHandshake {
-    /// The answer that opens the conversation. Accepts permessage-deflate if it is `allowed`
-    /// and one of the offers is acceptable. Accepts the first subprotocol: a browser that names
-    /// some fails without one (RFC 6455, 4.2.2), and all clients speak the same protocol here.
+    /// The response that accepts the upgrade. Enables permessage-deflate if it is `allowed` and one
+    /// of the offers is acceptable. Selects the first subprotocol offered, because a browser that
+    /// offers any fails unless one is selected (RFC 6455, 4.2.2), and all clients use the same
+    /// protocol here.
     public static func answer(
         to request: HTTPRequest, compression allowed: Bool = false
     ) throws(WebSocketRefusal) -> HTTPResponse {
@@ -72,13 +73,13 @@ public enum WebSocketHandshake {
         return HTTPResponse(.switchingProtocols, fields: fields)
     }
 
-    /// What a server must answer to a key (RFC 6455, 4.2.2).
+    /// The `Sec-WebSocket-Accept` value for a key (RFC 6455, 4.2.2).
     public static func acceptance(of key: String) -> String {
         Base64.encode(
             WebSocketHash.sha1(Array((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").utf8)))
     }
 
-    /// A client's key, drawn at random.
+    /// Generates a random `Sec-WebSocket-Key`.
     public static func key(drawing prng: inout Prng) -> String {
         var bytes: [UInt8] = []
         for _ in 0..<2 {
@@ -99,8 +100,8 @@ public enum WebSocketHandshake {
             host: host, target: target, upgrade: "websocket", fields: fields)
     }
 
-    /// True when the reply opens the conversation that was asked for with this key (4.1) and
-    /// agrees to nothing that was not offered.
+    /// True if the reply accepts the upgrade that was requested with this key (RFC 6455, 4.1) and
+    /// selects nothing that was not offered.
     public static func accepts(
         _ reply: UpgradeReply, key: String, offeredCompression: Bool = false
     ) -> Bool {
@@ -113,8 +114,7 @@ public enum WebSocketHandshake {
             && reply.fields.count(of: "sec-websocket-protocol") == 0
     }
 
-    /// True when the reply agrees to permessage-deflate on the terms of our offer, and to nothing
-    /// else.
+    /// True if the reply accepts `WebSocketDeflate.offer` and no other extension.
     public static func agreesToCompression(_ reply: UpgradeReply) -> Bool {
         guard let agreed = WebSocketExtension.list(in: reply.fields), agreed.count == 1 else {
             return false

@@ -1,36 +1,37 @@
-/// Turns one side's bytes of a conversation into messages (RFC 6455, 5), strictly and in order.
+/// A strict, incremental parser that turns one endpoint's frames into messages (RFC 6455, 5).
 ///
 /// ## Overview
-/// Bytes come in segments of any size; the result does not depend on where they were cut. Errors
-/// are final. Text is checked as it comes, so a wrong byte fails before its message is complete.
+/// Input may arrive in segments of any size; the result does not depend on the segmentation. Errors
+/// are final. Text is validated as it arrives, so invalid UTF-8 fails before its message is
+/// complete.
 ///
 /// ## Function
-/// `feed` adds bytes; `next` yields a message or control frame, or `nil` when it needs more
-/// bytes. After a close frame everything is ignored (RFC 6455, 5.5.1). Memory is bounded by
-/// the message limit and one segment. Compressed messages (RFC 7692) are handed out as they
-/// came: the caller must limit their inflated size, and check inflated text for UTF-8.
+/// `feed` adds bytes. `next` returns a message or control frame, or nil if it needs more input.
+/// Everything after a close frame is ignored (RFC 6455, 5.5.1). Memory is bounded by the message
+/// limit plus one segment. Compressed messages (RFC 7692) are returned still compressed: the caller
+/// must limit their inflated size and validate inflated text as UTF-8.
 public struct WebSocketParser: Equatable, Sendable {
-    /// Whose frames are read.
+    /// The role of the local endpoint.
     public enum Role: UInt8, Equatable, Sendable {
-        /// We are the server: frames must be masked.
+        /// Incoming frames must be masked.
         case server
-        /// We are the client: frames must not be masked.
+        /// Incoming frames must not be masked.
         case client
     }
 
     /// A message or control frame from the peer.
     public enum Input: Equatable, Sendable {
-        /// A whole message of valid UTF-8.
+        /// A complete text message, valid UTF-8.
         case text([UInt8])
-        /// A whole message of bytes.
+        /// A complete binary message.
         case binary([UInt8])
-        /// A whole message of this kind, text or binary, still compressed.
+        /// A complete text or binary message that is still compressed.
         case compressed(WebSocketOpcode, [UInt8])
         /// A ping and its payload, at most 125 bytes.
         case ping([UInt8])
         /// A pong and its payload, at most 125 bytes.
         case pong([UInt8])
-        /// The end, with a sendable code if there is one, and its reason.
+        /// A close frame. Its code, if present, is sendable.
         case close(WebSocketCloseCode?, reason: String)
     }
 
@@ -40,7 +41,7 @@ public struct WebSocketParser: Equatable, Sendable {
         var isCompressed: Bool
         var key: UInt32
         var length: Int
-        /// Payload bytes that were consumed already; data frames only.
+        /// The number of payload bytes already consumed; data frames only.
         var position: Int = 0
     }
 
@@ -51,23 +52,22 @@ public struct WebSocketParser: Equatable, Sendable {
         case failed(WebSocketError)
     }
 
-    /// Whose frames are read.
     public let role: Role
-    /// The most bytes of one message as it comes, fragments together.
+    /// The maximum size of a message on the wire, summed over its fragments.
     public let maximumMessageBytes: Int
-    /// The handshake agreed on permessage-deflate.
+    /// True if the handshake negotiated permessage-deflate.
     public let allowsCompression: Bool
     private var buffer: [UInt8] = []
     private var start = 0
     private var phase: Phase = .header
-    /// The kind of the fragmented message that is arriving: text or binary.
+    /// The opcode of the fragmented message being received: text or binary.
     private var messageKind: WebSocketOpcode?
     private var message: [UInt8] = []
     /// True if that message is compressed.
     private var isCompressed = false
     private var utf8 = UTF8Validator()
 
-    /// Makes a parser for the first byte after the handshake; the limit must not be negative.
+    /// The input starts at the first byte after the handshake. The limit must not be negative.
     public init(
         role: Role, maximumMessageBytes: Int = 65_536, allowsCompression: Bool = false
     ) {
@@ -77,15 +77,14 @@ public struct WebSocketParser: Equatable, Sendable {
         self.allowsCompression = allowsCompression
     }
 
-    /// How many bytes of unfinished frames and messages the parser holds.
+    /// The buffered bytes of incomplete frames and messages.
     public var heldBytes: Int { buffer.count - start + message.count }
 
-    /// True if the next byte is the first of a message or of a control frame.
+    /// True if the next byte starts a message or a control frame.
     public var isBetweenMessages: Bool {
         phase == .header && start == buffer.count && messageKind == nil
     }
 
-    /// Adds bytes at the end.
     public mutating func feed(_ bytes: [UInt8]) {
         if start == buffer.count {
             buffer = bytes
@@ -95,8 +94,8 @@ public struct WebSocketParser: Equatable, Sendable {
         }
     }
 
-    /// Finds the next message or control frame; call until it is `nil`. Throws when the
-    /// conversation must be failed.
+    /// Returns the next message or control frame; call it until it returns nil. Throws if the
+    /// connection must be failed.
     public mutating func next() throws(WebSocketError) -> Input? {
         do throws(WebSocketError) {
             while true {
@@ -132,9 +131,10 @@ public struct WebSocketParser: Equatable, Sendable {
 
     // MARK: Headers
 
-    /// Consumes a frame's header (RFC 6455, 5.2); `nil` when it is not whole.
+    /// Consumes a frame header (RFC 6455, 5.2). Returns nil if it is incomplete.
     ///
-    /// Each byte is judged as soon as it is there, in order, so that segmentation does not matter.
+    /// Each byte is validated in order as soon as it arrives, so that errors do not depend on
+    /// segmentation.
     private mutating func readHeader() throws(WebSocketError) -> Header? {
         let available = buffer.count - start
         guard available >= 1 else { return nil }
@@ -142,7 +142,7 @@ public struct WebSocketParser: Equatable, Sendable {
         guard first & (allowsCompression ? 0x30 : 0x70) == 0 else { throw .reservedBits }
         guard let opcode = WebSocketOpcode(rawValue: first & 0x0F) else { throw .reservedOpcode }
         let isFinal = first & 0x80 != 0
-        // Only the frame that begins a message says that it is compressed (RFC 7692, 6.1).
+        // Only the first frame of a message may have the compression bit (RFC 7692, 6.1).
         let isCompressed = first & 0x40 != 0
         guard !isCompressed || opcode == .text || opcode == .binary else { throw .reservedBits }
         switch opcode {
@@ -215,7 +215,7 @@ public struct WebSocketParser: Equatable, Sendable {
         return .close(code, reason: reason)
     }
 
-    /// Consumes what is there of a data frame; the whole message when it is complete.
+    /// Consumes the available payload of a data frame. Returns the message once it is complete.
     private mutating func readData(_ header: Header) throws(WebSocketError) -> Input? {
         if header.opcode != .continuation {
             messageKind = header.opcode
@@ -223,7 +223,7 @@ public struct WebSocketParser: Equatable, Sendable {
         }
         let isText = messageKind == .text && !isCompressed
         let count = min(header.length - header.position, buffer.count - start)
-        // The usual case, a message in one frame that is all here, takes one pass and one copy.
+        // Fast path: an unfragmented message that is fully buffered takes one pass and one copy.
         let isWhole = header.isFinal && message.isEmpty && count == header.length
         var chunk = isWhole ? takeUnmasked(count, key: header.key) : []
         if isWhole {
@@ -273,9 +273,9 @@ public struct WebSocketParser: Equatable, Sendable {
         }
     }
 
-    // MARK: The buffer
+    // MARK: Buffer
 
-    /// Gives up the storage behind the consumed bytes; an idle connection holds none.
+    /// Frees the consumed bytes, so that an idle connection holds no buffer.
     private mutating func compact() -> Input? {
         if start > 0 {
             buffer = start == buffer.count ? [] : Array(buffer[start...])

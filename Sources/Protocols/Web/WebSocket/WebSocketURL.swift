@@ -1,15 +1,15 @@
-/// Where a WebSocket server is: `ws://host:port/path`.
+/// The URL of a WebSocket server: `ws://host:port/path`.
 public struct WebSocketURL: Equatable, Sendable, CustomStringConvertible {
-    /// A name or a numeric address, without brackets.
+    /// A host name or IP address, without brackets.
     public let host: String
-    /// The port; 80 where the URL has none, or 443.
+    /// Defaults to 80 for `ws:` and 443 for `wss:`.
     public let port: UInt16
     /// The URL begins with `wss:`.
     public let isEncrypted: Bool
-    /// Path and query, from the slash on.
+    /// The path and query, starting with a slash.
     public let target: String
 
-    /// Reads a URL; `nil` when it is no `ws:` or `wss:` URL with a host.
+    /// Returns nil unless `text` is a `ws:` or `wss:` URL with a host.
     public init?(_ text: String) {
         isEncrypted = text.hasPrefix("wss://")
         guard isEncrypted || text.hasPrefix("ws://"),
@@ -32,18 +32,17 @@ public struct WebSocketURL: Equatable, Sendable, CustomStringConvertible {
         target = path.isEmpty ? "/" : path.hasPrefix("/") ? String(path) : "/" + path
     }
 
-    /// Reads what a person types: a URL, or host and port alone.
+    /// Parses user input: a URL, or just host and port.
     public init?(address: String) {
         self.init(address.contains("://") ? address : "ws://" + address)
     }
 
-    /// Host and port as the Host field has them.
+    /// Host and port, formatted for the Host field.
     public var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
-    /// What a person would type: host and port, or the URL where there is a path.
+    /// The short form for users: host and port, or the full URL if it has a path or uses TLS.
     public var address: String { target == "/" && !isEncrypted ? authority : description }
 
-    /// The URL.
     public var description: String {
         "\(isEncrypted ? "wss" : "ws")://\(authority)\(target == "/" ? "" : target)"
     }
