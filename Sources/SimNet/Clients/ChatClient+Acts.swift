@@ -1,8 +1,8 @@
-// What a chat client does.
+// The requests that a chat client sends.
 extension ChatClient {
-    // MARK: Requests without an id
+    // MARK: Control requests
 
-    /// When the next request without an id may be due; nil if there is none.
+    /// When the next control request may be due, or nil if there is none.
     var nextControlTime: Instant? {
         guard control == nil else { return nil }
         var earliest: Instant?
@@ -18,8 +18,8 @@ extension ChatClient {
         return earliest
     }
 
-    /// The next request without an id. The client first finds or creates its rooms, then joins
-    /// them, and then pursues its goals.
+    /// The next control request. The client first finds or creates its rooms, then joins them, and
+    /// then works through its goals.
     func nextControl() -> Control? {
         guard control == nil, now >= controlRetryAt else { return nil }
         for (position, room) in rooms.enumerated() where !room.isJoined && !isProbed(room) {
@@ -38,13 +38,13 @@ extension ChatClient {
         }
     }
 
-    /// A message that must be refused is under way, because the client is no member. It must not
-    /// join before the answer.
+    /// True while a message is in flight that must be refused because the client is not a member.
+    /// The client must not join the room before the answer arrives.
     private func isProbed(_ room: Room) -> Bool {
         sends.contains { $0.room == room.id && $0.expectation == .refused }
     }
 
-    /// A third of the clients ask for only a few messages when they first join.
+    /// A third of the clients request only a few messages of history when they first join.
     var firstHistory: UInt64? { id.rawValue % 3 == 2 ? 5 : nil }
 
     /// Half of the clients read the list in pages, or look a room up by name.
@@ -75,9 +75,8 @@ extension ChatClient {
         out.emit(.request(.chat(request)))
     }
 
-    // MARK: Acts
+    // MARK: Random actions
 
-    /// Does one random thing.
     mutating func act() {
         var ticket = prng.below(1_000)
         func draws(_ chance: UInt64) -> Bool {
@@ -124,17 +123,17 @@ extension ChatClient {
         }
     }
 
-    /// The most messages without an answer, so that a waiting client does not send more and more.
+    /// Limits unanswered messages, so that a client does not pile them up during an outage.
     static let sendLimit = 32
 
-    /// Makes a random message and queues it.
+    /// Queues a message of random length.
     mutating func say(in room: Int) {
         let isLong = prng.chance(settings.long, in: 1_000)
         let count = prng.int(in: 0..<(isLong ? 4_900 : 40))
         say(String(bytesOf: "x", count: count), in: room)
     }
 
-    /// Makes a message with this text and queues it.
+    /// Queues a message with this text.
     mutating func say(_ text: String, in room: Int) {
         guard let target = rooms[room].id else { return }
         let name = newName()
@@ -151,15 +150,15 @@ extension ChatClient {
 
     private var ownPrefix: String { settings.tag ?? "c\(id.rawValue)" }
 
-    /// The id that a node gets for the message with this name.
+    /// The `clientMessageID` that is sent for the message with this name.
     func idToSend(of name: String) -> String {
         settings.sharesMessageIDs ? String(name.utf8.drop { $0 != UInt8(ascii: "-") })! : name
     }
 
-    /// The name of the message that a node knows by this id.
+    /// The inverse of `idToSend(of:)`.
     func name(ofSent id: String) -> String { settings.sharesMessageIDs ? ownPrefix + id : id }
 
-    /// Sends something that must be refused. It is not recorded as submitted, so the checkers
+    /// Sends a message that must be refused. It is not recorded as submitted, so the checkers
     /// notice if it is accepted.
     private mutating func sendInvalid(_ joined: [Int]) {
         let name = newName()
@@ -185,7 +184,7 @@ extension ChatClient {
 
     // MARK: Goals
 
-    /// Continues with the next goal when the present one is reached.
+    /// Moves on to the next goal once the current one is reached.
     mutating func pursueGoal() {
         switch goal {
         case .settle:
@@ -195,7 +194,7 @@ extension ChatClient {
         case .hear:
             if rooms.allSatisfy(isHeard) { goal = .list }
         case .create:
-            // The client's own last room is created and joined like any other.
+            // The client's own final room is created and joined like any other.
             guard let own = rooms.last, own.isJoined, control == nil else { return }
             finalWord(in: rooms.count - 1)
             goal = .hearOwn
@@ -209,7 +208,7 @@ extension ChatClient {
         }
     }
 
-    /// A list or discovery was answered: continues with the next goal.
+    /// Moves on to the next goal after a listing or discovery was answered.
     mutating func reachedList(_ what: Control) {
         if goal == .list, what == .list {
             goal = .discover
@@ -235,7 +234,7 @@ extension ChatClient {
 }
 
 extension String {
-    /// One ASCII character `count` times, made at once and not character by character.
+    /// Repeats an ASCII character `count` times in a single pass.
     fileprivate init(bytesOf character: Unicode.Scalar, count: Int) {
         self.init(
             decoding: repeatElement(UInt8(ascii: character), count: count), as: UTF8.self)

@@ -22,7 +22,7 @@ extension ChatClient {
             if finish(.list, message) { reachedList(.list) }
         case .chat(.globalRoomsList(let list, let reach)):
             guard finish(.discover, message) else { return }
-            // A node without a leader does not know the newest rooms.
+            // A node without a leader may not know the newest rooms.
             reach.isOld ? retry(after: .unavailable, "listing rooms") : onDiscovered(list)
         case .chat(.roomCreated(let summary, _, _)):
             guard case .create(let room) = control else { return unasked(message) }
@@ -52,7 +52,7 @@ extension ChatClient {
         case .chat(.leaveFailed(let room, let error)):
             guard finish(.leave(room), message) else { return }
             switch error {
-            // The membership ended with the node's session, or an earlier attempt had succeeded.
+            // The membership ended with the node's session, or an earlier attempt succeeded.
             case .notMember: onLeft(room)
             case .roomNotFound: loseRoom(room)
             default: retry(after: error, "leaving")
@@ -92,11 +92,12 @@ extension ChatClient {
         wonder("\(message) answers nothing that was asked")
     }
 
-    /// Waits a little before the next attempt, sometimes at another node.
+    /// Backs off before the next attempt, and sometimes reconnects.
     private mutating func retry(after error: RequestError, _ what: String) {
         guard error.isTransient else { return wonder("\(what) failed with \(error)") }
         if error == .rateLimited {
-            // Waits one second, as the error says. Other nodes would not serve it sooner.
+            // Wait one second, as the error advises. Another node would not serve the client
+            // sooner.
             controlRetryAt = now + .seconds(1)
             return
         }
@@ -145,7 +146,7 @@ extension ChatClient {
                     since: since ?? (firstHistory == nil ? 0 : nil))))
     }
 
-    /// The client has left the room, as it wanted.
+    /// The client left the room at its own request.
     private mutating func onLeft(_ room: UniqueID) {
         guard let position = position(of: room) else { return }
         rooms[position].isJoined = false
@@ -162,13 +163,13 @@ extension ChatClient {
     /// True if no client deletes the rooms that this one uses.
     private var roomsStay: Bool { settings.delete == 0 }
 
-    /// True for a deleted room. Messages to it need no answer.
+    /// True if the room was deleted, so that messages to it need no answer.
     private func isGone(_ room: UniqueID) -> Bool {
-        // The list of another cluster may have brought it back.
+        // Another cluster's room list may have brought the room back.
         !roomsStay && (position(of: room) == nil || lost.contains(room))
     }
 
-    /// The room was deleted. The client looks for the next one with this name, and creates it if necessary.
+    /// Handles a room's deletion: the client searches for or creates the next room with that name.
     private mutating func loseRoom(_ room: UniqueID) {
         guard let position = position(of: room) else { return }
         let name = rooms[position].name
@@ -186,7 +187,8 @@ extension ChatClient {
         _ room: UniqueID, _ id: UniqueID, _ sequence: UInt64, _ name: String?
     ) {
         guard let name else { return wonder("an acknowledgement does not name its message") }
-        // Recorded in any case: if the message must have been refused, the checkers find no submission.
+        // Always record this. If the message should have been refused, the checkers find no
+        // submission.
         out.emit(
             .record(.acknowledged(room: room, clientMessageID: name, id: id, sequence: sequence)))
         guard let position = sends.firstIndex(where: { $0.name == name && $0.room == room }) else {
@@ -247,7 +249,7 @@ extension ChatClient {
         }
     }
 
-    /// The client lost a membership that it wants, so it joins again.
+    /// The client lost a membership without leaving, so it rejoins.
     private mutating func loseMembership(_ position: Int) {
         rooms[position].isJoined = false
         if rooms[position].joinAt == nil { rooms[position].joinAt = now }

@@ -1,7 +1,7 @@
-// A chat client that only follows orders.
+// A chat client that follows a scenario's orders.
 extension ChatClient.Settings {
-    /// The settings of a client that stays at the node in its orders and sends only the messages in
-    /// them. It repeats a message without an answer under the same id.
+    /// Settings for a client that stays on the node that the scenario names and sends only scripted
+    /// messages. It retries an unanswered message under the same ID.
     package static func scripted(tag: String, rooms: [String]) -> ChatClient.Settings {
         var settings = ChatClient.Settings()
         settings.rooms = rooms
@@ -12,10 +12,9 @@ extension ChatClient.Settings {
 }
 
 extension ChatClient {
-    /// The client's name for a room.
     package func name(of room: UniqueID) -> String? { rooms.first { $0.id == room }?.name }
 
-    /// Takes an order. An order to change the node is done before all waiting ones.
+    /// Queues an order. An order to change nodes skips the queue.
     mutating func onOrder(_ order: ClientOrder) {
         guard settings.isScripted, goal == .none else { return }
         guard case .go(let host) = order else { return orders.append(order) }
@@ -24,7 +23,7 @@ extension ChatClient {
         if wasOpen { onConnectionGone() }
     }
 
-    /// The room that the oldest order tells it to leave.
+    /// The room that the oldest order tells the client to leave.
     var roomToLeave: UniqueID? {
         guard case .leave(let name) = orders.first else { return nil }
         return rooms.first { room in
@@ -32,7 +31,7 @@ extension ChatClient {
         }?.id
     }
 
-    /// Follows the orders one after the other, as far as the rooms are known.
+    /// Executes orders in sequence until one has to wait for a join or leave.
     mutating func obey() {
         while let order = orders.first {
             guard let name = order.room, let room = rooms.firstIndex(where: { $0.name == name })
@@ -42,8 +41,8 @@ extension ChatClient {
             }
             switch order {
             case .leave:
-                // Sent like other requests without an id. The order is done when the client is no
-                // member any more.
+                // `nextControl` sends the request. The order is complete once the client has left
+                // the room.
                 guard !rooms[room].isJoined, rooms[room].joinAt == nil else { return }
             case .join, .say, .go, .read, .write:
                 if rooms[room].joinAt == nil { rooms[room].joinAt = now }

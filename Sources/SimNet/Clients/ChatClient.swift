@@ -1,53 +1,53 @@
-/// A client that creates and finds rooms, joins them, sends messages, leaves, and returns after
-/// every failure. Some clients delete rooms that they created, and continue in the next one with
-/// the same name.
+/// A client that creates, finds, joins and leaves rooms, sends messages, and reconnects after every
+/// failure. Some clients delete rooms that they created and move to the next room with that name.
 ///
-/// A message keeps its id over all attempts, and its content begins with it. Requests whose answers
-/// have no id are sent one at a time; there may be many messages at a time.
+/// A message keeps its ID across retries, and its content starts with that ID. Many messages may be
+/// in flight at once. Control requests are sent one at a time, because their answers have no ID.
 public struct ChatClient: ClientMachine, Equatable, Sendable {
-    /// How a client behaves; chances are in 1,000 for each time it acts.
+    /// Configures a chat client. Chances are per 1,000 actions.
     public struct Settings: Equatable, Sendable {
-        /// The names of the rooms it goes to.
+        /// The names of the rooms that the client joins.
         public var rooms: [String] = ["lobby"]
-        /// The mean pause between two acts.
+        /// The mean pause between two actions.
         package var think = Interval.milliseconds(400)
-        /// How long it waits for an answer.
+        /// How long the client waits for an answer.
         package var timeout = Interval.seconds(4)
-        /// The chance to send many messages at once.
+        /// The chance of sending many messages at once.
         package var burst: UInt64 = 0
-        /// The most messages of a burst.
         package var burstSize = 8
-        /// The chance to stop reading for a while.
+        /// The chance of not reading from the connection for a while.
         public var pause: UInt64 = 0
-        /// The longest time without reading.
+        /// The longest such pause.
         package var pauseTime = Interval.seconds(2)
-        /// The chance to leave a room, to join again later.
+        /// The chance of leaving a room and rejoining it later.
         public var leave: UInt64 = 20
-        /// The chance to join a room again without having left.
+        /// The chance of joining a room again without having left it.
         package var joinAgain: UInt64 = 10
-        /// The chance to send something that must be refused.
+        /// The chance of sending a message that must be refused.
         package var rude: UInt64 = 20
-        /// The chance to send an acknowledged message again.
+        /// The chance of resending an acknowledged message.
         package var again: UInt64 = 20
-        /// The chance to list or discover rooms.
+        /// The chance of listing or discovering rooms.
         public var list: UInt64 = 20
-        /// The chance to delete a room that it created; 0 where rooms stay.
+        /// The chance of deleting a room that the client created. 0 means that no client deletes
+        /// rooms.
         package var delete: UInt64 = 0
-        /// The chance to go to another node.
+        /// The chance of reconnecting to a random node.
         package var hop: UInt64 = 5
-        /// The chance to give up a message with an unknown outcome.
+        /// The chance of abandoning a message whose outcome is unknown.
         package var forget: UInt64 = 0
-        /// The chance of a long message.
         package var long: UInt64 = 10
-        /// The most acts before the faults stop.
+        /// The maximum number of actions before faults stop.
         public var operations = Int.max
-        /// Whether it only follows orders and stays at the node in them.
+        /// Whether the client only follows a scenario's orders and stays on the node that they
+        /// name.
         var isScripted = false
-        /// The beginning of its name and of its messages; nil to derive it from its id.
+        /// The default user name and the prefix of message IDs. Nil derives both from the client
+        /// ID.
         package var tag: String?
-        /// The user's name, if other clients may share it.
+        /// A user name that other clients may share.
         package var user: String?
-        /// Whether its messages have the same ids as those of all other clients.
+        /// Whether the client uses the same message IDs as all other clients.
         package var sharesMessageIDs = false
 
         package init() {}
@@ -57,23 +57,22 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         let name: String
         var id: UniqueID?
         var isJoined = false
-        /// A join on this connection had an unknown outcome, and may still be done.
+        /// A join on this connection had an unknown outcome and may still take effect.
         var mayBeJoined = false
         /// The last sequence number seen; nil if the client was never in the room.
         var lastSeen: UInt64?
-        /// When to join; nil if the client does not want to.
+        /// When to join, or nil to stay out of the room.
         var joinAt: Instant? = .zero
-        /// The client looks for the room before it creates it.
+        /// Search for the room before trying to create it.
         var isSought = false
-        /// The name is taken, so the room must be found.
+        /// The name is taken, so the search must find the room.
         var mustExist = false
-        /// The client created it.
         var isOwn = false
-        /// The client's last message there after `quiesce`, which it must also receive.
+        /// The message sent to this room after `quiesce`, which the client must also receive.
         var lastWord: LastWord?
     }
 
-    /// A request whose answer has no id.
+    /// A request whose answer has no ID.
     enum Control: Equatable, Sendable {
         case list
         case discover
@@ -86,7 +85,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     /// The expected outcome of an attempt.
     enum Expectation: Equatable, Sendable {
         case acknowledged
-        /// Not a member, or no such room.
+        /// The client is not a member, or the room does not exist.
         case refused
         /// The content is not allowed.
         case invalid
@@ -97,21 +96,19 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         var name: String
         var content: String
         var expectation = Expectation.acknowledged
-        /// When to send it; nil once it is sent on the open connection.
+        /// When to send it, or nil once it has been sent on the open connection.
         var sendAt: Instant?
-        /// When the answer is overdue.
         var overdueAt: Instant?
-        /// How often it was sent.
         var tries = 0
     }
 
     struct LastWord: Equatable, Sendable {
         let name: String
-        /// The number of the message, once acknowledged.
+        /// The message's sequence number, once acknowledged.
         var sequence: UInt64?
     }
 
-    /// What the client must still do after `quiesce`.
+    /// The steps that the client must complete after `quiesce`, in order.
     enum Goal: Int, Equatable, Sendable {
         case none, settle, hear, list, discover, create, hearOwn, leave, done
     }
@@ -120,36 +117,33 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     let user: String
     let settings: Settings
     var prng: Prng
-    /// The time of the present event.
+    /// The time of the event being handled.
     var now = Instant.zero
-    /// The effects of the present event.
+    /// The effects of the event being handled.
     var out = Outbox<ClientEffect>()
     var dialer: Dialer
     var rooms: [Room]
     var control: Control?
     var controlOverdueAt: Instant?
     var controlRetryAt = Instant.zero
-    /// Where the last page of rooms ended, if more followed.
+    /// The cursor after the last page of rooms, if more pages follow.
     var roomCursor: String?
     var sends: [Send] = []
-    /// Recently acknowledged messages, to be sent again.
+    /// Recently acknowledged messages, which may be resent.
     var recent: [Send] = []
-    /// Rooms that were deleted.
     var lost: [UniqueID] = []
     var nextMessage = 0
     var actAt: Instant
-    /// How often it has acted.
     var acts = 0
     var pausedUntil: Instant?
     var goal = Goal.none
-    /// Orders that are not begun, oldest first.
+    /// Orders that have not been executed yet, oldest first.
     var orders: [ClientOrder] = []
-    /// The first answer that the protocol does not allow.
+    /// The first answer that violated the protocol.
     var surprise: String?
-    /// How many answers it received.
     var answerCount = 0
 
-    /// Makes a client that begins at a random time.
+    /// The client starts at a random time within the first second.
     package init(id: ClientID, nodes: [NodeID], settings: Settings, prng: Prng) {
         precondition(!settings.rooms.isEmpty, "a chat client needs a room")
         self.id = id
@@ -158,7 +152,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         self.prng = prng
         let start = Instant.zero + self.prng.interval(from: .milliseconds(100), to: .seconds(1))
         dialer = Dialer(nodes: nodes, firstTry: start, prng: &self.prng)
-        // Half of the clients look for rooms before they create them.
+        // Half of the clients search for a room before they create it.
         rooms = settings.rooms.map {
             Room(
                 name: $0, joinAt: settings.isScripted ? nil : .zero,
@@ -170,7 +164,6 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     /// True when all goals after `quiesce` are reached.
     public var isSatisfied: Bool { goal == .done }
 
-    /// When the client wants to be woken.
     public var deadline: Instant? {
         if isSatisfied { return nil }
         if let pausedUntil { return pausedUntil }
@@ -185,14 +178,13 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         return earliest == .distantFuture ? nil : earliest
     }
 
-    /// What the client is waiting for.
     public var waitsFor: String {
         let waiting = control.map { "\($0)" } ?? "no request"
         return "chat client \(id.rawValue): goal \(goal), connection \(dialer.state), \(waiting), "
             + "\(sends.count) messages unanswered"
     }
 
-    /// Takes one event; returns when the client wants to be woken.
+    /// Handles one event and returns the next deadline.
     @discardableResult
     public mutating func step(
         _ event: ClientEvent, at now: Instant, into out: inout Outbox<ClientEffect>
@@ -256,7 +248,6 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         goal == .none && acts < settings.operations && !settings.isScripted
     }
 
-    /// Sends what is due and may be sent.
     private mutating func sendDue() {
         guard dialer.isOpen else { return }
         for position in sends.indices {
@@ -288,13 +279,13 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
 
     // MARK: Connection
 
-    /// Disconnects, to continue at another node.
+    /// Disconnects. The dialer then picks a new node.
     mutating func hangUp() {
         dialer.hangUp(now, &prng, into: &out)
         onConnectionGone()
     }
 
-    /// The connection is gone, and with it all answers to its requests.
+    /// Resets the state of a lost connection, whose pending requests will never be answered.
     mutating func onConnectionGone() {
         out.emit(.record(.detached))
         if pausedUntil != nil { resumeReading() }
@@ -305,7 +296,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
             rooms[room].isJoined = false
             rooms[room].mayBeJoined = false
         }
-        // A message that must be refused is not repeated, because the client may be a member on the
+        // A message that must be refused is not retried, because the client may be a member on the
         // next connection.
         sends.removeAll { $0.expectation != .acknowledged }
         for position in sends.indices where sends[position].overdueAt != nil {
@@ -315,7 +306,6 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         forgetSome()
     }
 
-    /// Gives up some messages with an unknown outcome.
     mutating func forgetSome() {
         guard settings.forget > 0, goal == .none else { return }
         sends.removeAll { _ in prng.chance(settings.forget, in: 1_000) }
@@ -325,7 +315,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         guard pausedUntil != nil else { return }
         pausedUntil = nil
         out.emit(.pauseReading(false))
-        // Answers may have waited while the client did not read.
+        // Restart the timeouts: answers may have been waiting while the client was not reading.
         if controlOverdueAt != nil { controlOverdueAt = now + settings.timeout }
         for position in sends.indices where sends[position].overdueAt != nil {
             sends[position].overdueAt = now + settings.timeout

@@ -1,12 +1,11 @@
-/// The single connection of a client: which node to connect to, when, and how long to wait.
+/// Manages a client's single connection: the choice of node, the connect timeout and the backoff.
 struct Dialer: Equatable, Sendable {
-    /// The state of the connection.
     enum State: Equatable, Sendable {
-        /// No connection. The next attempt begins at this time.
+        /// Disconnected until the next attempt begins. Can transition to `opening`.
         case down(until: Instant)
-        /// Trying until this time. Becomes `open` or `down`.
+        /// Connecting, with a timeout. Can transition to `open` or `down`.
         case opening(until: Instant)
-        /// Open. Becomes `down`.
+        /// Can transition to `down`.
         case open
     }
 
@@ -14,10 +13,9 @@ struct Dialer: Equatable, Sendable {
     private let nodes: [NodeID]
     private var next: Int
     private var failures = 0
-    /// It connects to the same node again after every failure.
+    /// Reconnect to the same node after every failure.
     var isPinned = false
 
-    /// How long to wait for a connection.
     static let patience = Interval.seconds(2)
 
     init(nodes: [NodeID], firstTry: Instant, prng: inout Prng) {
@@ -29,7 +27,6 @@ struct Dialer: Equatable, Sendable {
 
     var isOpen: Bool { state == .open }
 
-    /// When the connection needs attention.
     var deadline: Instant? {
         switch state {
         case .down(let until), .opening(let until): until
@@ -37,7 +34,7 @@ struct Dialer: Equatable, Sendable {
         }
     }
 
-    /// Does what is due. A client calls this in every step.
+    /// Starts or times out a connection attempt when due. Clients call this in every step.
     mutating func advance(
         _ now: Instant, _ prng: inout Prng, into out: inout Outbox<ClientEffect>
     ) {
@@ -59,7 +56,8 @@ struct Dialer: Equatable, Sendable {
         failures = 0
     }
 
-    /// The connection is gone or was refused. After a pause, some node is tried, perhaps the same one.
+    /// The connection was lost or refused. After a backoff, the next attempt goes to a random node,
+    /// which may be the same one.
     mutating func lost(_ now: Instant, _ prng: inout Prng) {
         if case .down = state { return }
         failures = min(failures + 1, 6)
@@ -68,7 +66,7 @@ struct Dialer: Equatable, Sendable {
         state = .down(until: now + prng.interval(from: .milliseconds(10), to: longest))
     }
 
-    /// Connects to this node at once, and to no other one while `isPinned`.
+    /// Connects to this node immediately, and to no other while `isPinned` is set.
     mutating func turn(
         to node: NodeID, _ now: Instant, into out: inout Outbox<ClientEffect>
     ) {
@@ -78,7 +76,7 @@ struct Dialer: Equatable, Sendable {
         state = .down(until: now)
     }
 
-    /// Ends the connection, or the attempt.
+    /// Closes the connection or cancels the attempt.
     mutating func hangUp(
         _ now: Instant, _ prng: inout Prng, into out: inout Outbox<ClientEffect>
     ) {

@@ -1,21 +1,21 @@
-/// A client that uploads images one after the other, reads each one back and compares it.
+/// A client that uploads images one at a time, then downloads and verifies each.
 ///
-/// After a failure, it asks how far the upload has come and continues there, at another node if
-/// necessary. Sometimes it reads an earlier image again, or pauses an upload and finishes it much
+/// After a failure, it queries the upload's offset and resumes there, on another node if necessary.
+/// Occasionally it downloads an earlier image again, or pauses an upload and finishes it much
 /// later.
 public struct ImageClient: ClientMachine, Equatable, Sendable {
-    /// What it does with the present image.
+    /// What the client is doing with the current image.
     private enum Phase: Equatable, Sendable {
-        /// Begins the upload, or asks how far it has come.
+        /// Creating the upload, or querying its offset.
         case begins, asks
-        /// Sends the bytes after this offset.
+        /// Sending the bytes from this offset.
         case sends(UInt64)
-        /// Reads the bytes after this offset.
+        /// Reading the bytes from this offset.
         case reads(UInt64)
         case pauses
     }
 
-    /// An upload that is paused. Its first `safe` bytes are stored.
+    /// A paused upload whose first `safeOffset` bytes are stored.
     private struct Paused: Equatable, Sendable {
         let name: String
         let content: [UInt8]
@@ -31,47 +31,46 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
     let speaksHTTP: Bool
     var dialer: Dialer
     var prng: Prng
-    /// The time of the present event.
+    /// The time of the event being handled.
     private var now = Instant.zero
-    /// The effects of the present event.
+    /// The effects of the event being handled.
     private var out = Outbox<ClientEffect>()
     private var phase = Phase.pauses
     private var name = ""
     private var content: [UInt8] = []
     private var count = 0
-    /// It reads an image that it has read before.
+    /// The current image was already downloaded once.
     private var readsAgain = false
     private var actAt: Instant
-    /// When an answer is overdue; nil if none is awaited.
+    /// When the pending request times out, or nil if there is none.
     private var overdueAt: Instant?
-    /// How many requests for the present image this node has refused.
+    /// How many requests for the current image this node has refused.
     private var refusalCount = 0
-    /// The pieces of the present upload count only when all have arrived.
+    /// The pieces of the current upload are accepted only once all of them have arrived.
     private var isChecked = false
     private var paused: [Paused] = []
-    /// How many bytes of the present upload are safe, as the last answer said.
+    /// How many bytes of the current upload are safe, according to the last answer.
     private var safe: UInt64 = 0
-    /// It discarded all bytes that it had sent after this offset.
+    /// The client discarded all bytes that it had sent from this offset on.
     private var discardedFrom: UInt64?
-    /// The offset at which its present pieces begin.
+    /// The offset at which the current append began.
     private var sentFrom: UInt64 = 0
-    /// It has sent more than the image's length, and continues as soon as a node refuses that.
+    /// The client sent more than the image's length, and resumes as soon as the node refuses that.
     private var hasSentTooMuch = false
-    /// The last event told it that an image is complete.
+    /// The last event confirmed that an upload is complete.
     private(set) var isToldWhole = false
     private var isClosing = false
-    /// It has uploaded an image since the faults stopped.
+    /// The client has uploaded and verified an image since faults stopped.
     private var hasShown = false
-    /// The images that are complete, as a node said.
+    /// The images that a node has confirmed as complete.
     package private(set) var whole: [Whole] = []
-    /// The first answer that does not fit its request.
+    /// The first answer that did not match its request.
     private(set) var surprise: String?
-    /// How many answers it received.
     private(set) var answerCount = 0
 
     private static let patience = Interval.seconds(8)
     private static let longest = 600
-    /// After this many refusals, it connects to another node, because this one may not be a member any more.
+    /// After this many refusals the client reconnects, because its node may have left the cluster.
     private static let mostRefusals = 20
     private static let mostPaused = 3
 
@@ -79,7 +78,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         self.id = id
         self.speaksHTTP = speaksHTTP
         self.prng = prng
-        // By then, the cluster has a coordinator for images.
+        // By then, the cluster has an image coordinator.
         actAt = .zero + self.prng.interval(from: .seconds(1), to: .seconds(5))
         dialer = Dialer(nodes: nodes, firstTry: actAt, prng: &self.prng)
     }
@@ -175,7 +174,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         phase = .begins
     }
 
-    /// Schedules the next act after a pause.
+    /// Schedules the next action after a random pause.
     private mutating func begin(again: Bool) {
         overdueAt = nil
         let pause: ClosedRange<Int64> = again ? 20...300 : isClosing ? 1...2 : 100...4_000
@@ -183,11 +182,12 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             now + .milliseconds(Int64(prng.int(in: Int(pause.lowerBound)..<Int(pause.upperBound))))
         guard again else { return }
         switch phase {
-        // Some go on where they believe to be, and are told if they are wrong.
+        // Sometimes resume at the last known offset without asking. The node corrects a wrong one.
         case .sends where speaksHTTP && discardedFrom == nil && prng.chance(1, in: 3):
             phase = .sends(safe)
         case .sends: phase = .asks
-        // Does not read this image again, because its last good copies may be on lost disks.
+        // Do not retry a repeated download: the image's last good copies may have been on lost
+        // disks.
         case .reads where readsAgain: phase = .pauses
         case .asks, .reads, .begins, .pauses: break
         }
@@ -203,8 +203,8 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             guard let answer = answer.answer(of: Images.self) else { return wonder(message) }
             heard(answer)
         case (_, .images(.failed(.rateLimited))):
-            // The node took nothing. Repeat the same step: asking for the offset first would use up
-            // the rate limit again.
+            // The node stored nothing. Retry the same step, because querying the offset first would
+            // use up the rate limit again.
             overdueAt = nil
             actAt = now + .milliseconds(Int64(prng.int(in: 20..<300)))
         case (.sends, .images(.failed(.invalidRequest))) where hasSentTooMuch:
@@ -217,7 +217,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
             refused()
         case (_, .serviceFailed), (_, .images(.failed)): refused()
         case (.sends(let offset), .images(.wantsPiece(let most))): send(offset, most)
-        // It has discarded its pieces or finished the upload in the meantime.
+        // The client has discarded its pieces or finished the upload in the meantime.
         case (_, .images(.wantsPiece)): break
         case (.sends, .images(.safe(let offset, _))):
             overdueAt = nil
@@ -236,7 +236,6 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         }
     }
 
-    /// The node refused the request.
     private mutating func refused() {
         refusalCount += 1
         if refusalCount == ImageClient.mostRefusals {
@@ -260,7 +259,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         }
     }
 
-    /// The image is safe up to this offset.
+    /// Handles the confirmation that the image is safe up to this offset.
     private mutating func reached(_ offset: UInt64, _ message: ServerMessage) {
         if let most = discardedFrom, offset > most { wonder(message) }
         discardedFrom = nil
@@ -290,7 +289,7 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         out.emit(.request(.images(.piece(bytes, hash: imageHash(of: bytes)))))
         phase = .sends(UInt64(end))
         guard end == content.count else {
-            // Sometimes stops here; the rest follows in another upload.
+            // Sometimes stop here and send the rest in another append.
             if !isChecked, !isClosing, prng.chance(1, in: 6) {
                 out.emit(.request(.images(.finish)))
             }
@@ -300,9 +299,9 @@ public struct ImageClient: ClientMachine, Equatable, Sendable {
         if hasSentTooMuch {
             return out.emit(.request(.images(.piece([0], hash: imageHash(of: [0])))))
         }
-        // Over HTTP the node compares a checksum.
+        // Over HTTP, the node verifies a checksum instead.
         if isChecked, !speaksHTTP, prng.int(in: 0..<4) == 0 {
-            // Discards the pieces, as if they were the wrong ones.
+            // Discard the pieces, as if their checksum were wrong.
             out.emit(.request(.images(.discard)))
             discardedFrom = sentFrom
             return begin(again: true)

@@ -1,4 +1,4 @@
-/// Takes the place of SHA-256, because the simulator has no library for it.
+/// A stand-in for SHA-256, because the simulator does not link a cryptography library.
 package func imageHash(of bytes: [UInt8]) -> [UInt8] {
     var writer = ByteWriter(capacity: 32)
     var digest = Digest(UInt64(bytes.count))

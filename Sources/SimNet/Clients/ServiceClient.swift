@@ -1,37 +1,35 @@
-/// A client of one service, which has one open request at a time.
+/// A client of one service, with at most one request in flight.
 ///
-/// With a session, it numbers its commands, and repeats each under the same number until it has an
-/// answer, also at another node. A batch with a name is repeated under that name. Other commands
-/// without an answer are given up, and so are queries.
+/// With a session, it numbers its commands and retries each under the same number until it is
+/// answered, on another node if necessary. A batch with an idempotency key is retried under that
+/// key. Other commands and queries are abandoned if their answer is lost.
 public struct ServiceClient: ClientMachine, Equatable, Sendable {
     struct Pending: Equatable, Sendable {
         /// The number of the operation in the client's history.
         var operation: Int
         var request: ServiceMessage
-        /// The number in the session; nil without one, and for queries.
+        /// The sequence number in the session. Nil without a session, and for queries.
         var numbering: RequestNumbering?
-        /// An earlier attempt may have been done.
+        /// An earlier attempt may have taken effect.
         var isDoubtful = false
-        /// It was sent on the open connection and is not answered.
+        /// It was sent on the open connection and has not been answered.
         var isSent = false
 
-        /// True if repeating it cannot do it twice.
+        /// True if a retry cannot execute the request twice.
         var isRepeatable: Bool { numbering != nil || request.batch?.key != nil }
     }
 
     let id: ClientID
     /// The number of the service.
     let service: UInt8
-    /// The first cluster version that has all that it needs.
+    /// The lowest cluster version that supports the workload.
     let since: UInt32
     let habits: ServiceHabits
-    /// The part that uses the service.
     var use: any ServiceUse
-    /// Its random stream.
     var prng: Prng
-    /// The time of the present event.
+    /// The time of the event being handled.
     private var now = Instant.zero
-    /// The effects of the present event.
+    /// The effects of the event being handled.
     private var out = Outbox<ClientEffect>()
     var dialer: Dialer
     var session: SessionID?
@@ -39,22 +37,20 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     var isOpeningSession = false
     var nextOperation = 0
     var pending: Pending?
-    /// The last answer to a query. Sometimes the client then waits for a different one.
+    /// The last answer to a query. Sometimes the client then watches for a different one.
     var known: ServiceMessage?
     /// When to begin the next operation or attempt.
     var actAt: Instant
-    /// When the answer is overdue.
     var overdueAt: Instant?
-    /// The faults have stopped: the client shows once more that everything works.
+    /// Faults have stopped, and the client must show once more that the service works.
     var isClosing = false
-    /// Orders that are not begun, oldest first.
+    /// Orders that have not been executed yet, oldest first.
     var orders: [ClientOrder] = []
-    /// The first answer that the protocol does not allow.
+    /// The first answer that violated the protocol.
     private(set) var surprise: String?
-    /// How many answers it received.
     private(set) var answerCount = 0
 
-    /// Makes a client that begins at a random time within its first pause.
+    /// The client starts at a random time within the first second.
     package init(
         _ proof: ServiceProof, id: ClientID, nodes: [NodeID], habits: ServiceHabits,
         prng: Prng
@@ -71,7 +67,6 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         actAt = start
     }
 
-    /// True when both are in the same state.
     public static func == (a: ServiceClient, b: ServiceClient) -> Bool {
         func isEqual<Use: ServiceUse>(_ use: Use) -> Bool { use == b.use as? Use }
         return a.id == b.id && a.dialer == b.dialer && a.session == b.session
@@ -82,7 +77,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
             && a.prng == b.prng && isEqual(a.use)
     }
 
-    /// The cluster version without which the client cannot go on.
+    /// The cluster version that the client needs in order to make progress.
     package var neededVersion: UInt32 {
         max(since, pending.map { Services.traits(of: $0.request).since } ?? 0)
     }
@@ -90,26 +85,24 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     /// True when all goals after `quiesce` are reached.
     var isSatisfied: Bool { isClosing && use.isSatisfied }
 
-    /// When the client wants to be woken.
     var deadline: Instant? {
         if isSatisfied { return nil }
         guard dialer.isOpen else { return dialer.deadline }
         return overdueAt ?? (isIdle ? nil : actAt)
     }
 
-    /// True if there is nothing to begin before the faults stop.
+    /// True if there is nothing to do until faults stop.
     private var isIdle: Bool {
         guard !isClosing, pending == nil else { return false }
         return habits.isScripted ? orders.isEmpty : nextOperation >= habits.operations
     }
 
-    /// What the client is waiting for.
     var waitsFor: String {
         "client \(id.rawValue) of a service: \(use), connection \(dialer.state), pending "
             + (pending.map { "\($0.request)" } ?? "nothing")
     }
 
-    /// Takes one event; returns when the client wants to be woken.
+    /// Handles one event and returns the next deadline.
     @discardableResult
     mutating func step(
         _ event: ClientEvent, at now: Instant, into out: inout Outbox<ClientEffect>
@@ -147,7 +140,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         dialer.turn(to: NodeID(UInt32(host + 1)), now, into: &out)
     }
 
-    // MARK: Acting
+    // MARK: Requests
 
     private mutating func advance() {
         guard !isSatisfied else { return }
@@ -205,16 +198,16 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         }
         overdueAt = now + habits.timeout + request.patience
         if !habits.isScripted, !isClosing, prng.chance(1, in: 12) {
-            // It disconnects while the answer is under way, or while the request waits.
+            // Disconnect early, while the answer is in flight or the request is waiting.
             let wait = prng.chance(1, in: 2) ? .zero : request.patience
             overdueAt = now + prng.interval(from: .zero, to: wait + .milliseconds(20))
         }
         out.emit(.request(request))
     }
 
-    // MARK: Ends
+    // MARK: Completion
 
-    /// The connection is gone, and with it all answers to its requests.
+    /// Resets the state of a lost connection, whose pending request will never be answered.
     private mutating func onConnectionGone() {
         isOpeningSession = false
         overdueAt = nil
@@ -230,7 +223,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         out.emit(.record(.abandoned(operation: current.operation)))
     }
 
-    /// Ends the pending operation with this answer; nil if it was surely not done.
+    /// Completes the pending operation. `answer` is nil if it definitely had no effect.
     private mutating func finish(_ answer: ServiceMessage?) {
         guard let current = pending else { return }
         pending = nil
@@ -239,7 +232,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     }
 
     private mutating func pauseBeforeNext() {
-        // The orders of a scripted client have their own times.
+        // A scripted client has no think time, because the scenario times its orders.
         guard !habits.isScripted else { return actAt = now }
         let longest = habits.think * 2
         actAt = !isClosing ? now + prng.interval(from: .milliseconds(1), to: longest) : now
@@ -289,17 +282,18 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         case .stateFull where habits.user == SimUsers.greedyUser:
             if current.isDoubtful { abandon() } else { finish(nil) }
         case .unauthenticated where Services.traits(of: current.request).patience > .zero:
-            // If the token ended during the wait, it is as if the client had left.
+            // If the token expired during the wait, the effect is the same as a disconnect.
             onFailure(.outcomeUnknown)
         case .unavailable, .overloaded, .stateFull, .rateLimited, .unauthenticated:
-            // This attempt did nothing. If that is true for all attempts, the operation was surely not done.
+            // This attempt had no effect. If the same holds for all attempts, the operation
+            // definitely failed.
             let givesUp = habits.isScripted || prng.chance(1, in: 2)
             if !current.isDoubtful, !isClosing, givesUp {
                 finish(nil)
             }
             turnAway()
         case .majorityAtRisk:
-            // Repeating it may never help.
+            // Retrying may never succeed.
             if current.isDoubtful { abandon() } else { finish(nil) }
         case .outcomeUnknown:
             pending?.isDoubtful = true
@@ -319,7 +313,7 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         }
     }
 
-    /// Sometimes leaves a node that cannot serve for another one.
+    /// Sometimes fails over from a node that cannot serve.
     private mutating func turnAway() {
         guard prng.chance(1, in: 3), !habits.isScripted || isClosing else { return }
         dialer.hangUp(now, &prng, into: &out)

@@ -1,20 +1,17 @@
-/// A simulated client, which the world drives in the same way as the nodes.
+/// A simulated client, which the world drives in the same way as a node.
 ///
-/// A value without a clock or randomness of its own: equal seeds and events give equal effects.
+/// It is a deterministic state machine: equal seeds and events produce equal effects.
 public enum SimClient: Equatable, Sendable {
-    /// Talks in rooms.
     case chat(ChatClient)
-    /// Uses one of the services.
     case service(ServiceClient)
-    /// Uploads images.
     case images(ImageClient)
 
-    /// Handles one event and returns when the client wants to be woken.
+    /// Handles one event and returns the next deadline.
     @discardableResult
     public mutating func step(
         _ event: ClientEvent, at now: Instant, into out: inout Outbox<ClientEffect>
     ) -> Instant? {
-        // Consumed, so that the payload is changed in place and not copied.
+        // Consume `self` so that the payload is mutated in place instead of copied.
         switch consume self {
         case .chat(var client):
             let deadline = client.step(event, at: now, into: &out)
@@ -31,7 +28,7 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
-    /// From now on, the client's random choices come from this stream.
+    /// Replaces the client's random stream.
     package mutating func reseed(_ prng: Prng) {
         switch consume self {
         case .chat(var client):
@@ -46,7 +43,7 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
-    /// True if the client talks to its node over HTTP, byte by byte.
+    /// True if the client's requests go through the real HTTP parser as bytes.
     package var speaksHTTP: Bool {
         switch self {
         case .chat: false
@@ -64,7 +61,7 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
-    /// It numbers its requests in a session, for which a token must allow everything.
+    /// True if the client numbers its requests in a session, which requires an unrestricted token.
     package var usesSession: Bool {
         if case .service(let client) = self { client.habits.usesSession } else { false }
     }
@@ -77,29 +74,29 @@ public enum SimClient: Equatable, Sendable {
         }
     }
 
-    /// When the client wants to be woken; `nil` when it waits for events alone.
+    /// When the client needs a `wake` event, or nil if it only waits for other events.
     public var deadline: Instant? { machine.deadline }
 
     /// True if, after `quiesce`, all open requests are answered and one more request of each kind
     /// has succeeded.
     public var isSatisfied: Bool { machine.isSatisfied }
 
-    /// The last event told it that an image is complete.
+    /// True if the last event confirmed that an upload is complete.
     public var isToldWhole: Bool {
         guard case .images(let client) = self else { return false }
         return client.isToldWhole
     }
 
-    /// The first answer that the protocol does not allow; nil if there was none.
+    /// The first answer that violated the protocol, if any.
     package var surprise: String? { machine.surprise }
 
-    /// How many answers were compared with the protocol.
+    /// How many answers were checked against the protocol.
     package var answerCount: Int { machine.answerCount }
 
-    /// What the client is waiting for, for reports of runs that are stuck.
+    /// What the client is waiting for, for reports of stuck runs.
     public var waitsFor: String { machine.waitsFor }
 
-    /// The rooms that it has joined on its open connection and not left, each with its name there.
+    /// The rooms that the client is in on its open connection, each with its user name.
     package var seats: [(room: UniqueID, user: TextKey)] {
         guard case .chat(let client) = self, client.dialer.isOpen else { return [] }
         return client.rooms.compactMap { room in
@@ -109,7 +106,7 @@ public enum SimClient: Equatable, Sendable {
     }
 }
 
-/// The common part of all simulated clients.
+/// The properties that all simulated clients share.
 protocol ClientMachine {
     var deadline: Instant? { get }
     var isSatisfied: Bool { get }

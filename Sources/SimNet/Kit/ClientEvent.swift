@@ -1,68 +1,59 @@
-/// Numbers the simulated clients of a world, from 0.
+/// Identifies a simulated client within a world, counting from 0.
 public struct ClientID: Hashable, Comparable, Sendable {
-    /// The number.
     public let rawValue: Int
-    /// Makes an id.
     public init(_ rawValue: Int) { self.rawValue = rawValue }
-    /// Orders by number.
     public static func < (a: ClientID, b: ClientID) -> Bool { a.rawValue < b.rawValue }
 }
 
-/// An event of a simulated client.
+/// An input of a simulated client.
 public enum ClientEvent: Equatable, Sendable {
-    /// The time has come at which it wanted to be woken.
+    /// The client's deadline has arrived.
     case wake
-    /// Its connection to this node is open.
+    /// The connection to this node is open.
     case connected(NodeID)
-    /// Its connection was refused, closed or lost. The code is nil if the node gave none.
+    /// The connection was refused, closed or lost. `code` is nil if the node sent none.
     case disconnected(code: UInt16?)
-    /// The node sent a message.
     case message(ServerMessage)
-    /// The faults have stopped: from now on, requests must succeed within bounded time.
+    /// Fault injection has stopped. From now on, requests must succeed within a bounded time.
     case quiesce
-    /// A scripted client has an order. Other clients ignore it.
+    /// An order for a scripted client. Other clients ignore it.
     case order(ClientOrder)
 }
 
-/// What a simulated client does.
+/// An output of a simulated client.
 public enum ClientEffect: Equatable, Sendable {
-    /// Opens a connection; at most one is open or opening at a time.
+    /// A client has at most one connection that is open or opening.
     case connect(NodeID)
-    /// Closes the connection.
     case disconnect
-    /// Sends a request on the open connection.
     case request(ClientRequest)
-    /// Stops or starts taking what the node sends (a slow reader).
+    /// Stops or resumes reading from the connection, to simulate a slow reader.
     case pauseReading(Bool)
-    /// Adds to the history that the checkers read.
+    /// Appends to the history that the checkers read.
     case record(Observation)
 }
 
-/// What a client saw, for the checkers; a history is these in order of time.
+/// Something that a client did or saw. A history is a sequence of observations in time order.
 public enum Observation: Equatable, Sendable {
-    /// A client sent a request to a service. The number identifies the operation in the client's
-    /// history, from 0.
+    /// The client sent a request to a service. Each client numbers its operations from 0.
     case invoked(operation: Int, ServiceMessage)
-    /// The operation was answered; nil if it was surely not done.
+    /// The operation completed. The answer is nil if it definitely had no effect.
     case returned(operation: Int, ServiceMessage?)
-    /// The operation will never be answered. It may have been done, or may still be done.
+    /// The operation will never be answered. It may have taken effect, or may still do so.
     case abandoned(operation: Int)
-    /// A message was submitted under this id of the client's own.
+    /// The client submitted a chat message under an ID that it chose.
     case submitted(room: UniqueID, clientMessageID: String)
-    /// The first attempt to send a message was refused, so it is in no history.
+    /// The first attempt to send a message was refused, so it must not appear in any history.
     case refused(room: UniqueID, clientMessageID: String)
-    /// A message was acknowledged.
     case acknowledged(room: UniqueID, clientMessageID: String, id: UniqueID, sequence: UInt64)
-    /// The client is a member, and was promised all messages from this sequence number on.
+    /// The client joined a room and was promised all messages starting at `historyFrom`.
     case joined(room: UniqueID, historyFrom: UInt64, historyComplete: Bool, since: UInt64?)
-    /// A message arrived.
     case received(room: UniqueID, ChatMessage)
-    /// The client lost its place in all rooms (connection closed or lost).
+    /// The connection was closed or lost, which ends the client's membership in all rooms.
     case detached
 }
 
 extension RequestError {
-    /// True if the client should repeat the request, because this error can end by itself.
+    /// True if the error may clear by itself, so the client should retry.
     package var isTransient: Bool {
         switch self {
         case .unavailable, .outcomeUnknown, .overloaded, .stateFull, .rateLimited, .roomLimit,

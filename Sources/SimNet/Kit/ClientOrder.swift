@@ -1,19 +1,17 @@
 /// An order for a scripted client.
 public enum ClientOrder: Equatable, Sendable {
-    /// Leave the node, if any, and connect to this one.
+    /// Disconnect, if connected, and connect to this host.
     case go(Int)
-    /// Set a key to this value, or to one that no other client writes.
+    /// Set a key to this value or, if nil, to a value that no other client writes.
     case write(String, value: String?)
-    /// Read a key.
     case read(String)
     /// Find or create a room, and join it.
     case join(String)
-    /// Send a message of one word to a room, after joining it if necessary.
+    /// Send a one-word message to a room, joining it first if necessary.
     case say(String, word: String)
-    /// Leave a room.
     case leave(String)
 
-    /// The room in the order; nil for orders that do not concern chat.
+    /// Nil for orders that are not about chat.
     package var room: String? {
         switch self {
         case .go, .write, .read: nil
@@ -21,7 +19,6 @@ public enum ClientOrder: Equatable, Sendable {
         }
     }
 
-    /// True if the order concerns a service.
     package var isForService: Bool {
         switch self {
         case .write, .read: true

@@ -1,24 +1,23 @@
-/// Translates connection ids between the world and a node. The same id means another client on each node.
+/// Translates connection IDs between the world and a node, so that the same ID refers to a
+/// different client on each node.
 ///
-/// The world and its checkers use the client's number as the id. Inside a node and in its log, the
-/// connection has the node's own id, as on live nodes. Code that confuses the connections of two
-/// nodes therefore fails in the simulator.
+/// The world and its checkers identify a connection by its client's number. Inside a node and in
+/// its log, connections have node-local IDs, as on live nodes. Code that confuses the connections
+/// of two nodes therefore fails in the simulator.
 package struct ConnectionNames: Sendable {
-    /// The number of clients; 0 switches the translation off.
+    /// 0 disables the translation.
     package var clients: UInt32
 
     package init(clients: UInt32) {
         self.clients = clients
     }
 
-    /// The node's id of a connection.
     func inside(_ connection: ConnectionID, _ node: NodeID) -> ConnectionID {
         guard connection.slot < clients else { return connection }
         return ConnectionID(
             slot: (connection.slot + node.rawValue) % clients, generation: connection.generation)
     }
 
-    /// The world's id of a connection.
     package func outside(_ connection: ConnectionID, _ node: NodeID) -> ConnectionID {
         guard connection.slot < clients else { return connection }
         return ConnectionID(
@@ -26,7 +25,6 @@ package struct ConnectionNames: Sendable {
             generation: connection.generation)
     }
 
-    /// Replaces the world's connection id in an event by the node's.
     package func inside(_ event: NodeEvent, _ node: NodeID) -> NodeEvent {
         switch event {
         case .connected(let connection): .connected(inside(connection, node))
@@ -40,7 +38,6 @@ package struct ConnectionNames: Sendable {
         }
     }
 
-    /// Replaces the node's connection ids in its effects by the world's.
     package func bringOut(_ box: inout Outbox<NodeEffect>, _ node: NodeID) {
         guard clients > 0, box.effects.contains(where: \.isForClients) else { return }
         var renamed = Outbox<NodeEffect>()
@@ -61,7 +58,6 @@ package struct ConnectionNames: Sendable {
 }
 
 extension NodeEffect {
-    /// True for effects that reach clients.
     package var isForClients: Bool {
         switch self {
         case .reply, .deliver, .close: true

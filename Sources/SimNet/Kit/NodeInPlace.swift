@@ -1,5 +1,5 @@
-/// Lets the checkers read a node in place after each step. Passed as a `Node`, its 1,500 bytes
-/// would be copied each time.
+/// Lets checkers read a node in place after each step. Passing a `Node` by value would copy 1,500
+/// bytes each time.
 package struct NodeInPlace: Replica {
     /// Only valid during the call that receives it.
     package let place: UnsafePointer<Node>
@@ -26,8 +26,9 @@ package struct NodeInPlace: Replica {
 }
 
 extension UnsafePointer<Node> {
-    /// Reads a computed property of the node. Through `pointee`, each would first copy the whole node, since the
-    /// compiler cannot know that nothing changes it meanwhile. `body` must not change it.
+    /// Reads a computed property of the node without copying it. Access through `pointee` would
+    /// copy the whole node first, because the compiler cannot rule out a concurrent mutation.
+    /// `body` must not modify the node.
     @inline(never)
     public func look<Answer>(_ body: (inout Node) -> Answer) -> Answer {
         body(&UnsafeMutablePointer(mutating: self).pointee)

@@ -1,15 +1,15 @@
-/// Compares the answers that clients of a service receive with each other and with the state of the nodes.
+/// Checks the answers that a service's clients receive against each other and against node state.
 public protocol ServiceChecker: Checker {
-    /// A node has applied more entries. It is passed as a pointer, because copying a node after
-    /// each step would cost too much.
+    /// Called after a node has applied entries. The node is passed by pointer because copying it
+    /// after every step would be too slow.
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation)
-    /// A node answers a client.
+    /// Called when a node answers a client.
     mutating func answers(_ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>)
         throws(Violation)
-    /// A client asked, was answered, or gave up.
+    /// Called when a client invokes, completes or abandons an operation.
     mutating func observed(_ client: ClientID, _ observation: Observation, at now: Instant)
         throws(Violation)
-    /// The run is over and all clients have their answers. `state` is the one that the nodes agree on.
+    /// Called at the end of a run, once all requests are answered. `state` is the converged state.
     mutating func finished(_ state: ReplicatedState) throws(Violation)
 }
 
@@ -24,7 +24,7 @@ extension ServiceChecker {
     public mutating func finished(_ state: ReplicatedState) throws(Violation) {}
 }
 
-/// One operation of one client.
+/// Identifies one operation of one client.
 public struct Asked: Hashable, Sendable {
     package var client: ClientID
     package var operation: Int
@@ -35,23 +35,23 @@ public struct Asked: Hashable, Sendable {
     }
 }
 
-/// A checker that remembers requests until they are answered.
+/// A service checker that tracks each request until it is answered.
 public protocol QuestionChecker: ServiceChecker {
     associatedtype Question
-    /// The requests without an answer.
     var questions: [Asked: Question] { get set }
-    /// A client sends a request. Returns what to remember of it; nil if the checker does not need it.
+    /// Called when a client sends a request. Returns the data to keep until the answer arrives, or
+    /// nil to ignore the request.
     mutating func asks(_ request: ServiceMessage, at now: Instant) -> Question?
-    /// A client has its answer; nil if the request was surely not done. A request that is never
-    /// answered may still be done at any time.
+    /// Called when a request completes. `answer` is nil if the request definitely had no effect. A
+    /// request that is never answered may still take effect at any time.
     mutating func hears(
         _ answer: ServiceMessage?, to question: Question, _ client: ClientID, at now: Instant
     ) throws(Violation)
 }
 
 extension QuestionChecker {
-    /// The earliest time at which an interval can end that began at `start` or later. Clocks run
-    /// fast by less than 5%.
+    /// The earliest possible end of an interval that began at or after `start`, given that clocks
+    /// run less than 5% fast.
     public static func end(of time: Interval, from start: Instant) -> Instant {
         start + (time - time / 20)
     }

@@ -1,14 +1,12 @@
-/// How the simulator tests a service.
+/// The workload and the checker with which the simulator tests a service.
 package struct ServiceProof: Sendable {
     /// The service's number.
     package let service: UInt8
-    /// The first cluster version that has all that its clients need.
+    /// The lowest cluster version that supports the workload.
     package let since: UInt32
-    /// Clients may use the service over HTTP.
+    /// Whether clients may use the service over HTTP.
     package let speaksHTTP: Bool
-    /// Makes the part of a client that uses the service.
     package let makeUse: @Sendable (ServiceHabits, ClientID) -> any ServiceUse
-    /// Makes the checker of all answers that its clients receive.
     package let makeChecker: @Sendable () -> any ServiceChecker
 
     public init<Use: ServiceUse>(
@@ -23,19 +21,18 @@ package struct ServiceProof: Sendable {
     }
 }
 
-/// How a simulated client uses one service. `ServiceClient` sends the requests and repeats them,
-/// the same for all services.
+/// Generates one simulated client's requests to a service. `ServiceClient` sends and retries them,
+/// in the same way for all services.
 public protocol ServiceUse: Equatable, Sendable {
-    /// Makes the state of a client before its first request.
     init(_ habits: ServiceHabits, _ id: ClientID)
-    /// True if the client has done all that it must do after the faults stop.
+    /// True once the client has completed everything that it must do after faults stop.
     var isSatisfied: Bool { get }
-    /// Returns the next request. After the faults have stopped, `isLast` is true, and requests
-    /// follow each other without pauses.
+    /// Returns the next request. After faults have stopped, `isQuiescing` is true and requests
+    /// follow each other without think time.
     mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage
-    /// The request for an order of a scenario; nil if the order does not concern the service.
+    /// The request for a scenario's order, or nil if the order does not apply to this service.
     func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage?
-    /// Takes the answer to a request; returns false if it does not fit the request.
+    /// Handles an answer. Returns false if it is not a valid answer to the request.
     mutating func take(
         _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
     ) -> Bool
@@ -45,40 +42,40 @@ extension ServiceUse {
     public func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? { nil }
 }
 
-/// How a client of a service behaves.
+/// Configures a simulated client of a service.
 public struct ServiceHabits: Equatable, Sendable {
-    /// The names of the locks, queues or other things that it uses.
+    /// The names of the locks, queues or other resources that the client uses.
     public var keys: [String] = ["r0"]
     /// The mean pause between two operations.
     package var think = Interval.milliseconds(400)
-    /// How long it waits for an answer.
+    /// How long the client waits for an answer.
     package var timeout = Interval.seconds(3)
-    /// Whether it numbers its commands in a session.
+    /// Whether the client numbers its commands in a session.
     package var usesSession = true
-    /// The most operations before the faults stop.
+    /// The maximum number of operations before faults stop.
     public var operations = Int.max
-    /// Whether it asks over HTTP.
     package var speaksHTTP = false
-    /// Whether it only follows orders of a scenario. It sends each request once, to the node in the order.
+    /// Whether the client only follows a scenario's orders. It then sends each request once, to the
+    /// node that the scenario names.
     package var isScripted = false
-    /// The beginning of its values; nil for its id.
+    /// The prefix of the values that it writes. Nil derives one from the client ID.
     package var tag: String?
-    /// The user in its tokens; nil for one that follows from its id.
+    /// The user in its tokens. Nil derives one from the client ID.
     package var user: String?
-    /// The factor by which the leases, delays and waits that it asks for are longer than usual.
+    /// Multiplies the leases, delays and waits that the client requests.
     package var stretch: Int64 = 1
 
     package init() {}
 
-    /// A text as a value that the client may store.
+    /// Encodes a string as a JSON value for the client to store.
     package func value(_ text: String) -> [UInt8] { Array("\"\(text)\"".utf8) }
 
-    /// A text as a message that the client may send.
+    /// Encodes a string as a JSON queue message.
     package func message(_ text: String) -> [UInt8] {
         Array("{\"data\":\"\(text)\"}".utf8)
     }
 
-    /// A random time to ask for; one in ten is six times longer.
+    /// A random duration for a request. One in ten is six times as long.
     package func time(_ milliseconds: Range<Int>, _ prng: inout Prng) -> Interval {
         let time = Interval.milliseconds(Int64(prng.int(in: milliseconds))) * stretch
         return prng.chance(1, in: 10) ? time * 6 : time

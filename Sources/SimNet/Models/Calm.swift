@@ -1,54 +1,54 @@
 /// Without faults, there are no elections, refusals, disconnections or long waits.
 ///
-/// The world says when a disturbance begins and until when its effects may show. A leader that is
-/// asked to hand over causes one election, which must not take longer than its messages and writes.
+/// The world reports each disturbance and how long its effects may last. A leadership transfer
+/// causes one election, which must take no longer than its messages and writes require.
 package struct Calm: Checker {
     package static let name = "calm"
     /// How many steps were checked while the cluster was calm.
     package private(set) var exercised = 0
 
-    /// How long things take without faults, and which refusals are allowed all the same.
+    /// Latency bounds for a cluster without faults, and the refusals that are allowed even then.
     package struct Bounds: Sendable {
         /// The longest time that a request may wait at its node.
         package var wait = Interval.zero
-        /// The longest time from a request to hand over the leadership until another node leads.
+        /// The longest time from a leadership transfer request until another node leads.
         package var handover = Interval.zero
-        /// The time after which a node gives up a request.
+        /// The time after which a node times out a request.
         package var patience = Interval.zero
-        /// The refusals that small limits explain.
+        /// Refusals that are expected because the run uses small limits.
         package var excused: [RequestError] = []
-        /// Clients may be disconnected, because histories are too short for clients that are behind.
+        /// Clients may be disconnected, because histories are too short for those that fall behind.
         package var dropsClients = false
 
         package init() {}
     }
 
     private let bounds: Bounds
-    /// The time from which on the cluster is calm, unless `isHopeless`.
+    /// When the cluster became or will become calm, unless `isDisturbedIndefinitely`.
     private var since = Instant.zero
     private var isHopeless = true
-    /// The end of the time in which a new leader may take over.
+    /// The end of the window in which a new leader may take over.
     private var handoverEnds = Instant.zero
-    /// The term in which each request for another leader was fulfilled.
+    /// The term in which each leadership transfer request was acted on.
     private var followed: [UInt64: Term] = [:]
     /// The nodes that are shutting down.
     private var leaving = PerNode(false)
 
     package init(_ bounds: Bounds) { self.bounds = bounds }
 
-    /// A disturbance may show until `time`, or to the end of the run if `isHopeless`.
+    /// A disturbance may have effects until `time`, or indefinitely if the flag is set.
     package mutating func disturbed(until time: Instant, isHopeless: Bool) {
         since = max(since, time)
         self.isHopeless = isHopeless
     }
 
-    /// All disturbances are over. Their effects may show until `time`.
+    /// All disturbances are over. Their effects may last until `time`.
     package mutating func recovers(by time: Instant) { since = time }
 
-    /// A node was asked to hand over its leadership, if it has it.
+    /// A node was asked to transfer its leadership, if it is the leader.
     package mutating func handsOver(at now: Instant) { handoverEnds = now + bounds.handover }
 
-    /// A leader hands over as an operator asked. Only one term may fulfil the same request.
+    /// A leader acts on an operator's transfer request. Only one term may act on each request.
     package mutating func follows(_ wish: UInt64, in term: Term) throws(Violation) {
         guard let first = followed.updateValue(term, forKey: wish), first != term else { return }
         throw Violation(
@@ -57,13 +57,11 @@ package struct Calm: Checker {
         )
     }
 
-    /// A node was told to shut down.
     package mutating func leaves(_ id: NodeID) { leaving[id] = true }
 
-    /// A node starts.
     package mutating func starts(_ id: NodeID) { leaving[id] = false }
 
-    /// A node handled an event; `reading` is the time on its own clock.
+    /// `localTime` is the time on the node's clock.
     @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: NodeInPlace, _ event: NodeEvent, _ effects: [NodeEffect],
@@ -96,25 +94,26 @@ package struct Calm: Checker {
         for position in effects.indices {
             switch effects[position] {
             case .reply(let connection, let message):
-                // This error can last for ever, without any other fault.
+                // `majorityAtRisk` can persist indefinitely without any other fault.
                 guard let error = message.failure, error.isTransient, error != .majorityAtRisk,
                     !bounds.excused.contains(error)
                 else { continue }
-                // During an update, new services and commands wait for the last member.
+                // During an upgrade, new services and commands are unavailable until the last node
+                // is upgraded.
                 if case .serviceFailed(let service, _, .unavailable) = message,
                     max(Services.since(service), event.commandSince(from: connection))
                         > node.place.pointee.state.clusterVersion
                 {
                     continue
                 }
-                // The request may have begun during the disturbance and time out only now.
+                // The request may have begun during the disturbance and only time out now.
                 if error == .unavailable || error == .outcomeUnknown,
                     now - since < bounds.patience
                 {
                     continue
                 }
                 throw violation("\(id) tells client \(connection.slot) \(message)", now)
-            // An update can enable images, and then the nodes elect a coordinator for them.
+            // An upgrade can enable images, which triggers a coordinator election.
             case .note(.clusterVersion): handoverEnds = max(handoverEnds, now)
             case .send(_, .images(.bully(.election))) where now > handoverEnds + .seconds(2):
                 throw violation("\(id) looks for another coordinator of images", now)
@@ -134,7 +133,8 @@ package struct Calm: Checker {
 }
 
 extension NodeEvent {
-    /// The first cluster version that knows the command which this client sends here; else 0.
+    /// The lowest cluster version that supports this client's command in this event, or 0 if there
+    /// is no such command.
     fileprivate func commandSince(from client: ConnectionID) -> UInt32 {
         guard case .request(client, .service(let message, _)) = self else { return 0 }
         return Services.traits(of: message).since
@@ -142,7 +142,7 @@ extension NodeEvent {
 }
 
 extension ServerMessage {
-    /// The error, if this message says that a request failed.
+    /// The error, if this message reports a failed request.
     package var failure: RequestError? {
         switch self {
         case .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),

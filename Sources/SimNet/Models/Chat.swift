@@ -1,25 +1,25 @@
-/// All clients see the messages of a room in one order without gaps or duplicates, and an
-/// acknowledged message stays for ever (wire-chat.md; total order broadcast after Hadzilacos &
-/// Toueg 1994).
+/// All clients see a room's messages in the same order, without gaps or duplicates, and an
+/// acknowledged message is never lost (total order broadcast, Hadzilacos & Toueg 1994).
 ///
-/// The content of each message begins with the id that its client gave it, up to the first space.
-/// So any client that receives a message twice shows the duplicate.
+/// Each message's content starts with its client message ID, up to the first space. Any client that
+/// receives a message twice therefore reveals the duplicate.
 package struct ChatChecker: Checker {
     package static let name = "chat"
-    /// How many receipts and acknowledgements were compared with an earlier one.
+    /// How many deliveries and acknowledgements were compared with an earlier one.
     package private(set) var exercised = 0
 
     private struct Room: Sendable {
         let id: UniqueID
-        /// The message that a client received first under each number; number 1 is at index 0.
+        /// The first message that any client received with each sequence number. Number 1 is at
+        /// index 0.
         var messages: [ChatMessage?] = []
-        /// The number of each message by its client's id, from receipts or answers.
+        /// Sequence numbers by client message ID, from deliveries and acknowledgements.
         var sequences: [String: UInt64] = [:]
         var acknowledged: [Acknowledged] = []
         /// Positions in `acknowledged` by sequence number.
         var acknowledgedAt: [UInt64: Int] = [:]
         var submissions: UInt64 = 0
-        /// A client asked for the room's deletion.
+        /// A client has requested the room's deletion.
         var mayBeGone = false
     }
 
@@ -29,13 +29,13 @@ package struct ChatChecker: Checker {
         var clientMessageID: String
     }
 
-    /// A client's place in a room: what it must receive next.
+    /// The sequence number that a client must receive next in a room.
     private struct Place: Sendable {
         var room: Int
         var next: UInt64
     }
 
-    /// How many messages of a room a node remembers by their clients' ids, and for how long.
+    /// Determines how many client message IDs a room remembers, and for how long.
     package var limits = StateLimits()
     private var rooms: [Room] = []
     private var numbers: [UniqueID: Int] = [:]
@@ -76,10 +76,11 @@ package struct ChatChecker: Checker {
         }
     }
 
-    /// A client asked for a room's deletion: from now on it may be missing.
+    /// A client has requested a room's deletion, so the room may be missing from now on.
     package mutating func mayEnd(_ room: UniqueID) { rooms[number(of: room)].mayBeGone = true }
 
-    /// Compares the history of a node with what clients saw. Messages that its limits removed may be missing.
+    /// Compares a node's histories with what clients saw. Messages beyond the retention limits may
+    /// be missing.
     package mutating func compare(
         of node: NodeID, with history: (UniqueID) -> KeptHistory?
     ) throws(Violation) {
@@ -182,7 +183,7 @@ package struct ChatChecker: Checker {
         try keep(message, in: room)
     }
 
-    /// Takes a message that no client has received before.
+    /// Records a message that no client has received before.
     private mutating func keep(_ message: ChatMessage, in room: Int) throws(Violation) {
         let name = ChatChecker.clientMessageID(in: message.content)
         try Self.require(
@@ -205,7 +206,7 @@ package struct ChatChecker: Checker {
 
     // MARK: Comparisons
 
-    /// One message has one number.
+    /// Each message must have exactly one sequence number.
     private mutating func assign(
         _ sequence: UInt64, to name: String, in room: Int
     ) throws(Violation) {
@@ -226,8 +227,8 @@ package struct ChatChecker: Checker {
             || now >= .zero + limits.messageKeyLife
     }
 
-    /// True if a node may take a repeated message for a new one, because it has forgotten the id:
-    /// too many messages came since, or too much time has passed.
+    /// True if a node may treat a retried message as new because it has forgotten the ID: too many
+    /// messages have arrived since, or too much time has passed.
     private func isForgotten(_ name: String, _ first: UInt64, _ second: UInt64) -> Bool {
         guard let at = submitted[name]?.at else { return false }
         let between = max(first, second) - min(first, second)
@@ -259,7 +260,7 @@ package struct ChatChecker: Checker {
         return rooms.count - 1
     }
 
-    /// The client's id of a message: its content up to the first space.
+    /// A message's content up to the first space.
     static func clientMessageID(in content: String) -> String {
         let text = content.utf8
         let end = text.firstIndex(of: UInt8(ascii: " ")) ?? text.endIndex
@@ -267,9 +268,9 @@ package struct ChatChecker: Checker {
     }
 }
 
-/// The part of a room's history that the limits have left.
+/// The part of a room's history that is within the retention limits.
 package struct KeptHistory: Sendable {
-    /// The first number kept; one past the last message's when none is.
+    /// The first retained sequence number, or one past the last message if none is retained.
     package var first: UInt64
     /// The messages, numbered from `first` on.
     package var messages: [ChatMessage]
@@ -279,7 +280,7 @@ package struct KeptHistory: Sendable {
         self.messages = messages
     }
 
-    /// The message of this number, if it is there and numbered so.
+    /// The message with this sequence number, if it is retained at the expected position.
     func message(_ sequence: UInt64) -> ChatMessage? {
         guard sequence >= first, sequence - first < UInt64(messages.count) else { return nil }
         let message = messages[Int(sequence - first)]
@@ -288,7 +289,7 @@ package struct KeptHistory: Sendable {
 }
 
 extension ReplicatedState {
-    /// What is kept of a room's history; `nil` when there is no such room.
+    /// Nil if the room does not exist.
     package func history(of room: UniqueID) -> KeptHistory? {
         guard let history = rooms.table[room]?.history else { return nil }
         return KeptHistory(

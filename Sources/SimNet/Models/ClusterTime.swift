@@ -1,33 +1,32 @@
-/// Cluster time, by which sessions and leases expire, never runs ahead of real time, never goes
-/// back, and advances while there is a leader.
+/// Cluster time, which drives the expiry of sessions and leases, never runs ahead of real time,
+/// never decreases, and advances while there is a leader.
 ///
-/// It starts at zero and advances with the monotonic clocks of the leaders (in section 6.3 of
-/// Ongaro's thesis, sessions expire by the log's time). A jump of a wall clock must not move it.
-/// The upper bound is virtual time on the fastest clock. Between two entries of one leader, the
-/// lower bound is virtual time on the slowest clock; without a leader there is none.
+/// It starts at zero and advances with the leaders' monotonic clocks (in section 6.3 of Ongaro's
+/// thesis, sessions expire by log time). A wall clock jump must not affect it. The upper bound is
+/// virtual time on the fastest clock. Between two entries of one leader, the lower bound is virtual
+/// time on the slowest clock; without a leader there is no lower bound.
 package struct ClusterTimeBound: Checker {
     package static let name = "cluster-time"
     /// How many stamps were compared with virtual time.
     package private(set) var exercised = 0
 
-    /// The most by which a clock runs fast, in parts per million.
+    /// The maximum clock drift, in parts per million.
     private let drift: Int64
-    /// The last entry that a node has applied, and its stamp.
+    /// The newest entry that any node has applied, and its stamp.
     private var newest = (index: LogIndex.zero, stamp: ClusterTime.zero)
-    /// The most cluster time that may have passed before the world began.
+    /// An upper bound on the cluster time that passed before the world started.
     private var before = Interval.zero
-    /// The last leader's term, with the stamp of its newest entry and the time at which it made that.
+    /// The last leader's term, the stamp of its newest entry, and when it appended that entry.
     private var led: (term: Term, stamp: ClusterTime, at: Instant)?
     /// Allows for rounding to whole nanoseconds.
     private static let slack = Interval.milliseconds(1)
 
-    /// Makes a checker for clocks that run fast by at most `drift` parts per million.
     package init(drift: Int64) { self.drift = drift }
 
-    /// At most this much cluster time had passed when the world began.
+    /// Sets the upper bound on the cluster time that passed before the world started.
     package mutating func adopt(_ passed: Interval) { before = passed }
 
-    /// A node has applied this entry.
+    /// The stamps of applied entries must not decrease.
     package mutating func applied(_ id: NodeID, _ entry: Entry) throws(Violation) {
         guard entry.index > newest.index else { return }
         let before = newest
@@ -39,7 +38,8 @@ package struct ClusterTimeBound: Checker {
                 + "before it is stamped \(before.stamp.nanoseconds / 1_000_000) ms")
     }
 
-    /// A leader has made this entry. Cluster time must have advanced with its clock since the previous one.
+    /// A leader appended this entry. Since its previous one, cluster time must have kept up with
+    /// its clock.
     package mutating func made(_ id: NodeID, _ entry: Entry, at world: Instant) throws(Violation) {
         defer { led = (entry.term, entry.stamp, world) }
         guard let led, led.term == entry.term else { return }
@@ -52,7 +52,7 @@ package struct ClusterTimeBound: Checker {
                 + "and cluster time went on by \((entry.stamp - led.stamp).milliseconds) ms")
     }
 
-    /// A node has applied entries up to this stamp.
+    /// The stamp of a node's last applied entry must not be ahead of virtual time.
     package mutating func applied(_ id: NodeID, _ stamp: ClusterTime, at world: Instant)
         throws(Violation)
     {

@@ -1,23 +1,22 @@
-/// Each request to delete a room gets one final answer, and that answer is true.
+/// Each request to delete a room gets exactly one final answer, and that answer is correct.
 ///
-/// Compares the requests and answers at the nodes. A request whose connection ends first has no
-/// answer, and its outcome is open.
+/// Requests and answers are observed at the nodes. If the connection closes first, there is no
+/// answer and the outcome is unknown.
 package struct DeletionAnswers: Checker {
-    /// The name in reports. `ClusterCheckers` checks the same between clusters.
+    /// `ClusterCheckers` checks the same property across clusters, under the same name.
     package static let name = "deletion"
     /// How many final answers were compared with the state and with earlier answers.
     package private(set) var exercised = 0
 
     /// The room of each request without a final answer.
     private var open = PerConnection<[UniqueID]>([])
-    /// Their number by room. A request whose connection ended stays counted.
+    /// The number of such requests per room, including those whose connection has closed.
     private var undecided: [UniqueID: Int] = [:]
-    /// Rooms that must stay, because every request to delete them was answered with a failure.
+    /// Rooms that must not be deleted, because every request to delete them has failed.
     private var staying: Set<UniqueID> = []
 
     package init() {}
 
-    /// A node is about to handle an event.
     package mutating func told(_ id: NodeID, _ event: NodeEvent) {
         guard case .request(let connection, .chat(.deleteRoom(let room, _))) = event else { return }
         open.update(id, connection) { $0.append(room) }
@@ -25,10 +24,9 @@ package struct DeletionAnswers: Checker {
         staying.remove(room)
     }
 
-    /// A node crashed and lost its clients.
     package mutating func crashed(_ id: NodeID) { open.removeAll(of: id) }
 
-    /// A node answers a client. `hasRoom` says whether a room is in its state.
+    /// Checks an answer to a client. `hasRoom` tells whether a room is in the node's state.
     package mutating func answers(
         _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage,
         _ hasRoom: (UniqueID) -> Bool
@@ -42,7 +40,7 @@ package struct DeletionAnswers: Checker {
             try Self.require(
                 error != .outcomeUnknown,
                 "\(id) calls a deletion of \(room) failed and does not know it")
-            // The deletion of another client or cluster may be under way.
+            // A deletion by another client or cluster may be in progress.
             guard error != .roomNotFound, error != .invalidState, undecided[room] == 0 else {
                 return
             }
@@ -51,7 +49,7 @@ package struct DeletionAnswers: Checker {
         }
     }
 
-    /// A node tells the members that a room is gone.
+    /// A node notifies the members that a room was deleted.
     package func deleted(_ id: NodeID, _ room: UniqueID) throws(Violation) {
         try Self.require(
             !staying.contains(room),

@@ -1,10 +1,11 @@
-/// A leader does not keep the clients of a dead node in line, where they would be granted locks and messages.
+/// A leader removes a dead node's clients from wait queues, where they would otherwise be granted
+/// locks and messages.
 ///
-/// Only a leader that is undisturbed is judged: it runs without pauses, hears nothing of the dead node, and has
-/// applied its whole log.
+/// Only an undisturbed leader is checked: one that runs without pauses, receives nothing from the
+/// dead node, and has applied its whole log.
 package struct Failover: Checker {
     package static let name = "failover"
-    /// How often a leader had a waiting client of a dead node.
+    /// How often a leader had a waiter from a dead node.
     package private(set) var exercised = 0
 
     private struct Suspicion: Sendable {
@@ -29,7 +30,7 @@ package struct Failover: Checker {
         suspicions.removeAll { $0.dead == id }
     }
 
-    /// A node has handled an event; `reading` is the time on its own clock.
+    /// `localTime` is the time on the node's clock.
     @inline(__always)
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, reading: Instant

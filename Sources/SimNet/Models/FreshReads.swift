@@ -1,20 +1,19 @@
-/// A read returns a state with everything that was committed when the read began. ReadIndex
-/// promises that for any key (section 6.4 of Ongaro's thesis).
+/// A read reflects every entry that was committed when the read began. ReadIndex guarantees this
+/// for any key (section 6.4 of Ongaro's thesis).
 ///
-/// A majority confirms the leader after the read began, so the leader has all entries that any node
-/// knew as committed. If a connection has several open reads, the answer is compared with the
-/// oldest one, because the checker does not know which one it answers.
+/// A majority confirms the leader after the read began, so the leader has every entry that any node
+/// knew to be committed. If a connection has several pending reads, an answer is compared with the
+/// oldest, because the checker cannot tell which read it belongs to.
 package struct FreshReads: Checker {
     package static let name = "fresh-reads"
-    /// How many answers were compared with what was committed before.
+    /// How many answers were compared with an earlier commit index.
     package private(set) var exercised = 0
 
-    /// For each open read, oldest first: the last index that any node knew as committed when it began.
+    /// For each pending read, oldest first: the highest commit index on any node when it began.
     private var asked = PerConnection<[LogIndex]>([])
 
     package init() {}
 
-    /// A node is about to handle an event.
     package mutating func told(_ id: NodeID, _ event: NodeEvent, committed: LogIndex) {
         switch event {
         case .request(let connection, let request) where request.isRead:
@@ -26,14 +25,14 @@ package struct FreshReads: Checker {
         }
     }
 
-    /// A node answers a client from a state up to this index.
+    /// Checks an answer from a node that has applied entries up to `applied`.
     package mutating func answers(
         _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, from applied: LogIndex
     ) throws(Violation) {
         let isValue: Bool
         switch message {
         case .answered(let answer) where answer.isQuery: isValue = true
-        // The answer itself says that it may be old.
+        // The answer is marked as possibly stale.
         case .chat(.globalRoomsList(_, let reach)) where reach.isOld: isValue = false
         case _ where message.isRoomList: isValue = true
         case .failed: isValue = false
@@ -49,7 +48,6 @@ package struct FreshReads: Checker {
                 + "\(oldest.rawValue) was committed when it was asked")
     }
 
-    /// A node crashed and lost its open reads.
     package mutating func crashed(_ id: NodeID) { asked.removeAll(of: id) }
 }
 
@@ -64,7 +62,6 @@ extension ServerMessage {
 }
 
 extension ClientRequest {
-    /// True for requests that read the state and do not change it.
     fileprivate var isRead: Bool {
         switch self {
         case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .watch: true

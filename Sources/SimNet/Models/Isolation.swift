@@ -1,29 +1,31 @@
-/// Callers with tokens do not harm each other, and a token that has ended gives nothing more.
+/// Authenticated callers do not interfere with each other, and an expired or revoked token grants
+/// nothing.
 ///
-/// - An idempotency key belongs to its caller: what others have used does not count as used.
-/// - A request that may wait is not answered once its token has expired or was revoked.
-/// - A full state refuses nothing that an operator or a worker needs in order to recover.
+/// - Idempotency keys are scoped to their caller: a key that only others have used counts as
+///   unused.
+/// - A blocking request does not succeed once its token has expired or was revoked.
+/// - A full state still accepts the commands that an operator or worker needs to free space.
 /// - The modest caller is served while the greedy one is refused.
 package struct Isolation: Checker {
     package static let name = "isolation"
-    /// How many answers were compared with a rule that applied to them.
+    /// How many answers were checked against an applicable rule.
     package private(set) var exercised = 0
 
     private struct Connection: Sendable {
         var access: Access?
-        /// Clients of services have one request at a time.
+        /// Service clients have one request in flight at a time.
         var request: ClientRequest?
     }
 
     private struct NodeView: Sendable {
         var wall = WallTime(milliseconds: 0)
-        /// The revocations before the present step.
+        /// The revocations before the current step.
         var revocations = Revocations()
     }
 
     private var nodes = PerNode(NodeView())
     private var connections = PerConnection(Connection())
-    /// True once a client has shown a token; until then the checker costs nothing.
+    /// False until a client presents a token, so that the checker costs nothing in other runs.
     private var isActive = false
     /// The requests that each caller has sent under each key.
     private var keys: [[String]: [[ServiceMessage]]] = [:]
@@ -31,7 +33,6 @@ package struct Isolation: Checker {
 
     package init() {}
 
-    /// A node is about to handle an event.
     @inline(__always)
     package mutating func steps(_ id: NodeID, _ event: NodeEvent) {
         if case .access = event { isActive = true }
@@ -60,11 +61,10 @@ package struct Isolation: Checker {
         connections.removeAll(of: id)
     }
 
-    /// A node has handled an event.
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ effects: [NodeEffect]
     ) throws(Violation) {
-        // A future of recorded nodes has their settings.
+        // Runs that continue from a recording use the recorded nodes' settings, which may be open.
         guard isActive, node.pointee.configuration.access == .closed else { return }
         let revocations = node.pointee.state.services.state(of: Revocations.self) ?? Revocations()
         defer { nodes.update(id) { $0.revocations = revocations } }
@@ -107,7 +107,7 @@ package struct Isolation: Checker {
 }
 
 extension ClientRequest {
-    /// True for commands with which operators and workers relieve a full cluster.
+    /// True for the commands that operators and workers use to recover a full cluster.
     fileprivate var isRecovery: Bool {
         guard case .service(let message, _) = self else { return false }
         if [Revocations.number, Members.number].contains(message.service) { return true }

@@ -1,8 +1,8 @@
-/// Finds the first difference between any stored fields of two values, also of derived fields that
-/// `==` leaves out.
+/// Finds the first difference between the stored properties of two values, including derived ones
+/// that `==` ignores.
 ///
-/// Reflection finds the fields, so that a new field is compared without being listed anywhere. How
-/// maps and queues are divided into blocks does not matter.
+/// It uses reflection, so that a new property is compared without being listed anywhere. The block
+/// layout of maps and queues is ignored.
 enum Likeness {
     /// The path to the first difference, with both values; nil if there is none.
     static func difference(_ a: Any, _ b: Any) -> String? {
@@ -36,8 +36,8 @@ enum Likeness {
         return others.next() == nil ? nil : ": \(place) and more"
     }
 
-    /// True if both have the same bytes, which is quick for most elements of tables. False does not
-    /// mean that they differ.
+    /// A fast path for table elements: true if both values have the same bytes. False does not
+    /// imply that they differ.
     private static func isSame<Value>(_ a: Value, _ b: Value) -> Bool {
         withUnsafeBytes(of: a) { a in withUnsafeBytes(of: b) { a.elementsEqual($0) } }
     }

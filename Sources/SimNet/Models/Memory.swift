@@ -1,32 +1,32 @@
-/// Every queue, buffer and log keeps its limit, and histories keep at least what is promised.
+/// Every queue, buffer and log stays within its limit, and histories retain at least what is
+/// promised.
 ///
-/// Checks a node only every `every` steps, because limits are exceeded slowly.
+/// A node is checked only once per `checkInterval` steps, because usage grows slowly.
 package struct Memory: Checker {
     package static let name = "memory"
     /// How many bounds were compared.
     package private(set) var exercised = 0
 
-    /// How many steps of all nodes there are between two checks.
+    /// The number of steps, counted over all nodes, between two checks.
     static let every = 64
-    /// How many bytes a log may exceed its limits by: entries that arrive while a slow disk writes
-    /// a snapshot, and the entry that passes a limit.
+    /// How many bytes a log may exceed its limits by, for entries that arrive while a slow disk
+    /// writes a snapshot and for the entry that crosses a limit.
     static let logSlack = 512 << 10
 
-    /// How many requests a node may have of its own besides those of its clients: renewals of
-    /// sessions, members whose connection is gone, and reports about images.
+    /// How many internal requests a node may have besides those of its clients: session renewals,
+    /// removals of disconnected users, and image reports.
     static let ownRequests = 64
 
     private var steps = 0
 
     package init() {}
 
-    /// True if a node must be checked in this step.
+    /// Counts a step, and returns true if the node must be checked.
     package mutating func isDue() -> Bool {
         steps += 1
         return steps % Memory.every == 0
     }
 
-    /// Compares one value with its bound.
     mutating func compare(
         _ id: NodeID, _ what: StaticString, _ value: Int, limit: Int
     ) throws(Violation) {
@@ -38,15 +38,15 @@ package struct Memory: Checker {
     package mutating func look(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
         let raft = node.pointee.configuration.raft
         let limits = node.pointee.configuration.limits
-        // A log may have twice the size that triggers a snapshot, because one may still be being
-        // written. That size grows with the last snapshot.
+        // A log may reach twice the size that triggers a snapshot, because the previous snapshot
+        // may still be in progress. The trigger size grows with the last snapshot.
         let trigger = max(limits.snapshotLogBytes, node.pointee.raft.snapshot?.size ?? 0)
         try compare(
             id, "a log", node.pointee.raft.log.byteCount,
             limit: 4 * trigger + 2 * Raft.trailingForTransfers * raft.trailingBytes
                 + raft.uncommittedBytes
                 + Memory.logSlack)
-        // A new leader also counts the older entries of its log until it has committed one of its own.
+        // A new leader also counts older entries as uncommitted until it commits one of its own.
         if node.pointee.raft.log.term(at: node.pointee.raft.commitIndex)
             == node.pointee.raft.term
         {
@@ -54,7 +54,7 @@ package struct Memory: Checker {
                 id, "uncommitted bytes", node.pointee.raft.uncommittedBytes,
                 limit: raft.uncommittedBytes + Memory.entryBytes)
         }
-        // Other clusters may have as many open calls as clients have requests.
+        // Other clusters may have as many pending calls as clients have requests.
         let askers = node.pointee.configuration.federation.peers.isEmpty ? 1 : 2
         try compare(
             id, "pending requests", node.look { $0.pendingCount },
@@ -62,7 +62,7 @@ package struct Memory: Checker {
         try compare(
             id, "pending bytes", node.look { $0.pendingBytes },
             limit: limits.pendingBytes + Memory.entryBytes)
-        // Requests that were under way when the limit was reached may have to wait, too.
+        // Requests that were in flight when the limit was reached may also have to wait.
         try compare(
             id, "bytes that wait", node.look { $0.waitingBytes },
             limit: 2 * limits.pendingBytes + Memory.entryBytes)
@@ -85,8 +85,8 @@ package struct Memory: Checker {
             try compare(
                 id, "a history", room.history.byteCount,
                 limit: limits.historyBytes + 2 * limits.historyBlockBytes + Memory.entryBytes)
-            // A history must not be shorter than promised either. If the limits changed, the old
-            // ones are unknown here.
+            // A history must not be shorter than promised either. Skip this if the limits were
+            // changed, because the old ones are unknown here.
             guard room.host == nil, room.history.firstSequence > 1,
                 limits.historyAge == .zero, node.pointee.configuration.limits.history == nil
             else { continue }
@@ -102,6 +102,6 @@ package struct Memory: Checker {
     /// rest of the command.
     private static let entryBytes = 64 << 10
 
-    /// The smallest size of a message in a history: its id, its time and two lengths.
+    /// The minimum size of a message in a history: its ID, its time and two lengths.
     private static let leastMessageBytes = 26
 }

@@ -1,8 +1,8 @@
-/// Only members of a room receive its messages, and an idle member is removed once and not too early.
+/// Only members of a room receive its messages, and an idle member is removed once and not too
+/// early.
 ///
-/// Compares what a node tells each client: that it joined or left, and that a message was accepted.
-/// Between such an answer and the removal, at least the timeout must pass, minus the drift of the
-/// node's clock.
+/// Tracks the answers that confirm a join, a leave or an accepted message. Between the last such
+/// answer and a removal, at least the inactivity timeout must pass, less the node's clock drift.
 package struct Presence: Checker {
     package static let name = "presence"
     /// How many deliveries and removals were compared with earlier answers to the client.
@@ -14,19 +14,17 @@ package struct Presence: Checker {
     }
 
     private var clients = PerConnection(Client())
-    /// The most by which a clock runs fast, in parts per million.
+    /// The maximum clock drift, in parts per million.
     private let drift: Int64
 
-    /// Makes a checker for clocks that run fast by at most `drift` parts per million.
     package init(drift: Int64) { self.drift = drift }
 
-    /// A node is about to handle an event.
     package mutating func told(_ id: NodeID, _ event: NodeEvent) {
         guard case .disconnected(let connection) = event else { return }
         clients.remove(id, connection)
     }
 
-    /// A node has handled an event. It removes members that are idle for `timeout`.
+    /// Checks the effects of a step. The node removes members that have been idle for `timeout`.
     package mutating func stepped(
         _ id: NodeID, _ effects: [NodeEffect], timeout: Interval, at now: Instant
     ) throws(Violation) {
@@ -44,10 +42,10 @@ package struct Presence: Checker {
         }
     }
 
-    /// The run is over: each room has exactly the clients that joined it.
+    /// At the end of a run, each room must contain exactly the clients that joined it.
     ///
-    /// A node outside of `nodes` was cut off for good. Until its session expires, clients that have
-    /// left it may still be listed.
+    /// A node that is not in `nodes` is permanently unreachable. Its former clients may still be
+    /// listed until its session expires.
     package mutating func finished(
         _ joined: [(room: UniqueID, user: TextKey)], _ nodes: [Node]
     ) throws(Violation) {
@@ -66,7 +64,8 @@ package struct Presence: Checker {
             for node in nodes {
                 exercised += 1
                 let members = node.state.room(room)?.members.map(\.key) ?? []
-                // Where idle members are removed, a client may not know of its removal yet.
+                // With a short inactivity timeout, a client may not have learned of its removal
+                // yet.
                 let timeout = node.configuration.limits.inactivityTimeout
                 let isLate = timeout > .zero && timeout < .seconds(60)
                 try Self.require(
@@ -79,8 +78,8 @@ package struct Presence: Checker {
         }
     }
 
-    /// The memberships of clients at nodes that are cut off for good. They last until the sessions
-    /// of these nodes expire.
+    /// The memberships of clients on permanently unreachable nodes, which last until those nodes'
+    /// sessions expire.
     private static func seatsElsewhere(_ node: Node, _ core: [Node]) -> [Membership] {
         let away = node.state.sessions.nodes.map(\.key).filter { member in
             !core.contains { $0.configuration.id == member }
@@ -89,7 +88,6 @@ package struct Presence: Checker {
             .flatMap { node.state.rooms.memberships(of: $0) }
     }
 
-    /// A node crashed and lost its clients.
     package mutating func crashed(_ id: NodeID) { clients.removeAll(of: id) }
 
     private mutating func answered(

@@ -1,7 +1,7 @@
-// A cluster that is founded anew from a backup.
+// Founding a new cluster from a backup.
 extension Restored {
-    /// The new cluster has all data of the old one. All numbers that it gives, such as fences, are
-    /// higher than any that the old cluster can have given after the backup.
+    /// The new cluster must have all data of the old one. Every number that it issues, such as a
+    /// fence, must exceed any that the old cluster could have issued after the backup.
     package func beginAnew(_ id: NodeID, _ state: ReplicatedState) throws(Violation) {
         guard let session = state.sessions.table.first?.key else { return }
         var new = state.refounded(by: state.members.map(\.id), images: [])
@@ -43,7 +43,7 @@ extension Restored {
         }
     }
 
-    /// The first new cluster gives numbers from here on.
+    /// The lowest number that a cluster issues after its first restore from a backup.
     private static let future: UInt64 = 1 << 40
 }
 
@@ -65,7 +65,7 @@ extension ReplicatedState {
 }
 
 extension Operation {
-    /// The number that the outcome gives to the client.
+    /// The session ID, fence, message number or version that the outcome returns to the client.
     fileprivate func number(in outcome: Outcome) -> UInt64? {
         switch (self, outcome) {
         case (_, .sessionOpened(let session)): return session.rawValue

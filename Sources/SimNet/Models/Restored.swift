@@ -1,20 +1,19 @@
-/// A state that is restored from a snapshot equals the saved one.
+/// A state that is restored from a snapshot equals the original.
 ///
-/// Other checkers compare the snapshots of replicas. They cannot see what a snapshot lacks, nor
-/// what is computed when it is read, such as deadlines, counts and indexes. So sometimes a node's
-/// state is saved and restored, and all fields of both are compared.
+/// Other checkers compare the snapshots of replicas. They cannot see what a snapshot omits, or what
+/// is recomputed on restore, such as deadlines, counts and indexes. This checker therefore saves
+/// and restores a node's state from time to time, and compares all fields.
 package struct Restored: Checker {
     package static let name = "restored"
     /// How many states were saved, restored and compared.
     package private(set) var exercised = 0
 
-    /// The next state is checked after this entry. The steps grow, because a state changes less and
-    /// less with its age.
+    /// The applied index at which the next check is due. The intervals grow, because a state
+    /// changes less as it ages.
     private var next: UInt64 = 60
 
     package init() {}
 
-    /// True if a state must be checked that has applied this entry.
     @inline(__always)
     package func isDue(_ applied: LogIndex) -> Bool { applied.rawValue >= next }
 

@@ -2,7 +2,8 @@
 /// 1990): their rolling digests at the same index are equal.
 package struct StateAgreement: Checker {
     package static let name = "state-agreement"
-    /// How many states were compared with that of another replica, or of the same one before a restart.
+    /// How many states were compared with that of another replica, or of the same replica before a
+    /// restart.
     package private(set) var exercised = 0
 
     /// The first digest seen for each applied index. Nodes apply in batches, so some indexes have none.
@@ -10,7 +11,7 @@ package struct StateAgreement: Checker {
 
     package init() {}
 
-    /// A replica has applied everything up to `index` and its state has this digest.
+    /// Checks the digest of a replica that has applied all entries up to `index`.
     package mutating func applied(_ id: NodeID, upTo index: LogIndex, _ digest: UInt64)
         throws(Violation)
     {
@@ -24,7 +25,7 @@ package struct StateAgreement: Checker {
                 + "\(hex(known)) there")
     }
 
-    /// At the end, replicas with the same applied index must be equal in all their data.
+    /// At the end of a run, replicas with the same applied index must have identical data.
     package mutating func finished(_ nodes: [Node]) throws(Violation) {
         guard let head = nodes.first else { return }
         let expected = whole(head)

@@ -1,7 +1,7 @@
-/// A node that cannot serve for a while refuses requests that it could answer only much later, and
-/// lets no client wait for a lock or a message.
+/// A node that is unable to serve for some time refuses requests that it could only answer much
+/// later, and keeps no client waiting for a lock or a message.
 ///
-/// Requests that are already under way when a disk begins to hang may continue for a moment.
+/// Requests that are already in flight when a disk stalls get a short grace period.
 package struct Unready: Checker {
     package static let name = "unready"
     /// How often a node that could not serve was checked.
@@ -10,10 +10,10 @@ package struct Unready: Checker {
 
     package init() {}
 
-    /// Longer than the interval at which a node checks itself.
+    /// Longer than the interval at which a node checks its own readiness.
     private static let patience = Interval.milliseconds(500)
 
-    /// A node has handled an event; `reading` is the time on its own clock.
+    /// `localTime` is the time on the node's clock.
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, reading: Instant
     ) throws(Violation) {
@@ -37,6 +37,5 @@ package struct Unready: Checker {
                 + "\(node.look { $0.servedCount }) requests of clients wait there")
     }
 
-    /// A node crashed.
     package mutating func crashed(_ id: NodeID) { since[id] = nil }
 }

@@ -1,12 +1,13 @@
-/// Before an entry is committed, it is durable on a majority, and it survives every crash (Raft
-/// section 5.4.2). A node acknowledges only what is on its disk.
+/// An entry is durable on a majority before it is committed, and survives every crash (Raft section
+/// 5.4.2). A node acknowledges only what is on its disk.
 ///
-/// A node *claims* its log up to an index when it acknowledges it to the leader, or when it leads
-/// and counts itself. What it claimed must be there after a restart. The claim shrinks when the
-/// node begins to overwrite a part of its log, which must not contain committed entries.
+/// A node *claims* its log up to an index when it acknowledges that index to the leader, or when it
+/// is the leader and counts itself. Claimed entries must be present after a restart. The claim
+/// shrinks when the node starts to overwrite a suffix of its log, which must not contain committed
+/// entries.
 ///
-/// The claim of a node in repair stands, although entries may be missing: the node votes for no
-/// candidate that lacks them. It is checked when the node says that its log is complete again.
+/// A node in repair keeps its claim even though entries may be missing, because it votes for no
+/// candidate that lacks them. The claim is checked when the repair ends.
 package struct CommittedDurable: Checker {
     package static let name = "committed-durable"
     /// How many commits and restarts were compared with claims.
@@ -19,7 +20,7 @@ package struct CommittedDurable: Checker {
         var base = LogIndex.zero
         /// The terms of the entries after `base`.
         var terms: [Term] = []
-        /// The node is in repair, and owes entries that it claimed.
+        /// The node is in repair and may lack entries that it claimed.
         var hasGrantableWaiter = false
 
         func term(at index: LogIndex) -> Term? {
@@ -27,12 +28,12 @@ package struct CommittedDurable: Checker {
             return terms[index - base - 1]
         }
 
-        /// Takes entries that a node in repair receives.
+        /// Records entries that a node receives while in repair.
         mutating func gain(_ entries: [Entry]) {
             for entry in entries where entry.index > base {
                 let place = entry.index - base - 1
                 if place < terms.count {
-                    // This replaces the claimed entry, and is not durable yet.
+                    // This replaces a claimed entry and is not durable yet.
                     if terms[place] != entry.term { claim = min(claim, entry.index.previous) }
                     terms[place] = entry.term
                 } else {
@@ -58,7 +59,6 @@ package struct CommittedDurable: Checker {
 
     // MARK: Steps
 
-    /// A node begins to write.
     package mutating func writes(
         _ id: NodeID, _ write: LogWrite, _ committed: borrowing CommittedLog
     ) throws(Violation) {
@@ -94,7 +94,7 @@ package struct CommittedDurable: Checker {
         }
     }
 
-    /// A node sends a message, which may claim a part of its log.
+    /// An acknowledgement extends the sender's claim.
     package mutating func sends(_ id: NodeID, _ message: RaftMessage, _ now: Glance) {
         let index: LogIndex
         switch message.body {
@@ -105,12 +105,12 @@ package struct CommittedDurable: Checker {
             .snapshotChunk, .timeoutNow, .forward, .readRequest, .readResponse:
             return
         }
-        // A late message of an earlier term may concern entries that are overwritten by now.
+        // A delayed message from an earlier term may refer to entries that were overwritten since.
         let claim = message.term < now.term ? min(index, now.durable) : index
         records.update(id) { $0.claim = max($0.claim, claim) }
     }
 
-    /// Checks a node before its newly committed entries go into the common log.
+    /// Checks a node before its newly committed entries are appended to `committed`.
     package mutating func changed(
         _ id: NodeID, to now: Glance, _ committed: borrowing CommittedLog
     ) throws(Violation) {
@@ -127,7 +127,8 @@ package struct CommittedDurable: Checker {
         }
     }
 
-    /// An index is committed for the first time. Entry 1 is excepted, because each member writes it itself.
+    /// A majority must claim a newly committed index. Entry 1 is exempt, because each node writes
+    /// it itself.
     package mutating func commits(
         _ id: NodeID, upTo index: LogIndex, by voters: [NodeID], _ committed: borrowing CommittedLog
     ) throws(Violation) {
@@ -140,20 +141,22 @@ package struct CommittedDurable: Checker {
             "\(id) committed \(index.rawValue), which \(holders) of \(voters.count) members hold")
     }
 
-    /// The node claims what is durable, as if it had acknowledged it.
+    /// A node that was not observed before claims its durable entries, as if it had acknowledged
+    /// them.
     package mutating func adopt(_ id: NodeID, _ now: Glance) {
         records[id].incarnation = now.incarnation
         records[id].claim = now.durable
         records[id].base = now.durable
     }
 
-    /// The disk went back to an older copy: the node claims nothing until it acknowledges something again.
+    /// The disk was replaced by an older copy, so the node claims nothing until its next
+    /// acknowledgement.
     package mutating func setBack(_ id: NodeID) { records.update(id) { $0.claim = .zero } }
 
     // MARK: Restarts
 
-    /// A node restarted, or says that its log is complete again. A new incarnation is a new
-    /// directory, which claims nothing.
+    /// Checks the claim of a node that has restarted or finished a repair. A new incarnation has an
+    /// empty directory and claims nothing.
     public mutating func restarted(
         _ id: NodeID, _ now: Glance, _ node: some Replica, _ committed: borrowing CommittedLog
     ) throws(Violation) {
@@ -175,8 +178,8 @@ package struct CommittedDurable: Checker {
             exercised += 1
             let found = Record(base: now.start.index, terms: terms)
             try drops(id, after: now.start.index, committed) { found.term(at: $0) }
-            // Two exceptions: a leader's snapshot may have replaced uncommitted entries, and a node
-            // in repair only gets committed entries back.
+            // Two exceptions: a leader's snapshot may have replaced uncommitted entries, and a
+            // repair restores only committed entries.
             try Self.require(
                 now.last.index >= record.claim || now.last.index == now.start.index
                     || record.hasGrantableWaiter,
@@ -188,7 +191,7 @@ package struct CommittedDurable: Checker {
             base: now.start.index, terms: terms)
     }
 
-    /// Throws if the node claims a committed entry after `index` and now has another one or none there.
+    /// Throws if a committed entry that the node claims after `index` is now missing or replaced.
     private func drops(
         _ id: NodeID, after index: LogIndex, _ committed: borrowing CommittedLog,
         now: (LogIndex) -> Term?

@@ -1,6 +1,7 @@
 /// A term has at most one leader (Raft section 5.2).
 ///
-/// A restarted node counts as another one: it must not lead again in a term that it led before the crash.
+/// A restarted node counts as a different leader: it must not lead a term again that it led before
+/// the crash.
 package struct ElectionSafety: Checker {
     package static let name = "election-safety"
     /// How often a leader was compared with the known leader of its term.

@@ -1,13 +1,13 @@
 /// A leader never changes or removes entries of its log (Raft section 5.3).
 ///
-/// The commit index that it sends to a follower in heartbeats never goes back either, unless the
-/// follower has said that it lacks an entry.
+/// The commit index in its heartbeats to a follower never decreases either, unless the follower has
+/// rejected an append.
 package struct LeaderAppendOnly: Checker {
     package static let name = "leader-append-only"
     /// How often a leader was compared with its previous step.
     package private(set) var exercised = 0
 
-    /// What a leader told a follower last.
+    /// A leader's last heartbeat to a follower.
     private struct Told: Sendable {
         var boot = Boot(0)
         var term = Term.zero
@@ -18,8 +18,7 @@ package struct LeaderAppendOnly: Checker {
 
     package init() {}
 
-    /// A node sends a message. The commit index in a heartbeat is limited by how far the follower's
-    /// log matches.
+    /// Checks a heartbeat. Its commit index is capped at the follower's match index.
     package mutating func sends(
         _ id: NodeID, to receiver: NodeID, _ message: RaftMessage, _ now: Glance
     ) throws(Violation) {
@@ -39,7 +38,7 @@ package struct LeaderAppendOnly: Checker {
                 + "\(before.commit.rawValue) committed, and then \(commit.rawValue)")
     }
 
-    /// A follower lacks an entry, so the leader may send it a lower commit index.
+    /// A follower rejected an append, so the leader may now send it a lower commit index.
     package mutating func rejected(_ id: NodeID, by follower: NodeID) {
         told.update(id) { $0[follower].commit = .zero }
     }

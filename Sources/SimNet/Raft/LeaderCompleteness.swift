@@ -1,15 +1,16 @@
-/// A leader's log has every entry that was committed in an earlier term (Raft section 5.4).
+/// A leader's log contains every entry that was committed in an earlier term (Raft section 5.4).
 ///
-/// That would fail if a leader committed an entry of an earlier term because a majority has it
-/// (figure 8). So a leader's commit index must always move to an entry of its own term.
+/// This would break if a leader committed an entry of an earlier term just because a majority has
+/// it (figure 8). A leader's commit index must therefore always advance to an entry of its own
+/// term.
 package struct LeaderCompleteness: Checker {
     package static let name = "leader-completeness"
-    /// How many new leaders were compared with committed entries, and how many commits with the leader's term.
+    /// How many new leaders and how many advances of a leader's commit index were checked.
     package private(set) var exercised = 0
 
     package init() {}
 
-    /// A leader's commit index moves only to an entry of its own term (section 5.4.2).
+    /// A leader's commit index advances only to an entry of its own term (section 5.4.2).
     public mutating func commits(
         _ id: NodeID, from before: Glance, to now: Glance, _ node: some Replica
     ) throws(Violation) {
@@ -23,13 +24,13 @@ package struct LeaderCompleteness: Checker {
                 + "entry of term \(term.rawValue)")
     }
 
-    /// Checks only the entries that the new leader does not know as committed. The others were
-    /// compared when its own commit index passed them.
+    /// Checks only the entries that the new leader does not know to be committed. The others were
+    /// checked when its commit index passed them.
     public mutating func becameLeader(
         _ id: NodeID, _ now: Glance, _ node: some Replica, _ committed: borrowing CommittedLog
     ) throws(Violation) {
         var index = committed.last
-        // A candidate of an old term may win late. It need not have what later terms committed.
+        // A candidate may win an old term late, and need not have entries committed in later terms.
         while let item = committed[index], item.committedIn >= now.term { index = index.previous }
         guard index > .zero else { return }
         exercised += 1

@@ -1,9 +1,11 @@
-/// If two logs have an entry with the same index and term, they are equal up to there (Raft section 5.3).
+/// If two logs have an entry with the same index and term, they are identical up to that entry
+/// (Raft section 5.3).
 ///
-/// By induction, it is enough that each pair of index and term has one content and one previous term.
+/// By induction, it suffices that each pair of index and term has one content and one preceding
+/// term.
 package struct LogMatching: Checker {
     package static let name = "log-matching"
-    /// How many entries were compared with an equal one that was written before.
+    /// How many entries were compared with an earlier write of the same index and term.
     package private(set) var exercised = 0
 
     private struct Known: Sendable {
@@ -17,14 +19,14 @@ package struct LogMatching: Checker {
         var term: Term
     }
 
-    /// The first entry seen at each index; nearly always the only one.
+    /// The first entry seen at each index, which is almost always the only one.
     private var first: [Known?] = []
     /// Entries of other terms at the same index.
     private var others: [Place: Known] = [:]
 
     package init() {}
 
-    /// A node begins to write entries, which its log has already.
+    /// A node is about to persist entries that are already in its in-memory log.
     public mutating func writes(_ id: NodeID, _ entries: [Entry], _ node: some Replica)
         throws(Violation)
     {
@@ -37,7 +39,7 @@ package struct LogMatching: Checker {
         }
     }
 
-    /// A node restarted with these entries.
+    /// Checks all entries that a node recovered from its disk.
     public mutating func restarted(_ id: NodeID, _ now: Glance, _ node: some Replica)
         throws(Violation)
     {
@@ -82,5 +84,4 @@ package struct LogMatching: Checker {
     }
 }
 
-/// A fingerprint in hexadecimal digits.
 package func hex(_ digest: UInt64) -> String { String(digest, radix: 16) }

@@ -1,14 +1,12 @@
-/// The kinds of messages that a rule can name.
+/// The kinds of Raft messages that a scenario's rule can match.
 public enum MessageKind: String, CaseIterable, Sendable {
-    /// All messages of consensus.
     case any
-    /// Entries. An append without entries is a `probe`.
+    /// An append with entries. One without entries is a `probe`.
     case append
     case probe, matched, rejected, heartbeat, heartbeatResponse, preVoteRequest, preVoteResponse
     case voteRequest, voteResponse, snapshotChunk, snapshotResponse, timeoutNow, forward
     case readRequest, readResponse
 
-    /// The kind of a message.
     package static func kind(of message: RaftMessage) -> MessageKind {
         switch message.body {
         case .append(let request): request.entries.isEmpty ? .probe : .append

@@ -1,39 +1,34 @@
-/// What the checkers read of a node. It is a protocol, so that tests can show them a replica in any
-/// state, also in a wrong one.
+/// The checkers' view of a node. It is a protocol so that tests can present a replica in any state,
+/// including an invalid one.
 public protocol Replica {
     /// The values that may change with each step.
     var glance: Glance { get }
-    /// The voters, as this node knows them.
+    /// The voters in this node's configuration.
     var voters: [NodeID] { get }
-    /// The term at an index of its log, if it holds the entry or starts right after it.
+    /// The term at an index, if the log contains that entry or starts right after it.
     func term(at index: LogIndex) -> Term?
-    /// The entry at an index of its log, if held.
     func entry(at index: LogIndex) -> Entry?
 }
 
-/// The numbers of a replica that the checkers of consensus compare. The defaults are those of a new member.
+/// The values of a replica that the Raft checkers compare. The defaults are those of a new node.
 public struct Glance: Equatable, Sendable {
     /// The incarnation of its data directory.
     package var incarnation = Incarnation(0)
-    /// How often it was started with this directory.
+    /// How many times it was started with this directory.
     package var boot = Boot(1)
-    /// The latest term it has seen.
     package var term = Term.zero
-    /// The candidate that it voted for in that term.
+    /// The candidate that it voted for in `term`.
     package var vote: NodeID?
-    /// Its role in that term.
     package var role = Role.follower
-    /// The last index that it knows as committed.
     package var commit = LogIndex.zero
-    /// The last index that it has applied.
     package var applied = LogIndex.zero
-    /// The last index that is durable on its own disk, as it says itself.
+    /// The last index that it reports as durable on its disk.
     package var durable = LogIndex.zero
-    /// The entry before the first one that it holds.
+    /// The position just before the first entry in its log.
     package var start = SnapshotPoint.zero
-    /// The last entry that it holds.
+    /// The last entry in its log.
     package var last = SnapshotPoint.zero
-    /// Its log may lack entries that it acknowledged, and it knows that.
+    /// The node knows that its log may lack entries that it acknowledged.
     package var isInRepair = false
 
     package init(
@@ -57,8 +52,8 @@ public struct Glance: Equatable, Sendable {
     }
 }
 
-/// One value for each data directory, in an array: first the original directories of all nodes,
-/// then their second ones.
+/// One value per node incarnation, stored in an array: the first incarnations of all nodes, then
+/// their second ones, and so on.
 public struct PerNode<Value: Sendable>: Sendable {
     private var values: [Value] = []
     private let initial: Value

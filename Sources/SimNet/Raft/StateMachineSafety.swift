@@ -1,14 +1,14 @@
-/// No two nodes apply different entries at the same index (Raft section 5.4.3). Until a restart,
-/// the commit index and the applied index of a node never go back.
+/// No two nodes apply different entries at the same index (Raft section 5.4.3). Between restarts, a
+/// node's commit index and applied index never decrease.
 package struct StateMachineSafety: Checker {
     package static let name = "state-machine-safety"
-    /// How many entries were compared with the one that another node, or the same one before a
-    /// restart, committed.
+    /// How many entries were compared with the one committed by another node, or by the same node
+    /// before a restart.
     package private(set) var exercised = 0
 
     package init() {}
 
-    /// Compares newly committed entries of a node, and adds new ones to the common log.
+    /// Checks a node's newly committed entries against `committed`, and appends those that are new.
     public mutating func changed(
         _ id: NodeID, from before: Glance?, to now: Glance, _ node: some Replica,
         _ committed: inout CommittedLog

@@ -1,11 +1,12 @@
-/// Terms never go back, and a node votes once in a term, also after a crash (Raft section 5.2;
-/// figure 2, persistent state). A node with an emptied directory does not vote under its old id.
+/// Terms never decrease, and a node votes at most once per term, even across a crash (Raft section
+/// 5.2; figure 2, persistent state). A node whose directory was wiped does not vote under its old
+/// ID.
 ///
-/// A vote or term counts from the moment when a message with it leaves the node. A request for
-/// votes is a vote for the node itself.
+/// A vote or term is binding once a message that carries it leaves the node. A vote request counts
+/// as a vote for the sender.
 package struct TermAndVote: Checker {
     package static let name = "term-and-vote"
-    /// How many votes, acknowledgements and restarts were compared with earlier messages of the node.
+    /// How many votes, acknowledgements and restarts were compared with earlier messages.
     package private(set) var exercised = 0
 
     private struct Ballot: Hashable, Sendable {
@@ -20,12 +21,12 @@ package struct TermAndVote: Checker {
 
     private var votes: [Ballot: NodeID] = [:]
     private var words = PerNode<Word?>(nil)
-    /// Not all votes up to this term were seen.
+    /// Votes up to this term may have been cast before observation began.
     private var unseen = Term.zero
 
     package init() {}
 
-    /// Takes the durable term and vote of a node that was not observed before.
+    /// Records the durable term and vote of a node that was not observed before.
     package mutating func adopt(_ id: NodeID, _ hardState: HardState, _ now: Glance) {
         words[id] = Word(incarnation: now.incarnation, term: hardState.term)
         if let vote = hardState.vote { votes[Ballot(voter: id, term: hardState.term)] = vote }
@@ -45,7 +46,6 @@ package struct TermAndVote: Checker {
                 + "\(now.vote.map(\.description) ?? "nobody")")
     }
 
-    /// A message leaves the node.
     package mutating func sends(
         _ id: NodeID, to receiver: NodeID, _ message: RaftMessage, _ now: Glance
     ) throws(Violation) {
@@ -65,7 +65,7 @@ package struct TermAndVote: Checker {
         }
     }
 
-    /// A node restarted. A new incarnation is a new directory, which remembers nothing.
+    /// A restarted node must remember its term and vote, unless it has a new, empty directory.
     package mutating func restarted(_ id: NodeID, _ now: Glance) throws(Violation) {
         guard let word = words[id], word.incarnation == now.incarnation else { return }
         exercised += 1
@@ -80,11 +80,11 @@ package struct TermAndVote: Checker {
                 + (now.vote.map { "one for \($0)" } ?? "none"))
     }
 
-    /// A node leads a term, so a majority must have voted for it (section 5.2).
+    /// A majority must have voted for a new leader (section 5.2).
     package mutating func elected(_ id: NodeID, in term: Term, by voters: [NodeID])
         throws(Violation)
     {
-        // A single member sends no vote requests, so its own vote is never seen.
+        // A single-node cluster sends no vote requests, so the node's own vote is never seen.
         guard term > unseen, votes[Ballot(voter: id, term: term)] == id else { return }
         exercised += 1
         let given = voters.count { votes[Ballot(voter: $0, term: term)] == id }

@@ -1,6 +1,6 @@
-/// The simulated clients and the checker of each service. A new service needs an entry here.
+/// The workload and checker of each service. A new service needs an entry here.
 ///
-/// The first entry also handles the orders of scenarios to read and to write.
+/// The first entry also executes the `read` and `write` orders of scenarios.
 package let serviceProofs = [
     ServiceProof(Registers.number, RegisterUse.self) { Linearizability() },
     ServiceProof(Locks.number, LockUse.self) { Exclusion() },
@@ -10,7 +10,8 @@ package let serviceProofs = [
     ServiceProof(Members.number, speaksHTTP: false, MemberUse.self) { Standings() },
 ]
 
-/// The checkers of all services. Images have clients of their own kind (`ImageClient`).
+/// The checkers of all services, plus two without a `ServiceWorkload`. Images are uploaded by
+/// `ImageClient`.
 package func makeServiceCheckers() -> [any ServiceChecker] {
     serviceProofs.map { $0.makeChecker() } + [Uploads(), Waiting()]
 }

@@ -1,29 +1,28 @@
-/// No client waits for a lock or message that is free, locks are granted in order, and no work is
-/// kept for clients that are gone.
+/// No client waits for an available lock or message, locks are granted in request order, and no
+/// work is kept for disconnected clients.
 ///
-/// Compares the waiting clients in the replicated state with the states of locks and queues.
+/// Compares the waiters in the replicated state with the state of the locks and queues.
 package struct Waiting: QuestionChecker {
     package static let name = "waiting"
     /// How many waiting clients were checked.
     package private(set) var exercised = 0
 
-    /// The state is checked once in this many steps. That is enough, because a forgotten client
-    /// stays forgotten.
+    /// The state is checked once in this many steps. That suffices because a lost waiter stays
+    /// lost.
     private static let every = 8
 
     private var steps = 0
-    /// A counter that orders the events below.
+    /// A logical clock for the times below.
     private var moment = 0
     /// When each client was first seen waiting for a lock.
     private var seen: [Ticket: Int] = [:]
-    /// When each client asked for a lock.
+    /// When each pending lock request was sent.
     package var questions: [Asked: Int] = [:]
-    /// When the holder of each fence had asked for the lock.
+    /// When the holder of each fence requested the lock.
     private var askedAt: [UInt64: Int] = [:]
 
     package init() {}
 
-    /// Checks all waiting clients.
     package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
         steps += 1
         guard steps % Self.every == 0 else { return }

@@ -1,8 +1,8 @@
 /// All checkers of a world.
 ///
-/// Each call goes to the checkers that need it. The checkers of consensus share one reading of the
-/// node and one pass over its effects, and see a node's numbers only when one has changed. So a
-/// step costs well under a microsecond.
+/// Each call is forwarded to the checkers that need it. The Raft checkers share one
+/// `ReplicaSummary` and one pass over the node's effects, and see the summary only when it has
+/// changed. This keeps the cost of a step well under a microsecond.
 public struct Checkers: Sendable {
     private var committed = CommittedLog()
     private var glances = PerNode<Glance?>(nil)
@@ -17,9 +17,9 @@ public struct Checkers: Sendable {
     private var stateAgreement = StateAgreement()
     private var restored = Restored()
     private var memory = Memory()
-    /// The checkers of the services, in the order of their list.
+    /// The service checkers, in the order of `makeServiceCheckers()`.
     private var services: [any ServiceChecker] = makeServiceCheckers()
-    /// Needs `limits`, to know how long message ids are remembered.
+    /// The world sets its `limits`, which determine how long message IDs are remembered.
     var chat = ChatChecker()
     private var clusterTime: ClusterTimeBound
     private var freshReads = FreshReads()
@@ -28,39 +28,38 @@ public struct Checkers: Sendable {
     private var isolation = Isolation()
     private var failover = Failover()
     private var deletionAnswers = DeletionAnswers()
-    /// Nil with several clusters, and for a cluster that was not observed from its beginning.
+    /// Nil with several clusters, and for a cluster that was not observed from its start.
     private var told: Told?
     /// The world reports all disturbances to it.
     var calm = Calm(Calm.Bounds())
     private var answersExamined = 0
     private var muted: MutedCheckers
 
-    /// Makes checkers for clocks that run fast by at most `drift` parts per million. Violations of
-    /// the `muted` ones are ignored.
+    /// `drift` is the maximum clock drift in parts per million. Violations of the `muted` checkers
+    /// are ignored.
     public init(drift: Int64 = 0, muted: [String] = []) {
         clusterTime = ClusterTimeBound(drift: drift)
         presence = Presence(drift: drift)
         self.muted = MutedCheckers(muted)
     }
 
-    /// The names of everything that can fail a run. Those after the checkers' own are reported by
-    /// the world itself, such as a node that refuses a good directory, or a core that does not
-    /// serve.
+    /// The names of everything that can fail a run. Besides the checkers, this includes failures
+    /// that the world reports itself, such as a node rejecting a valid directory or a healthy
+    /// majority that does not serve.
     public static let names =
         Checkers().own.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
             "convergence", "liveness", "endless", World.leftovers, World.accessCheck,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
 
-    /// True if violations of this checker are ignored.
     func isMuted(_ name: String) -> Bool { muted.contains(name) }
 
-    /// Each checker's name and how often it compared something.
+    /// Each checker's name and number of comparisons.
     public var exercised: [(name: String, count: Int)] {
         own + services.map { (type(of: $0).name, $0.exercised) }
     }
 
-    /// The same for the checkers that belong to no service.
+    /// Like `exercised`, but without the service checkers.
     private var own: [(name: String, count: Int)] {
         let first: [any Checker] = [
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
@@ -73,23 +72,22 @@ public struct Checkers: Sendable {
         ]
     }
 
-    /// How many answers to deletions were examined.
+    /// How many answers to room deletions were checked.
     package var deletionsExercised: Int { deletionAnswers.exercised }
 
-    /// The last index that any node knows as committed.
+    /// The highest index that any node knows to be committed.
     var lastCommitted: LogIndex { committed.last }
 
     /// Ignores all further violations except `contradiction`, which the nodes themselves report.
     mutating func muteAll() { muted = MutedCheckers(Self.names.filter { $0 != "contradiction" }) }
 
-    /// Also compares answers and events with a second model. Only for a single cluster.
+    /// Enables the comparison with the reference model, which supports only a single cluster.
     mutating func listen(_ limits: StateLimits, _ names: ConnectionNames) {
         told = Told(limits: limits, names: names)
     }
 
     // MARK: Nodes
 
-    /// A node is about to handle an event.
     @inline(__always)
     mutating func steps(_ id: NodeID, _ event: NodeEvent, at world: Instant) {
         isolation.steps(id, event)
@@ -109,7 +107,7 @@ public struct Checkers: Sendable {
         }
     }
 
-    /// A node handled an event and has these effects; `reading` is the time on its own clock.
+    /// Checks a node after it has handled an event. `localTime` is the time on the node's clock.
     mutating func stepped(
         _ id: NodeID, _ node: NodeInPlace, _ event: NodeEvent, _ effects: [NodeEffect],
         reading: Instant, at world: Instant
@@ -174,14 +172,13 @@ public struct Checkers: Sendable {
         }
     }
 
-    /// A leader hands over, perhaps because an operator asked for it.
+    /// A leader is transferring its leadership, possibly at an operator's request.
     mutating func handsOver(_ node: borrowing Node) throws(Violation) {
         guard let wish = node.followedWish else { return }
         let term = node.raft.term
         try muted.filter(calm.follows(wish, in: term))
     }
 
-    /// A node crashed and lost its volatile state.
     mutating func crashed(_ id: NodeID) {
         glances[id] = nil
         freshReads.crashed(id)
@@ -193,10 +190,10 @@ public struct Checkers: Sendable {
         told?.crashed(id)
     }
 
-    /// A node's directory went back to an older copy.
+    /// A node's data directory was replaced by an older copy.
     mutating func setBack(_ id: NodeID) { committedDurable.setBack(id) }
 
-    /// A node restarted from its disk, or started for the first time.
+    /// A node started, either for the first time or from its disk.
     mutating func restarted(_ id: NodeID, _ node: NodeInPlace) throws(Violation) {
         calm.starts(id)
         failover.restarted(id)
@@ -209,11 +206,11 @@ public struct Checkers: Sendable {
         }
     }
 
-    /// Continues from nodes that were not observed before, all at the same moment; `HardState` is
-    /// what is on disk.
+    /// Starts checking nodes that were not observed before, all captured at the same moment. Each
+    /// `HardState` is the one on disk.
     ///
-    /// What they hold, know as committed and claim as durable is the starting point, and must fit
-    /// together already. `clusterTime` is the most that any leader's clock may show.
+    /// Their logs, commit indexes and durable indexes become the baseline, and must already be
+    /// consistent. `clusterTime` is an upper bound on the cluster time of any leader.
     package mutating func adopt(
         _ nodes: [(NodeID, Node, HardState)], clusterTime passed: Interval
     ) throws(Violation) {
@@ -234,9 +231,8 @@ public struct Checkers: Sendable {
         }
     }
 
-    // MARK: Clients and the end
+    // MARK: Clients and end of run
 
-    /// A client recorded an observation.
     public mutating func observed(
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {
@@ -250,7 +246,8 @@ public struct Checkers: Sendable {
         }
     }
 
-    /// The run is over and the liveness phase passed. `nodes` are the core, which has converged.
+    /// Final checks after the liveness phase has passed. `nodes` is the healthy majority, which has
+    /// converged.
     mutating func finished(_ nodes: [Node]) throws(Violation) {
         if let first = nodes.first { try finished(first.state, of: first.configuration.id) }
         try muted.filter(stateAgreement.finished(nodes))
@@ -266,18 +263,18 @@ public struct Checkers: Sendable {
         try muted.filter(told?.finished(nodes))
     }
 
-    /// All clients have their answers: compares them with the final state of a node.
+    /// Compares what clients observed with a node's final state, once all requests are answered.
     public mutating func finished(_ state: ReplicatedState, of node: NodeID) throws(Violation) {
         for place in services.indices { try muted.filter(services[place].finished(state)) }
         try muted.filter(chat.compare(of: node, with: state.history(of:)))
     }
 
-    /// Compares the members of the rooms at the end with what the clients know.
+    /// Compares the final members of each room with the clients that believe they are members.
     mutating func parted(_ clients: [SimClient], _ nodes: [Node]) throws(Violation) {
         try muted.filter(presence.finished(clients.flatMap(\.seats), nodes))
     }
 
-    /// Throws if a client received an answer that does not fit its request.
+    /// Throws if a client received an answer that does not match its request.
     public mutating func answered(_ clients: [SimClient]) throws(Violation) {
         for (number, client) in clients.enumerated() {
             answersExamined += client.answerCount
@@ -288,7 +285,7 @@ public struct Checkers: Sendable {
 
     // MARK: Consensus
 
-    /// Shows the checkers of consensus a replica after a step.
+    /// Runs the Raft checkers on a replica after a step.
     mutating func look(
         at node: some Replica, _ id: NodeID, _ effects: [NodeEffect]
     ) throws(Violation) {
@@ -314,7 +311,7 @@ public struct Checkers: Sendable {
         try changed(id, from: before, to: now, node)
     }
 
-    /// Shows the checkers of consensus a replica that has just started.
+    /// Runs the Raft checkers on a replica that has just started.
     mutating func cameBack(_ id: NodeID, _ node: some Replica) throws(Violation) {
         let now = node.glance
         try muted.filter(termAndVote.restarted(id, now))

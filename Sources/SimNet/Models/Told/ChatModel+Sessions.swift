@@ -1,13 +1,13 @@
-// Sessions decide which commands are executed, and each only once.
+// Sessions ensure that each command is executed at most once.
 extension ChatModel {
     struct OpenSession: Sendable {
         let id: SessionID
-        /// The node that owns the session; nil for a client's session.
+        /// The node that owns the session. Nil for a client session.
         let node: NodeID?
         var lastActive: ClusterTime
-        /// Commands with lower numbers are over.
+        /// Commands with lower sequence numbers are no longer executed.
         var floor: UInt64 = 1
-        /// The numbers of commands that are done, from `floor` on.
+        /// The sequence numbers of executed commands, from `floor` on.
         var done: [UInt64] = []
     }
 
@@ -18,7 +18,7 @@ extension ChatModel {
         var boot: Boot
     }
 
-    /// True if a command must be executed. Renews its session.
+    /// Renews the command's session, and returns true if the command must be executed.
     mutating func isNew(_ command: Command) -> Bool {
         switch command.operation {
         case .openNodeSession, .withdrawWaits: return true
@@ -51,7 +51,7 @@ extension ChatModel {
         return true
     }
 
-    /// A command that was not done yet will not be done later either.
+    /// Ensures that a command that has not been executed yet never will be.
     mutating func refuse(_ sequence: UInt64, of session: SessionID) {
         guard let place = sessions.lastIndex(where: { $0.id == session }),
             sequence >= sessions[place].floor, !sessions[place].done.contains(sequence)
@@ -105,14 +105,15 @@ extension ChatModel {
             let session = sessions[place]
             let life = session.node == nil ? limits.clientSessionLife : limits.nodeSessionLife
             guard stamp - session.lastActive >= life else { continue }
-            // From version 5 on, a client that waits for a service keeps its session, however long that takes.
+            // Since version 5, a client keeps its session for as long as it is waiting for a
+            // service.
             if version >= Members.since, session.node == nil, services.isWaiting(session.id) {
                 sessions[place].lastActive = stamp
             } else {
                 over.append(session)
             }
         }
-        // First sessions of nodes, then those of clients, each by the longest silence.
+        // Node sessions expire before client sessions, each in order of last activity.
         func order(_ session: OpenSession) -> (Int, ClusterTime, UInt64) {
             (session.node == nil ? 1 : 0, session.lastActive, session.id.rawValue)
         }

@@ -1,10 +1,9 @@
-/// What the committed log means for clients: a reference model that is as simple as possible.
+/// A reference model of what the committed log means for clients, kept as simple as possible.
 ///
-/// It applies each entry once and forgets nothing. So it knows what was true after any entry, and
-/// can check an answer at the entry that the answering node had applied. It does not know other
-/// clusters.
+/// It applies each entry once and keeps all history. It therefore knows the state after any entry,
+/// and can check an answer at the answering node's applied index. It does not model federation.
 struct ChatModel: Sendable {
-    /// The membership of a connection's user in a room, from one entry to another.
+    /// The membership of a connection's user in a room, over a range of entries.
     struct Seat: Sendable {
         let connection: MemberConnection
         let user: String
@@ -21,7 +20,7 @@ struct ChatModel: Sendable {
         /// Why the user left; nil for a join.
         let reason: LeaveReason?
         let at: WallTime
-        /// The members after this change, in order of name.
+        /// The members after this change, sorted by name.
         let members: [String]
     }
 
@@ -35,17 +34,15 @@ struct ChatModel: Sendable {
     struct Room: Sendable {
         let creation: RoomCreation
         let made: LogIndex
-        /// The entry that deleted the room, and the deletion that it belongs to.
+        /// The entry that deleted the room, and the corresponding deletion.
         var gone = LogIndex(.max)
         var deletion: RoomDeletion?
-        /// The memberships that have not ended.
         var seats: [Seat] = []
-        /// The memberships that have ended.
         var past: [Seat] = []
         var changes: [Change] = []
-        /// The messages by number. Number 1 is at index 0.
+        /// The messages by sequence number. Number 1 is at index 0.
         var messages: [Said] = []
-        /// The numbers of messages whose ids are remembered, ascending.
+        /// The sequence numbers of messages whose client IDs are remembered, ascending.
         var named: [Int] = []
     }
 
@@ -60,21 +57,21 @@ struct ChatModel: Sendable {
     var stamp = ClusterTime.zero
     var limits: StateLimits
     var members: [Member] = []
-    /// The open sessions, by age.
+    /// The open sessions, oldest first.
     var sessions: [OpenSession] = []
-    /// The same for the other services.
+    /// The model of all services other than chat.
     var services = ServiceModel()
-    /// The present cluster version.
+    /// The current cluster version.
     private(set) var version = NodeConfiguration.oldestVersion
     /// The latest start of each node that ever had a session.
     var starts: [NodeStart] = []
-    /// The nodes that had a session, from each entry that changed that.
+    /// The nodes with a session, as of each entry that changed the set.
     var present: [(from: LogIndex, nodes: [NodeID])] = []
-    /// The rooms in order of creation, with the deleted ones.
+    /// The rooms in order of creation, including deleted ones.
     private(set) var rooms: [Room] = []
     private var numbers: [UniqueID: Int] = [:]
     private var latest: [Name: Int] = [:]
-    /// The rooms whose members changed or that were deleted, by entry.
+    /// The rooms whose members changed or that were deleted, in log order.
     private(set) var touched: [(index: LogIndex, room: Int)] = []
 
     private let names: ConnectionNames
@@ -86,7 +83,6 @@ struct ChatModel: Sendable {
 
     // MARK: Entries
 
-    /// Applies the next entry.
     mutating func apply(_ entry: Entry) {
         index = entry.index
         stamp = max(stamp, entry.stamp)
@@ -186,7 +182,7 @@ struct ChatModel: Sendable {
         noteMembers(of: room, user, nil, at)
     }
 
-    /// Ends the memberships that `isMeant` selects.
+    /// Ends the memberships that `matches` selects.
     mutating func end(
         _ reason: LeaveReason, _ at: WallTime, where isMeant: (UniqueID, Seat) -> Bool
     ) {
@@ -218,7 +214,7 @@ struct ChatModel: Sendable {
             Change(index: index, user: user, reason: reason, at: at, members: members))
     }
 
-    /// A message with the same id is added only once, as long as the id is remembered.
+    /// Adds a message, unless its client message ID is still remembered.
     private mutating func say(_ new: MessageSubmission, _ connection: MemberConnection) {
         guard let room = numbers[new.room], rooms[room].gone > index,
             rooms[room].seats.contains(where: {
@@ -247,9 +243,9 @@ struct ChatModel: Sendable {
             Said(index: index, stamp: stamp, name: new.clientMessageID, message: message))
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
-    /// The index of a room, if it exists after any of these entries.
+    /// The index of a room, if it exists after at least one of these entries.
     func room(_ id: UniqueID, in entries: ClosedRange<LogIndex>) -> Int? {
         guard let room = numbers[id], rooms[room].made <= entries.upperBound,
             rooms[room].gone > entries.lowerBound
@@ -257,7 +253,7 @@ struct ChatModel: Sendable {
         return room
     }
 
-    /// True if the room is missing after any of these entries.
+    /// True if the room is missing after at least one of these entries.
     func lacks(_ id: UniqueID, in entries: ClosedRange<LogIndex>) -> Bool {
         guard let room = numbers[id] else { return true }
         return rooms[room].made > entries.lowerBound || rooms[room].gone <= entries.upperBound
@@ -268,8 +264,8 @@ struct ChatModel: Sendable {
         rooms.filter { $0.made <= index && $0.gone > index }
     }
 
-    /// The node that administers a room after an entry: the one that created it if it has a
-    /// session, else the lowest node with a session.
+    /// The node that administers a room after an entry: the creating node if it has a session,
+    /// otherwise the lowest node that has one.
     func admin(of room: Room, at index: LogIndex) -> NodeID {
         let nodes = present.last { $0.from <= index }?.nodes ?? []
         return nodes.contains(room.creation.admin)
@@ -279,17 +275,17 @@ struct ChatModel: Sendable {
 }
 
 extension ChatModel.Room {
-    /// The members after an entry, in order of name.
+    /// The members after an entry, sorted by name.
     func members(at index: LogIndex) -> [String] {
         changes.last { $0.index <= index }?.members ?? []
     }
 
-    /// The number of the newest message after an entry.
+    /// The sequence number of the newest message after an entry.
     func lastSequence(at index: LogIndex) -> UInt64 {
         UInt64(messages.lastIndex { $0.index <= index }.map { $0 + 1 } ?? 0)
     }
 
-    /// The membership of a connection after an entry, or its last one before.
+    /// A connection's membership after an entry or, if it has none, its most recent one.
     func seat(of connection: ConnectionID, as user: String, at index: LogIndex) -> ChatModel.Seat? {
         func isMeant(_ seat: ChatModel.Seat) -> Bool {
             seat.connection.connection == connection && seat.user == user && seat.from <= index

@@ -1,6 +1,6 @@
-/// Locks as described in `docs/Locks.md`: a second, simple model, with which the nodes' answers are compared.
+/// A simple reference model of locks, as described in `docs/Locks.md`.
 ///
-/// Each lock has two short lists: its holders, and its waiting clients in order of arrival.
+/// Each lock is two short lists: its holders, and its waiters in order of arrival.
 struct LockModel: Sendable {
     struct Place: Sendable {
         /// The fence of a holder.
@@ -8,7 +8,7 @@ struct LockModel: Sendable {
         let wish: LockWish
         /// The command that requested the lock; nil after a renewal.
         var asker: Asker?
-        /// The end of the lease or of the wait.
+        /// When the lease or the wait expires.
         var end: ClusterTime
 
         func grant(at now: ClusterTime) -> LockGrant {
@@ -29,7 +29,8 @@ struct LockModel: Sendable {
     private(set) var locks = SortedMap<TextKey, Lock>()
     private var lastNumber: UInt64 = 0
 
-    /// The most owners in the answer to a command, and in the answer to a query.
+    /// The maximum number of owners in an answer to a command or a list query, and to a state
+    /// query.
     private static let (few, many) = (10, 100)
 
     // MARK: Commands
@@ -48,7 +49,7 @@ struct LockModel: Sendable {
             }
             var holder = lock.holders[place]
             holder.end = entry.stamp + lease
-            // From version 7 on, a renewed lock is not taken back if its client is gone.
+            // Since version 7, a renewed lock is not revoked when its client disconnects.
             if entry.version >= 6 { holder.asker = entry.version >= 7 ? nil : asker }
             locks.update(key) { $0.holders[place] = holder }
             return .done(.renewed(holder.grant(at: entry.stamp)))
@@ -95,7 +96,8 @@ struct LockModel: Sendable {
         return lastNumber
     }
 
-    /// Gives the lock to the first waiting clients that may have it; returns their names.
+    /// Grants the lock to the compatible waiters at the front of the queue, and returns their
+    /// owners.
     private mutating func grantToWaiters(_ key: TextKey, _ entry: inout ModelEntry) -> [String] {
         var owners: [String] = []
         while let lock = locks[key], var next = lock.waiters.first,
@@ -114,9 +116,9 @@ struct LockModel: Sendable {
         return owners
     }
 
-    // MARK: Ends
+    // MARK: Cancellation and expiry
 
-    /// The client is gone before it got its answer, or does not wait any more.
+    /// Cancels a wait, or revokes the lock of a client that disconnected before it got its answer.
     mutating func cancel(_ asker: Asker, of name: String, _ entry: inout ModelEntry) {
         let key = TextKey(name)
         locks.update(key) { lock in
@@ -129,7 +131,7 @@ struct LockModel: Sendable {
         _ = grantToWaiters(key, &entry)
     }
 
-    /// When the next lease or wait ends.
+    /// When the next lease or wait expires.
     var nextEnd: ClusterTime? { firstEnd?.time }
 
     private typealias End = (time: ClusterTime, key: TextKey, number: UInt64)
@@ -146,7 +148,7 @@ struct LockModel: Sendable {
         return first
     }
 
-    /// Ends leases and waits in order of time.
+    /// Expires leases and waits in time order.
     mutating func expire(_ entry: inout ModelEntry) {
         while let end = firstEnd, end.time <= entry.stamp {
             var waiter: Place?
@@ -163,14 +165,14 @@ struct LockModel: Sendable {
         }
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     func isHeld(_ name: String, with fence: UInt64) -> Bool {
         locks[TextKey(name)]?.holders.contains { $0.number == fence } ?? false
     }
 
-    /// The cluster time of an answer, calculated from the remaining leases in it. If all of them
-    /// are over, it is after the last one, and not before `stamp`.
+    /// The cluster time of an answer, derived from its remaining leases. If all of them have
+    /// expired, this is the later of the last expiry and `stamp`.
     func time(of list: [NamedLock], since stamp: ClusterTime) -> ClusterTime {
         var latest = stamp
         for lock in list {
@@ -207,11 +209,11 @@ struct LockModel: Sendable {
 
     // MARK: Deadlocks
 
-    /// For each owner, the owners that it would wait for if `place` were added. Empty if that
-    /// causes no deadlock.
+    /// The wait-for graph of owners that would result from adding `claim`, or an empty graph if
+    /// that causes no deadlock.
     ///
-    /// A waiting client with the same owner in the same line does not count, because the owner may
-    /// have asked there through a node that is dead.
+    /// A waiter with the same owner on the same lock is ignored, because the owner may have sent
+    /// that request through a node that has since died.
     private func deadlockPaths(
         to place: Place, at key: TextKey, isNew: Bool
     ) -> [String: Set<String>] {
@@ -235,7 +237,8 @@ struct LockModel: Sendable {
                     blockers(of: waiter, at: name, lock))
             }
         }
-        // All owners that are reachable from the blocking ones, in as many steps as there are owners.
+        // Find all owners that are reachable from the blockers, in as many rounds as there are
+        // owners.
         let first = blockers(of: place, at: key, locks[key] ?? Lock())
         var reached = first
         for _ in 0...ways.count {

@@ -1,12 +1,13 @@
-/// Queues as described in `docs/Queues.md`: a second, simple model, with which the nodes' answers are compared.
+/// A simple reference model of queues, as described in `docs/Queues.md`.
 ///
-/// A queue has three short lists: its messages, its waiting workers, and the keys of messages that
-/// were sent recently.
+/// Each queue is three short lists: its messages, its waiting workers, and the deduplication keys
+/// of recently sent messages.
 struct QueueModel: Sendable {
     enum Place: Equatable, Sendable {
         case ready
         case delayed
-        /// A worker has it, by this delivery. The asker is nil once the worker has extended its time.
+        /// Held by a worker under this delivery number. The command is nil once the worker has
+        /// extended the visibility timeout.
         case taken(UInt64, Asker?)
         case dead
     }
@@ -17,7 +18,7 @@ struct QueueModel: Sendable {
         let sentAt: ClusterTime
         var deliveries = 0
         var place = Place.ready
-        /// The end of a delay or a delivery.
+        /// When the delay or the visibility timeout expires.
         var end: ClusterTime?
     }
 
@@ -105,7 +106,7 @@ struct QueueModel: Sendable {
                     end: entry.stamp + wish.wait))
             return .waiting
         case .acknowledge(let receipts):
-            // All of them are acknowledged, or none.
+            // Acknowledge all of them or none.
             guard receipts.allSatisfy({ queue.place(of: $0) != nil }) else {
                 return .refused(.stale)
             }
@@ -179,7 +180,7 @@ struct QueueModel: Sendable {
         }
     }
 
-    /// Returns a message to the queue, or moves it to the dead messages after too many attempts.
+    /// Returns a message to the queue, or makes it a dead letter after too many attempts.
     private func giveBack(
         _ place: Int, of queue: inout Queue, _ delay: Interval, _ entry: ModelEntry
     ) {
@@ -195,10 +196,10 @@ struct QueueModel: Sendable {
         }
     }
 
-    // MARK: Ends
+    // MARK: Cancellation and expiry
 
-    /// The worker is gone before it got its answer, so the attempt does not count; or it does not
-    /// wait any more.
+    /// Cancels a wait, or returns the messages of a worker that disconnected before it got its
+    /// answer. Such a delivery does not count as an attempt.
     mutating func cancel(_ asker: Asker, of name: String, _ entry: inout ModelEntry) {
         let key = TextKey(name)
         guard var queue = queues[key] else { return }
@@ -225,10 +226,10 @@ struct QueueModel: Sendable {
         return ends.min(by: <)
     }
 
-    /// When the next delay, delivery, wait or key ends.
+    /// When the next delay, delivery, wait or key expires.
     var nextEnd: ClusterTime? { queues.compactMap { Self.firstEnd(of: $0.value)?.time }.min() }
 
-    /// Ends delays, deliveries, waits and keys in order of time, one queue after the other.
+    /// Expires delays, deliveries, waits and keys in time order, one queue at a time.
     mutating func expire(_ entry: inout ModelEntry) {
         let over = queues.compactMap { key, queue in
             Self.firstEnd(of: queue).flatMap { $0.time <= entry.stamp ? ($0.time, key) : nil }
@@ -260,9 +261,9 @@ struct QueueModel: Sendable {
         }
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
-    /// The content of a message that a worker has by this receipt.
+    /// The body of the message that a worker holds with this receipt.
     func content(of receipt: QueueReceipt, in name: String) -> [UInt8]? {
         guard let queue = queues[TextKey(name)], let place = queue.place(of: receipt) else {
             return nil
@@ -270,12 +271,13 @@ struct QueueModel: Sendable {
         return queue.messages[place].content.body
     }
 
-    /// The cluster time of an answer, calculated from the age of the oldest message; nil without one.
+    /// The cluster time of an answer, derived from the age of the oldest message. Nil if the queue
+    /// has no messages.
     func time(of name: String, _ view: QueueView) -> ClusterTime? {
         queues[TextKey(name)]?.messages.first.map { $0.sentAt + view.oldest }
     }
 
-    /// The answer to a query. It leaves out the memory that a queue takes.
+    /// The answer to a query, without the queue's memory usage.
     func answer(_ query: QueueQuery, of name: String, at now: ClusterTime) -> QueueAnswer {
         switch query {
         case .state: return .state(view(of: queues[TextKey(name)] ?? Queue(), at: now))

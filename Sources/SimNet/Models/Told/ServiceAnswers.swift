@@ -1,13 +1,13 @@
 // Compares the answers and the state of services with the model.
 extension Told {
-    /// Compares the outcomes of the commands that were applied in this step, as the state remembers
-    /// them, also those without a waiting client.
+    /// Checks the outcomes that the state recorded for the commands applied in this step, including
+    /// those without a waiting client.
     mutating func compareOutcomes(
         _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
         defer { model.services.answers.removeAll(keepingCapacity: true) }
         for (place, (asker, command, meant)) in model.services.answers.enumerated() {
-            // A command that had to wait may have its answer by now.
+            // A command that had to wait may have been answered by now.
             if case .waiting = meant,
                 model.services.answers[place...].contains(where: {
                     if case .waiting = $0.meant { false } else { $0.asker == asker }
@@ -31,7 +31,7 @@ extension Told {
         }
     }
 
-    /// Queries a node for everything in the model, when both have applied the same entries.
+    /// Queries a node for everything in the model. Both must have applied the same entries.
     mutating func compareServices(
         _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
@@ -78,7 +78,7 @@ extension Outcome {
 }
 
 extension Meant<[UInt8]> {
-    /// The answer, if there is only one possible.
+    /// The answer, if only one is possible.
     fileprivate var answer: [UInt8]? {
         switch self {
         case .done(let answer), .refused(let answer): answer
@@ -95,7 +95,7 @@ extension Meant<[UInt8]> {
             guard case .deadlock(let owners)? = command.answer(told).answer(of: Locks.self),
                 let last = owners.last
             else { return false }
-            // Each owner waits for the next one, or each for the previous one, in a circle.
+            // The owners must form a cycle in the wait-for graph, in either direction.
             let next = Array(owners.dropFirst()) + [owners[0]]
             func isRound(_ a: [String], _ b: [String]) -> Bool {
                 zip(a, b).allSatisfy { ways[$0]?.contains($1) ?? false }
@@ -119,7 +119,7 @@ extension ServiceMessage {
         }
     }
 
-    /// The answer without the memory that queues take, which only nodes know.
+    /// The answer without the memory usage of queues, which the model does not track.
     var withoutBytes: ServiceMessage {
         switch answer(of: Queues.self) {
         case .state(var view)?:

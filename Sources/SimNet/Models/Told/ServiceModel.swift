@@ -1,19 +1,19 @@
-/// Identifies a command: the session of the client or node, and the command's number in it.
+/// Identifies a command by the session of its client or node and its sequence number.
 struct Asker: Hashable, Sendable {
     let session: SessionID
     let sequence: UInt64
 }
 
-/// What the models of the services must know of an entry, and the late answers that it causes.
+/// The entry that the service models are applying, and the deferred answers that it produces.
 struct ModelEntry: Sendable {
     var index = LogIndex.zero
     var stamp = ClusterTime.zero
-    /// The present cluster version.
+    /// The current cluster version.
     var version = NodeConfiguration.oldestVersion
-    /// Answers to commands that have waited.
+    /// Answers to commands that were waiting.
     var settled: [(asker: Asker, answer: [UInt8])] = []
 
-    /// A number higher than those of all earlier entries. A new cluster begins at 1.
+    /// A number that exceeds those of all earlier entries. A new cluster starts at 1.
     var fence: UInt64 { index.rawValue }
     func number(after last: UInt64) -> UInt64 { last + 1 }
 
@@ -26,27 +26,27 @@ struct ModelEntry: Sendable {
 /// The expected outcome of a command.
 enum Meant<Answer: Sendable>: Sendable {
     case done(Answer)
-    /// The answer says that nothing was done.
+    /// The answer reports that the command had no effect.
     case refused(Answer)
-    /// The answer follows later.
+    /// The answer is deferred.
     case waiting
-    /// The client would wait for itself. The answer names one circle of owners, and there may be
-    /// several; this says which owners each owner would wait for.
+    /// The client would wait for itself. The payload is the wait-for graph, which may have several
+    /// cycles; the answer names one of them.
     case deadlock([String: Set<String>])
 }
 
-/// What the log means for locks, queues, the cache, registers and batches: the models of all
-/// services, and the expected answer to each command.
+/// The reference model of locks, queues, the cache, registers and batches. It computes the expected
+/// answer to each command in the log.
 struct ServiceModel: Sendable {
     private(set) var locks = LockModel()
     private(set) var queues = QueueModel()
     private(set) var cache = SortedMap<TextKey, CachedValue>()
     private(set) var registers = SortedMap<TextKey, RegisterValue>()
-    /// The answers to batches with a name.
+    /// The answers to batches with an idempotency key.
     private var named = SortedMap<TextKey, NamedBatch>()
     /// The answers since the last comparison.
     var answers: [(asker: Asker, command: ServiceMessage, meant: Meant<[UInt8]>)] = []
-    /// The waiting commands, by service and key.
+    /// The commands that are waiting for a lock or a message.
     private(set) var waiting: [(asker: Asker, command: ServiceMessage)] = []
     /// The entry that is being applied.
     private var entry = ModelEntry()
@@ -59,19 +59,17 @@ struct ServiceModel: Sendable {
         let end: ClusterTime
     }
 
-    /// True for services in this model.
     static func knows(_ service: UInt8) -> Bool {
         [0, Registers.number, Locks.number, Queues.number, Cache.number].contains(service)
     }
 
     // MARK: Entries
 
-    /// Begins an entry.
     mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
         entry = ModelEntry(index: index, stamp: stamp, version: version)
     }
 
-    /// Ends an entry: commands that have waited may have answers now.
+    /// Finishes an entry by recording the answers that it produced for waiting commands.
     mutating func finish() {
         for (asker, answer) in entry.settled {
             guard let place = waiting.firstIndex(where: { $0.asker == asker }) else { continue }
@@ -81,7 +79,7 @@ struct ServiceModel: Sendable {
         }
     }
 
-    /// Executes a new command.
+    /// Executes a command that is not a duplicate.
     mutating func apply(_ command: ServiceMessage, by asker: Asker) {
         guard Self.knows(command.service) else { return }
         let batch = command.batch
@@ -112,7 +110,7 @@ struct ServiceModel: Sendable {
         return .waiting
     }
 
-    /// Each write gives a value a version that is higher than all earlier ones in the whole cache.
+    /// Each write gets a version that is higher than all earlier ones in the whole cache.
     private mutating func apply(
         _ command: CacheCommand, to key: TextKey
     ) -> Meant<CacheAnswer> {
@@ -150,8 +148,8 @@ struct ServiceModel: Sendable {
         return .done(.written(version: next))
     }
 
-    /// Executes all commands or none. A batch with a name is done once, and its name is remembered
-    /// for ten minutes, or until a later request in its slot is done.
+    /// Executes all commands or none. A batch with an idempotency key is executed once. The key is
+    /// remembered for ten minutes, or until a later request in its slot is executed.
     private mutating func apply(_ batch: Batch, _ asker: Asker) -> Meant<[UInt8]> {
         if let name = batch.key, let known = named[TextKey(name)] {
             let answer = known.commands == batch.commands ? known.answer : .keyReused
@@ -187,7 +185,7 @@ struct ServiceModel: Sendable {
         return .done(answer.encoded())
     }
 
-    /// The slot of a key, and the number of the request in it; nil for a plain key.
+    /// The slot of a key and the request's sequence number in it. Nil for a plain key.
     private static func slot(_ key: String) -> (name: Substring, sequence: Int)? {
         let parts = key.split(separator: "/")
         guard parts.count >= 3, parts[parts.count - 3].hasSuffix("parley-slot"),
@@ -196,14 +194,14 @@ struct ServiceModel: Sendable {
         return (key.dropLast(last.count), sequence)
     }
 
-    // MARK: Ends
+    // MARK: Cancellation and expiry
 
-    /// True while a command of the session waits for its service.
+    /// True while a command of the session is waiting for a lock or a message.
     func isWaiting(_ session: SessionID) -> Bool {
         waiting.contains { $0.asker.session == session }
     }
 
-    /// No client waits for the answer any more, so whatever the command got is taken back.
+    /// No client is waiting for the answer anymore, so anything granted to the command is revoked.
     mutating func cancel(_ asker: Asker, of service: UInt8, _ key: String) {
         waiting.removeAll { $0.asker == asker }
         if service == Locks.number { locks.cancel(asker, of: key, &entry) }
@@ -211,8 +209,8 @@ struct ServiceModel: Sendable {
         note(service, key)
     }
 
-    /// Ends a session: its commands do not wait any more. Locks and messages that it has stay until
-    /// their leases end.
+    /// Ends a session by canceling its waiting commands. Locks and messages that it holds remain
+    /// until their leases expire.
     mutating func end(_ session: SessionID) {
         let gone = waiting.filter { $0.asker.session == session }
             .sorted { $0.asker.sequence < $1.asker.sequence }
@@ -222,14 +220,13 @@ struct ServiceModel: Sendable {
         }
     }
 
-    /// When the next lease, wait, value or name ends.
+    /// When the next lease, wait, cache value or idempotency key expires.
     var nextEnd: ClusterTime? {
         let values = cache.compactMap { $0.value.end }.min()
         let ends = [locks.nextEnd, queues.nextEnd, values, named.map(\.value.end).min()]
         return ends.compactMap { $0 }.min()
     }
 
-    /// Ends everything whose time is over.
     mutating func expire() {
         guard let next = nextEnd, next <= entry.stamp else { return }
         expired = entry.index
@@ -243,10 +240,10 @@ struct ServiceModel: Sendable {
         }
     }
 
-    /// The last entry at which something ended.
+    /// The last entry at which something expired.
     private var expired = LogIndex.zero
 
-    // MARK: Questions
+    // MARK: Queries
 
     /// The last entry that changed the answer to this query.
     func lastChange(of question: ServiceMessage) -> LogIndex {
@@ -255,7 +252,8 @@ struct ServiceModel: Sendable {
         return max(expired, changes[name] ?? .zero)
     }
 
-    /// The cluster time at which a query was answered, if the answer shows it. It was sent after `stamp`.
+    /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
+    /// no earlier than `stamp`.
     func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
         if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
         switch answer.answer(of: Locks.self) {
@@ -272,7 +270,8 @@ struct ServiceModel: Sendable {
         }
     }
 
-    /// The locks and messages that clients have got and not used since, with the command that got each.
+    /// The locks and messages that were granted and not renewed since, each with the command that
+    /// obtained it.
     var gifts: [(asker: Asker, what: String)] {
         var gifts: [(asker: Asker, what: String)] = []
         for (name, lock) in locks.locks {
@@ -289,7 +288,7 @@ struct ServiceModel: Sendable {
         return gifts
     }
 
-    /// The present answer to a query; nil for other services.
+    /// The current answer to a query. Nil for services that are not modeled.
     func answer(to question: ServiceMessage, at now: ClusterTime) -> ServiceMessage? {
         switch question.service {
         case Locks.number:
@@ -299,7 +298,7 @@ struct ServiceModel: Sendable {
             guard let query = try? QueueQuery(decoding: question.body) else { return nil }
             return question.answer(queues.answer(query, of: question.key, at: now).encoded())
         case Cache.number where question.isAboutAll:
-            // No run has more keys than fit one answer.
+            // No run has more keys than fit in one answer.
             let keys = cache.filter { $0.key >= TextKey(question.key) }
                 .map { CachedKey($0.key.text, $0.value) }
             return question.answer(CacheAnswer.list(keys, next: nil, at: now).encoded())
@@ -327,7 +326,7 @@ extension Meant where Answer: Wire {
 }
 
 extension ServiceMessage {
-    /// The answer with these bytes to this request.
+    /// An answer to this request with the given body.
     func answer(_ body: [UInt8]) -> ServiceMessage {
         var answer = self
         answer.isAnswer = true
@@ -335,7 +334,7 @@ extension ServiceMessage {
         return answer
     }
 
-    /// True for a query that concerns all keys.
+    /// True for a query that lists all keys.
     var isAboutAll: Bool {
         switch service {
         case Locks.number: (try? LockQuery(decoding: body)) == .list

@@ -1,6 +1,6 @@
-// Each request gets one answer, of the right kind and with true content.
+// Each request gets exactly one answer, of the right kind and with correct content.
 extension Told {
-    /// A node sends a message to one connection.
+    /// Checks a message that a node sends to one connection.
     mutating func answer(
         _ message: ServerMessage, to connection: inout Connection, _ step: inout Step,
         _ node: UnsafePointer<Node>
@@ -15,7 +15,7 @@ extension Told {
             return
         case .chat(.memberLeft(let room, let user, let count, .inactive, _)):
             return try removed(user, from: room, count, &connection, step)
-        // The client that reads an image compares it itself.
+        // `ImageClient` verifies images itself.
         case .images: return
         default: break
         }
@@ -54,11 +54,11 @@ extension Told {
         // The node's clock may run slow by a few percent.
         let limit = timeout + timeout / 16
         for connection in own.connections {
-            // A deletion in progress may take any time.
+            // A deletion in progress may take arbitrarily long.
             for question in connection.questions
             where !question.isMoot && question.transaction == nil {
-                // A request that waits is answered when its wait ends. The wait began in the log,
-                // and a late answer is confirmed again.
+                // A blocking request is answered when its wait ends. Add two timeouts: the wait
+                // starts with a log entry, and a late answer is confirmed again.
                 let patience = question.request.patience
                 let waits = patience > .zero ? limit * 2 + patience + patience / 16 : .zero
                 try step.require(
@@ -88,7 +88,7 @@ extension Told {
         if connection.views[place].users.isEmpty { connection.views.remove(at: place) }
     }
 
-    /// A client is told that it was idle for too long.
+    /// Checks the notice that a client was removed from a room for inactivity.
     private func removed(
         _ user: String, from room: UniqueID, _ count: Int, _ connection: inout Connection,
         _ step: Step
@@ -103,7 +103,7 @@ extension Told {
         leave(room, user, &connection)
     }
 
-    /// True if the user of the connection is a member during the whole step.
+    /// True if the connection's user is a member throughout the step.
     private func isSeated(
         _ connection: ConnectionID, _ user: String, _ room: UniqueID, throughout step: Step
     ) -> Bool {
@@ -112,7 +112,7 @@ extension Told {
         return seat.map { $0.to > step.entries.upperBound } ?? false
     }
 
-    /// The numbers of members after each entry that the answer may be based on.
+    /// The member count after each entry that the answer may be based on.
     private func members(of room: Int, _ step: Step) -> [Int] {
         var counts = [model.rooms[room].members(at: step.entries.lowerBound).count]
         for change in model.rooms[room].changes where step.entries.contains(change.index) {
@@ -121,7 +121,7 @@ extension Told {
         return counts
     }
 
-    // MARK: Truth
+    // MARK: Content of answers
 
     private func holds(
         _ reply: JoinReply, _ question: Question, _ connection: ConnectionID, _ step: Step,
@@ -147,7 +147,7 @@ extension Told {
         return reply.historyComplete ? reply.historyFrom <= most : reply.historyFrom > least
     }
 
-    /// True if the entry of a list describes the room as the model does.
+    /// True if the summary describes the room as the model does.
     private func isSo(_ summary: RoomSummary, _ step: Step) -> Bool {
         guard let number = model.room(summary.id, in: step.entries), summary.address == nil else {
             return false
@@ -216,7 +216,7 @@ extension Told {
         }
     }
 
-    /// True if the list has all rooms in order, or all that this node administers.
+    /// True if the list contains, in order, all rooms or all those that `admin` administers.
     private func isList(_ list: [RoomSummary], of admin: NodeID?, _ step: Step) -> Bool {
         let end = step.entries.upperBound
         let now = Step(id: step.id, entries: end...end, isJump: false)
@@ -227,7 +227,8 @@ extension Told {
         return list.map(\.id) == rooms.map(\.creation.id) && list.allSatisfy { isSo($0, now) }
     }
 
-    /// True if the page continues where the previous one ended, and says correctly whether rooms follow.
+    /// True if the page continues where the previous one ended, and has a cursor exactly if more
+    /// rooms follow.
     private mutating func isPage(
         _ list: [RoomSummary], next: String?, _ query: RoomQuery, _ step: Step
     ) -> Bool {
@@ -245,12 +246,13 @@ extension Told {
             && (next != nil) == (page.count < rooms.count)
     }
 
-    /// A node reads its wall clock only sometimes and counts on from there, so small differences are allowed.
+    /// A node samples its wall clock only occasionally and extrapolates, so small differences are
+    /// allowed.
     private func isNear(_ a: WallTime, _ b: WallTime) -> Bool {
         abs(a.milliseconds - b.milliseconds) <= 10
     }
 
-    /// True if there is a reason for this error.
+    /// True if the error is justified.
     private func holds(
         _ error: RequestError, _ question: Question, _ connection: ConnectionID, _ step: Step,
         _ node: UnsafePointer<Node>
@@ -275,7 +277,8 @@ extension Told {
             return model.room(room, in: step.entries).map {
                 model.rooms[$0].creation.creator != user
             } ?? false
-        // A token may be over a moment before its connection. No client asks for what its token does not allow.
+        // A token may expire just before its connection closes. No client exceeds its token's
+        // permissions.
         case (.unauthenticated, _): return node.pointee.configuration.access == .closed
         case (.forbidden, _): return false
         case (.majorityAtRisk, .service(let message, _)): return message.service == Members.number
@@ -291,12 +294,13 @@ extension Told {
                 || content.allSatisfy { $0.isWhitespace || $0.isASCII && $0 < " " }
         case (.invalidContent, _): return false
         case (.stateFull, _):
-            // Later entries of the same step may have freed a little.
+            // Later entries of the same step may have freed some space.
             let used = node.pointee.state.byteCount + 4_096
             guard node.pointee.configuration.access == .closed else {
                 return used >= limits.stateBytes
             }
-            // A caller may be refused if such a request at each node could reach into the last tenth.
+            // A caller may be refused if one such request on every node could reach into the last
+            // tenth of the budget.
             let size = question.request.encoded().count + 4_096
             return used + size * node.pointee.state.members.count >= limits.stateBytes / 10 * 9
         case (.rateLimited, _): return limits.rateLimit > 0
@@ -311,7 +315,7 @@ extension Told {
                 } ?? false
         case (.roomLimit, _), (.roomFull, _): return false
         case (.overloaded, .service):
-            // The requests under way at all nodes together might reach into the reserve of the state.
+            // The requests in flight on all nodes together might reach into the state's reserve.
             let underWay = node.pointee.pendingBytes + question.request.encoded().count + 4_096
             if node.pointee.configuration.access == .closed, node.pointee.pendingBytes > 0,
                 node.pointee.state.byteCount + underWay * node.pointee.state.members.count
@@ -319,7 +323,7 @@ extension Told {
             {
                 return true
             }
-            // Entries of the same step may have made room.
+            // Entries of the same step may have freed some capacity.
             return node.look { $0.pendingCount } * 2 + 8 >= limits.pendingRequests
                 || node.pointee.pendingBytes * 2 + 4_096 >= limits.pendingBytes
                 || node.pointee.waitingBytes * 2 + 4_096 >= limits.pendingBytes

@@ -1,10 +1,10 @@
-// What a node that shuts down still owes its clients.
+// The obligations of a draining node toward its clients.
 extension Told {
-    /// How long a node waits for pending requests after all connections had their turn.
+    /// How long a draining node waits for pending requests after it has visited all connections.
     private static let patience = Interval.seconds(3)
 
-    /// A node that shuts down closes a connection only when its requests are answered. Requests
-    /// that wait for other clients are excepted: these clients repeat them at another node.
+    /// A draining node closes a connection only after answering its requests. Blocking requests are
+    /// exempt, because their clients retry on another node.
     func closes(
         _ connection: ConnectionID, _ reason: CloseReason, _ own: ClientViews, _ step: Step
     ) throws(Violation) {
@@ -20,7 +20,8 @@ extension Told {
                 + "\(open.map { "\($0.request)" } ?? "nothing")")
     }
 
-    /// It stops only when it does not lead other members any more, or when its time is over.
+    /// A draining node stops only after giving up the leadership, unless it is the only voter or
+    /// the timeout has passed.
     func stops(_ own: ClientViews, _ step: Step, _ node: UnsafePointer<Node>) throws(Violation) {
         guard let since = own.drainsSince, !isOver(since, step) else { return }
         try step.require(
@@ -28,7 +29,7 @@ extension Told {
             "was asked to stop and does so as a leader, before its time is over")
     }
 
-    /// The node's clock may run fast.
+    /// Allows for a fast clock on the node.
     private func isOver(_ since: Instant, _ step: Step) -> Bool {
         step.hearing.now - since >= Self.patience - Self.patience / 16
     }

@@ -1,27 +1,26 @@
-// Answers to clients of services must agree with the outcomes of their commands and with the log.
+// Answers to service clients must agree with the outcomes of their commands and with the log.
 extension Told {
     /// The outcome of a command, according to the log.
     struct CommandOutcome: Sendable {
         let asker: Asker
-        /// The node that sent the command in its own session; nil for a client's session.
+        /// The node that submitted the command in its own session. Nil for a client session.
         let node: NodeID?
         let command: ServiceMessage
         let answer: ServiceMessage
         let stamp: ClusterTime
-        /// A client was told.
+        /// The answer was sent to a client.
         var isTold = false
     }
 
-    /// How many outcomes are remembered: far more than there are open requests.
+    /// Far more than the number of pending requests.
     private static let mostDeeds = 2_048
 
-    /// Remembers the outcome of a command.
     mutating func note(_ deed: CommandOutcome) {
         if deeds.count >= Self.mostDeeds { deeds.removeFirst(Self.mostDeeds / 2) }
         deeds.append(deed)
     }
 
-    /// True if the answer of a service is right.
+    /// True if a service's answer is correct.
     mutating func isRight(
         _ answer: ServiceMessage, _ question: Question, _ own: StepTime, _ step: Step
     ) -> Bool {
@@ -49,9 +48,9 @@ extension Told {
         }
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
-    /// What a node knows of the time during a step.
+    /// What a node knows about the time during a step.
     struct StepTime {
         var now = Instant.zero
         /// The cluster time before the step.
@@ -62,7 +61,7 @@ extension Told {
         var timeout = Interval.zero
     }
 
-    /// Compares the answer to a query, unless the key has changed since the node applied
+    /// Checks the answer to a query. It is accepted unchecked if the key has changed since
     /// `step.entries.lowerBound`.
     private mutating func isTrue(
         _ answer: ServiceMessage, _ asked: ServiceMessage, _ own: StepTime, _ step: Step
@@ -78,8 +77,8 @@ extension Told {
 
     // MARK: Commands
 
-    /// True if a client may get the answer `told` for the outcome `meant`. The node adds the rest
-    /// of a lease and the content of messages later.
+    /// True if a client may receive `actual` for the logged outcome `expected`. They can differ
+    /// because the node fills in the remaining lease and message bodies later.
     private func isTold(
         _ told: ServiceMessage, _ meant: ServiceMessage, _ question: Question, _ own: StepTime
     ) -> Bool {
@@ -88,13 +87,13 @@ extension Told {
                 return false
             }
             return zip(others, parts).allSatisfy {
-                // A later command of the batch may have undone it.
+                // A later command in the batch may have released the lock.
                 $0 == $1 && $0.service == Locks.number || isTold($0, $1, question, own)
             }
         }
-        // A node calculates with the latest possible cluster time: all the time since it sent its
-        // last completed command may have passed. It knows less about a request that was repeated
-        // or has waited for long.
+        // A node assumes the latest possible cluster time: all the time since it sent its last
+        // completed command may have passed. The bound does not hold for a request that was retried
+        // or has waited a long time.
         let passed = own.now - question.since
         let isSure = !question.isNamed && passed < own.timeout - own.timeout / 16
         let most = isSure ? (passed * 2 + own.timeout) * 17 / 16 : .seconds(1 << 30)
@@ -132,16 +131,17 @@ extension Told {
                 one.body = message.body
                 guard one == message else { return false }
             } else if content != nil {
-                // The answer lacks a message that the client still has.
+                // The answer omits a message that the client still holds.
                 return false
             }
         }
         return given.isEmpty
     }
 
-    // MARK: Gifts
+    // MARK: Undelivered grants
 
-    /// Locks and messages that a client got without an answer are taken back, as long as its node still runs.
+    /// Locks and messages that were granted to a client that never got the answer must be revoked,
+    /// provided that its node is still running.
     mutating func lookForLostGifts(_ own: ClientViews, _ step: Step) throws(Violation) {
         let before = unheard
         unheard = [:]
@@ -163,12 +163,12 @@ extension Told {
         }
     }
 
-    /// The most time until something is taken back.
+    /// The maximum time until an undelivered grant is revoked.
     private static let returning = Interval.seconds(6)
 }
 
 extension Told.ClientViews {
-    /// True if a client still waits for the outcome of this command.
+    /// True if a client is still waiting for the outcome of this command.
     fileprivate func isAsked(_ command: ServiceMessage) -> Bool {
         connections.contains { connection in
             connection.questions.contains {
@@ -177,7 +177,8 @@ extension Told.ClientViews {
         }
     }
 
-    /// What the node knows of the time in this step. With `isNew`, it has applied entries.
+    /// What the node knows about the time in this step. `didApply` is true if it has applied
+    /// entries.
     mutating func hears(
         _ now: Instant, _ node: UnsafePointer<Node>, isNew: Bool
     ) -> Told.StepTime {
@@ -194,7 +195,7 @@ extension Told.ClientViews {
 }
 
 extension Told.Question {
-    /// True if it may be a repeated request: the client numbered it in its own session, or named the batch.
+    /// True if the request may be a retry, because it has a session number or an idempotency key.
     fileprivate var isNamed: Bool {
         guard case .service(let message, let numbering) = request else { return false }
         return numbering != nil || message.batch?.key != nil
@@ -202,7 +203,8 @@ extension Told.Question {
 }
 
 extension ServiceMessage {
-    /// True if this is how a request stands in the log, where an idempotency key begins with its caller.
+    /// True if this is the logged form of `request`, in which an idempotency key is prefixed with
+    /// its caller.
     fileprivate func isLogged(_ request: ServiceMessage) -> Bool {
         guard self != request else { return true }
         guard let logged = batch, let asked = request.batch, let key = asked.key else {

@@ -1,16 +1,17 @@
-// No client waits for something that has happened, and everything ends in time.
+// No client waits for something that has already happened, and everything expires on time.
 extension Told {
-    /// In how many checks in a row a node may let clients wait in vain, because it may be busy with a snapshot.
+    /// How many consecutive checks may find clients waiting needlessly, because the node may be
+    /// busy with a snapshot.
     private static let mostVainLooks = 5
-    /// How late something may end. It ends by an entry of the log, which faults may delay.
+    /// How late an expiry may be. It takes a log entry, which faults may delay.
     private static let patience = Interval.seconds(30)
 
-    /// A node may only let clients wait that have no answer in the log yet, or that wait for a
-    /// change and know the present value.
+    /// A node may keep a client waiting only if the log has no answer for it yet, or if it is
+    /// watching a value that has not changed.
     func lookForVainWaiting(
         _ own: inout ClientViews, _ step: Step, _ node: UnsafePointer<Node>
     ) throws(Violation) {
-        // Clients that wait for a change, and those whose change has come.
+        // The clients with a watch, and those among them whose value has changed.
         var (watches, changed) = (0, 0)
         var asked = 0
         var askers: [RequestNumbering] = []
@@ -25,8 +26,8 @@ extension Told {
                 switch question.request {
                 case .watch(let asked, let known, _):
                     watches += 1
-                    // Only watches of a single key are compared. Rows of members also depend on the
-                    // other members.
+                    // Only single-key watches are compared. Membership rows also depend on the
+                    // other nodes.
                     if ServiceModel.knows(asked.service), !asked.isAboutAll,
                         node.pointee.state.fingerprint(of: asked) != known
                     {
@@ -66,8 +67,9 @@ extension Told {
                 + "and \(watches - changed) for a change")
     }
 
-    /// Services and sessions must have ended everything whose cluster time was over at `stamp`, that of the previous
-    /// check. The present time would not do: after a long pause, the entry that ends things may be behind others.
+    /// Everything that was due at `stamp`, the cluster time of the previous check, must have
+    /// expired. The current time would be too strict: after a long pause, the expiry entry may be
+    /// queued behind others.
     func lookForOverdue(at stamp: ClusterTime, _ step: Step) throws(Violation) {
         func compare(_ end: ClusterTime?, _ what: String) throws(Violation) {
             guard let end else { return }

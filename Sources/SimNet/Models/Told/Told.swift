@@ -1,39 +1,39 @@
-/// Everything that clients are told is true. All answers, lists and news of rooms are compared with
-/// a reference model of the log (`ChatModel`), after the entry that the node had applied.
+/// Everything that clients are told is true. All answers, lists and room events are compared with a
+/// reference model of the log (`ChatModel`), as of the entry that the node had applied.
 ///
 /// ## Overview
-/// A connection that has joined a room has a view of it: the members that it was told of. News
-/// change the view, and after each step the view must equal the model. So missing, duplicate, false
-/// and misdirected news are found at once. Each request must get one answer of the right kind,
-/// before the node's timeout.
+/// A connection that has joined a room has a view of it: the members that it was told about. Room
+/// events update the view, which must equal the model after each step. Missing, duplicate, false
+/// and misrouted events are therefore found immediately. Each request must get exactly one answer
+/// of the right kind before the node's timeout.
 ///
-/// The checker reads the messages at the node, so messages that are lost on the way to a client do not matter.
+/// Messages are observed at the node, so it does not matter if they are lost on the way to a
+/// client.
 package struct Told: Checker {
-    /// The name in reports.
     package static let name = "told"
-    /// How many answers, news and views were compared with the model.
+    /// How many answers, events and views were compared with the model.
     package var exercised = 0
 
     struct Question: Sendable {
         let request: ClientRequest
-        /// The time of the request, moved by the time that the node was paused since.
+        /// When the request arrived, shifted by any time that the node was paused since.
         var at: Instant
-        /// The real time of the request.
+        /// When the request arrived, without that shift.
         let since: Instant
-        /// The time on the node's wall clock.
+        /// The node's wall clock time at arrival.
         let wall: WallTime
-        /// The same numbered request was repeated. Only the newest one gets the answer.
+        /// The request was retried under the same number. Only the newest copy gets the answer.
         var isMoot = false
-        /// The deletion that it began.
+        /// The deletion transaction that this request started.
         var transaction: UniqueID?
     }
 
-    /// What a connection knows of a room.
+    /// What a connection knows about a room.
     struct View: Sendable {
         let room: UniqueID
         /// The users of this connection in the room.
         var users: [String]
-        /// All members of the room, in order of name.
+        /// All members of the room, sorted by name.
         var members: [String]
         var expectsEnd = false
     }
@@ -42,44 +42,44 @@ package struct Told: Checker {
         let id: ConnectionID
         var questions: [Question] = []
         var views: [View] = []
-        /// The deletions that it requested.
+        /// The deletion transactions that this connection started.
         var deletions: [UniqueID] = []
     }
 
     /// What one node has told its clients.
     struct ClientViews: Sendable {
         var wall = WallTime(milliseconds: 0)
-        /// In ascending order.
+        /// Sorted by ID.
         var connections: [Connection] = []
-        /// How many elements of the model's `touched` its views were compared with.
+        /// How many elements of the model's `touched` the views have been compared with.
         var seen = 0
-        /// When the node was last checked for requests without an answer.
+        /// When the node was last checked for unanswered requests.
         var lookedAt = Instant.zero
         /// When the node last applied an entry, and the cluster time then.
         var appliedAt = Instant.zero
         var stamp = ClusterTime.zero
-        /// When it began to shut down.
+        /// When the node began to shut down.
         var drainsSince: Instant?
-        /// In how many checks in a row a client has waited there in vain.
+        /// The number of consecutive checks that found a client waiting needlessly.
         var vainLooks = 0
     }
 
     var model: ChatModel
     private(set) var ears = PerNode<ClientViews>(ClientViews())
-    /// The last entry that each node had applied after its last step.
+    /// The applied index of each node after its last step.
     private var applied = PerNode<LogIndex>(.zero)
     private var ticks = 0
-    /// The last entry at which all data of the services was compared.
+    /// The entry at which all service data was last compared.
     private var servicesComparedAt = (entry: UInt64(0), stamp: ClusterTime.zero)
-    /// When each message was sent, by its client's id for it, on the nodes' wall clocks.
+    /// The wall clock times at which nodes received each message, by client message ID.
     var sendings: [String: [WallTime]] = [:]
-    /// The sessions that were given to clients.
     var givenSessions: [SessionID] = []
-    /// The outcomes of the latest commands to services, oldest first.
+    /// The outcomes of recent service commands, oldest first.
     var deeds: [CommandOutcome] = []
-    /// What clients have got without an answer, and the cluster time at which that was first seen.
+    /// Grants that never reached their client, and the cluster time at which each was first
+    /// noticed.
     var unheard: [Asker: ClusterTime] = [:]
-    /// For each cursor that a client got, the entry that created the last room of its page.
+    /// For each cursor given to a client, the entry that created the last room on its page.
     var pageEnds: [String: LogIndex] = [:]
 
     package init(limits: StateLimits, names: ConnectionNames = ConnectionNames(clients: 0)) {
@@ -88,7 +88,6 @@ package struct Told: Checker {
 
     // MARK: Events
 
-    /// A node is about to handle an event.
     package mutating func hears(_ id: NodeID, _ event: NodeEvent, at now: Instant) {
         switch event {
         case .wallClock(let time): ears.update(id) { $0.wall = time }
@@ -115,10 +114,9 @@ package struct Told: Checker {
         }
     }
 
-    /// A node crashed and lost its requests.
     package mutating func crashed(_ id: NodeID) { ears[id] = ClientViews() }
 
-    /// A node starts from this applied entry.
+    /// A node starts with this applied index.
     package mutating func restarted(_ id: NodeID, _ applied: LogIndex) {
         self.applied[id] = applied
         var new = ClientViews()
@@ -126,7 +124,6 @@ package struct Told: Checker {
         ears[id] = new
     }
 
-    /// A node has handled an event.
     package mutating func stepped(
         _ id: NodeID, _ node: UnsafePointer<Node>, _ event: NodeEvent, _ effects: [NodeEffect],
         at now: Instant
@@ -181,7 +178,7 @@ package struct Told: Checker {
         }
     }
 
-    /// True for one tick in eight, which is checked for requests without an answer.
+    /// True for every eighth tick, at which the node is checked for unanswered requests.
     private mutating func isDue(_ event: NodeEvent) -> Bool {
         guard case .tick = event else { return false }
         ticks += 1
@@ -195,12 +192,13 @@ package struct Told: Checker {
                 && model.stamp - servicesComparedAt.stamp >= .seconds(4)
     }
 
-    /// What a step is compared with.
+    /// The context in which the effects of one step are checked.
     struct Step {
         let id: NodeID
-        /// The last applied entry before and after the step. Messages may be based on any entry between.
+        /// The applied index before and after the step. Messages may be based on any entry in this
+        /// range.
         let entries: ClosedRange<LogIndex>
-        /// It installed a snapshot.
+        /// The node installed a snapshot.
         let isJump: Bool
         var hasJoined = false
         var hearing = StepTime()
@@ -229,7 +227,7 @@ package struct Told: Checker {
         }
     }
 
-    // MARK: News
+    // MARK: Room events
 
     private mutating func deliver(
         _ message: ServerMessage, to receivers: [ConnectionID], _ own: inout ClientViews,
@@ -246,7 +244,7 @@ package struct Told: Checker {
         }
     }
 
-    /// A message must be as its sender sent it, at its place in the history.
+    /// A message must equal what its sender submitted, at its position in the history.
     func compare(_ message: ChatMessage, in room: UniqueID, _ step: Step) throws(Violation) {
         guard let number = model.room(room, in: step.entries) else {
             throw step.violation("a message of room \(room), which does not exist")
@@ -259,7 +257,7 @@ package struct Told: Checker {
             "nobody said \(message) in room \(room)")
     }
 
-    /// A connection receives news of a room, which must agree with its view.
+    /// Applies a room event to a connection's view, with which it must be consistent.
     private mutating func tell(
         _ message: ServerMessage, to connection: inout Connection, _ step: Step
     ) throws(Violation) {
@@ -308,7 +306,7 @@ package struct Told: Checker {
         throw step.violation("\(message) to \(connection.id), which is not in the room")
     }
 
-    /// News of a member must have the right time, reason and number of members.
+    /// A membership event must have the right time, reason and member count.
     private func compare(
         _ count: Int, _ reason: LeaveReason?, _ at: WallTime, _ user: String, _ place: Int,
         _ connection: Connection, _ message: ServerMessage, _ step: Step
@@ -317,7 +315,7 @@ package struct Told: Checker {
         guard let room = model.room(view.room, in: step.entries) else {
             throw step.violation("\(message), and there is no such room")
         }
-        // Of a snapshot, only the final state is known, and later entries may follow in the same step.
+        // A snapshot reveals only the final state, and more entries may follow in the same step.
         if step.isJump {
             let members = model.rooms[room].members(at: step.entries.upperBound)
             // One entry may change the members more than once, in any order.
@@ -337,8 +335,8 @@ package struct Told: Checker {
             $0.user == user && $0.reason == reason && $0.at == at
                 && step.entries.contains($0.index)
         }
-        // A client learns of its own removal later: when the node knows the outcome, or when its
-        // connection ends.
+        // A client learns of its own removal later: when the node knows the outcome, or when the
+        // connection closes.
         let isRemoved = view.users.contains {
             let seat = model.rooms[room].seat(
                 of: connection.id, as: $0, at: step.entries.upperBound)
@@ -351,7 +349,8 @@ package struct Told: Checker {
 
     // MARK: Views
 
-    /// After a step, all views must have the present members, and no view may be of a deleted room.
+    /// After a step, every view must list the current members, and none may refer to a deleted
+    /// room.
     private mutating func compareViews(_ own: inout ClientViews, _ step: Step) throws(Violation) {
         var rooms: [Int] = []
         while own.seen < model.touched.count,
@@ -395,9 +394,9 @@ package struct Told: Checker {
                 + " \(members) are")
     }
 
-    // MARK: The end
+    // MARK: End of run
 
-    /// The run is over: the nodes' states must equal the model.
+    /// At the end of a run, each node's state must equal the model.
     package mutating func finished(_ nodes: [Node]) throws(Violation) {
         for node in nodes {
             let step = Step(
@@ -441,7 +440,8 @@ extension Told.ClientViews {
         return low < connections.count && connections[low].id == connection ? low : nil
     }
 
-    /// Moves the times of open requests if the node was paused, because the pause does not count.
+    /// Shifts the arrival times of pending requests after a pause of the node, which does not count
+    /// toward their timeout.
     mutating func looks(at now: Instant) {
         let gap = now - lookedAt
         if gap > .seconds(1) {
@@ -459,7 +459,7 @@ extension Told.ClientViews {
         if let place = place(of: connection) { connections.remove(at: place) }
     }
 
-    /// A numbered request is repeated: its earlier copies need no answer any more.
+    /// A numbered request was retried, so its earlier copies no longer need an answer.
     mutating func supersede(_ numbering: RequestNumbering) {
         for place in connections.indices {
             for number in connections[place].questions.indices {

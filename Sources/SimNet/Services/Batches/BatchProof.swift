@@ -1,16 +1,15 @@
-/// Writes two values of the cache in one batch, sometimes together with commands to a lock, a queue
-/// and a register.
+/// Writes two cache values in one batch, sometimes together with lock, queue and register commands.
 ///
 /// Sometimes the second write has a condition that fails, so that the whole batch must fail.
 struct BatchUse: ServiceUse {
-    /// Two values of the cache that are always written together.
+    /// Two cache keys that are always written together.
     static let halves = ["left half", "right half"]
     /// Names of locks, queues and registers that some batches also change.
     static let others = ["left lot", "right lot"]
 
     private let tag: String
     private let habits: ServiceHabits
-    /// The fences and receipts that it has, by name.
+    /// The fences and receipts that the client holds, by name.
     private var fences: [String: UInt64] = [:]
     private var receipts: [String: [QueueReceipt]] = [:]
     private(set) var isSatisfied = false
@@ -24,7 +23,7 @@ struct BatchUse: ServiceUse {
         let name = "\(tag).\(operation)"
         if isLast { return ServiceMessage(Batch(write(name))) }
         if prng.chance(1, in: 4) { return prng.chance(1, in: 2) ? question(&prng) : wait(&prng) }
-        // No write has this version.
+        // No write produces version `.max`, so that condition always fails.
         var commands = write(name, ifVersion: prng.chance(1, in: 3) ? .max : nil)
         for other in Self.others {
             for command in [
@@ -35,7 +34,7 @@ struct BatchUse: ServiceUse {
         }
         switch prng.below(8) {
         case 0..<4: return ServiceMessage(Batch(commands))
-        // Other clients use the same few names; see `SimUsers.user(ofClient:)` for their beginnings.
+        // Other clients use the same few keys. `SimUsers.user(ofClient:)` explains the prefixes.
         case 4, 5:
             let number = Int(prng.below(9))
             let key = String(repeating: "u:", count: number % 3) + "name \(number / 3)"
@@ -167,13 +166,12 @@ struct BatchUse: ServiceUse {
     }
 }
 
-/// Values that are written together appear together, on every node.
+/// Values that are written in one batch become visible together, on every node.
 struct WholePairs: ServiceChecker {
     static let name = "all-or-nothing"
     /// How often the pair was checked.
     private(set) var exercised = 0
 
-    /// Checks the pair whenever a node has applied entries.
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
         guard let cache = node.pointee.state.services.state(of: Cache.self) else { return }
         let halves = BatchUse.halves.map { cache[$0] }

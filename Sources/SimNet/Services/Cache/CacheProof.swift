@@ -1,14 +1,14 @@
-/// Reads more than it writes, as clients of a cache do.
+/// A read-heavy workload, as is typical for a cache.
 struct CacheUse: ServiceUse {
     private let keys: [String]
-    /// The beginning of its values.
+    /// The prefix of its values.
     private let tag: String
     private let habits: ServiceHabits
     /// The versions last seen, by position in `keys`.
     private var versions: [UInt64]
-    /// It has written a value since the faults stopped.
+    /// The client has written a value since faults stopped.
     private var hasWritten = false
-    /// It has read a value since then.
+    /// It has also read a value since then.
     private var hasRead = false
 
     init(_ habits: ServiceHabits, _ id: ClientID) {

@@ -1,6 +1,6 @@
 /// No client reads a value that was replaced or removed before the read began.
 ///
-/// Versions order all writes of the cache. So each answer is compared with the highest version that
+/// Versions order all writes to the cache, so each answer is compared with the highest version that
 /// any client had received when the request began.
 struct Freshness: QuestionChecker {
     static let name = "freshness"
@@ -16,14 +16,14 @@ struct Freshness: QuestionChecker {
     }
 
     private struct Row: Sendable {
-        /// The highest version that any client has received, of a write or a removal.
+        /// The highest version that any client has received, for a write or a removal.
         var known: UInt64 = 0
         /// The values that clients have received, by version.
         var values: [UInt64: [UInt8]] = [:]
         /// All values that may have been written.
         var contents: Set<[UInt8]> = []
-        /// How many requests without an answer may remove the value, or write one that expires.
-        /// They may be done at any time.
+        /// How many unanswered requests remove the value or write one that expires. They may take
+        /// effect at any time.
         var ending = 0
         /// The highest version of a removal or of a value that expires.
         var ended: UInt64 = 0
@@ -33,7 +33,7 @@ struct Freshness: QuestionChecker {
     private var rows: [String: Row] = [:]
 
     mutating func asks(_ request: ServiceMessage, at now: Instant) -> Question? {
-        // What batches write is compared by `told`.
+        // `ModelChecker` covers the keys that batches write.
         guard request.service == Cache.number, !BatchUse.halves.contains(request.key) else {
             return nil
         }
@@ -97,7 +97,7 @@ struct Freshness: QuestionChecker {
 }
 
 extension CacheCommand {
-    /// True if the command removes the value, now or later.
+    /// True if the command removes the value, immediately or through expiry.
     fileprivate var ends: Bool {
         switch self {
         case .put(_, _, let life): life != nil

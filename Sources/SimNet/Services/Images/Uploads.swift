@@ -1,16 +1,17 @@
-/// An image grows only by entries of the coordinator that was valid at that point of the log.
+/// An image grows only through entries from the coordinator that was valid at that point in the
+/// log.
 ///
-/// Reads the log itself, for appointments of coordinators and for added pieces. `World.checkImages`
-/// checks at the end of a run that the bytes are on the disks of a majority.
+/// The checker reads coordinator appointments and added pieces directly from the log.
+/// `World.checkImages` verifies at the end of a run that the bytes are on a majority of disks.
 package struct Uploads: ServiceChecker {
     package static let name = "images"
     /// How many lengths were compared.
     package private(set) var exercised = 0
     private var index = LogIndex.zero
-    /// The epochs of the last coordinator and of all that may have been appointed in this step. One
-    /// of them may have been refused, and the state between two entries is not visible here.
+    /// The epoch of the last coordinator and of any that may have been appointed in this step. One
+    /// of those may have been refused, but the state between two entries is not visible here.
     private var epochs: [UInt64] = [0]
-    /// Requests for an appointment, by session and number, because a repeated one counts once.
+    /// Appointment commands by session and sequence number, so that a duplicate counts once.
     private var asked: Set<[UInt64]> = []
     /// How many bytes of each image were added by a valid coordinator.
     private var added: [String: UInt64] = [:]
@@ -27,7 +28,8 @@ package struct Uploads: ServiceChecker {
             switch change {
             case .appoint:
                 let new = node.pointee.state.epoch << 40 + entry.index.rawValue
-                // An appointment that was refused because its session was over is not in the state.
+                // An appointment that was refused because its session had expired is not in the
+                // state.
                 let isNew = asked.insert([command.session.rawValue, command.sequence]).inserted
                 if isNew, new <= node.pointee.state.images.coordinator?.epoch ?? 0 {
                     epochs.append(new)

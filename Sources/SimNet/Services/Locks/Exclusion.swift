@@ -1,8 +1,9 @@
-/// While a client holds an exclusive lock, no other client holds it, and each later grant has a higher fence.
+/// While a client holds an exclusive lock, no other client holds it, and each later grant has a
+/// higher fence.
 ///
-/// A client surely holds a lock from the answer until the earliest possible end of the lease. The
-/// lease began after the request, and cluster time runs at most slightly faster than virtual time.
-/// No answer may promise a longer lease than the log has.
+/// A client definitely holds a lock from the answer until the earliest possible end of the lease.
+/// The lease began after the request was sent, and cluster time runs at most slightly faster than
+/// virtual time. No answer may promise a longer lease than the log records.
 struct Exclusion: QuestionChecker {
     static let name = "exclusion"
     /// How many grants were compared with others.
@@ -10,7 +11,7 @@ struct Exclusion: QuestionChecker {
 
     struct Question: Sendable {
         var at: Instant
-        /// The commands to locks. A batch may have several.
+        /// The lock commands in the request. A batch may have several.
         var parts: [Part] = []
     }
 
@@ -18,7 +19,7 @@ struct Exclusion: QuestionChecker {
         var name: String
         /// The highest fence that any client had received when the request began.
         var fence: UInt64
-        /// It releases the lock of any holder without a name.
+        /// The command releases the lock of any anonymous holder.
         var freesAnybody = false
     }
 
@@ -31,16 +32,16 @@ struct Exclusion: QuestionChecker {
     var questions: [Asked: Question] = [:]
     private var holds: [String: [Hold]] = [:]
     private var fences: [String: UInt64] = [:]
-    /// How many renewals of a lease have no answer yet, by fence. One that its client gave up may
-    /// be done at any time.
+    /// The number of unanswered renewals, by fence. An abandoned renewal may take effect at any
+    /// time.
     private var renewals: [UInt64: Int] = [:]
-    /// How many requests to release the lock of a holder without a name have no answer yet, and
-    /// when the last one was answered. One that its client gave up may be done at any time.
+    /// By lock, the number of unanswered requests to release an anonymous holder, and when the last
+    /// one was answered. An abandoned release may take effect at any time.
     private var freeing: [String: Int] = [:]
     private var freed: [String: Instant] = [:]
     /// The latest cluster time that any node has reached.
     private var reached = ClusterTime.zero
-    /// How far the cluster time of two nodes may differ while neither has requests.
+    /// How far the cluster time of two idle nodes may differ.
     private static let slack = Interval.milliseconds(500)
 
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
@@ -79,7 +80,7 @@ struct Exclusion: QuestionChecker {
         case .release(let fence):
             holds[name]?.removeAll { $0.grant.fence == fence || fence == nil }
             if fence == nil { freeing[name, default: 0] += 1 }
-        // The new lease may end before the present one, even if the client receives no answer.
+        // The new lease may end before the current one, even if the client receives no answer.
         case .renew(let fence, let lease):
             renewals[fence, default: 0] += 1
             limit(name, fence) { min($0, Self.end(of: lease, from: now)) }
@@ -98,7 +99,7 @@ struct Exclusion: QuestionChecker {
                 freeing[part.name, default: 0] -= 1
                 freed[part.name] = now
             }
-            // If a batch was stopped, nothing of it was done.
+            // A batch that was stopped had no effect.
             guard answers.count == question.parts.count else { continue }
             switch answers[place].answer(of: Locks.self) {
             case .granted(let grant)?: try granted(grant, to: client, part, question.at, now)
@@ -126,7 +127,7 @@ struct Exclusion: QuestionChecker {
         let hold = Hold(
             client: client, grant: grant, until: Self.end(of: grant.lease, from: asked))
         holds[name, default: []].removeAll { $0.until <= now }
-        // Another client may have released the lock while the answer was under way.
+        // Another client may have released the lock while the answer was in flight.
         let wasFreed = freed[name].map { $0 >= asked } ?? false
         let isFree = grant.owner.isEmpty && (freeing[name, default: 0] > 0 || wasFreed)
         if hold.until > now, !isFree {
@@ -141,7 +142,7 @@ struct Exclusion: QuestionChecker {
         fences[name] = max(fences[name] ?? 0, grant.fence)
     }
 
-    /// Changes the time until which a client surely holds the lock with this fence.
+    /// Changes the time until which a client definitely holds the lock with this fence.
     private mutating func limit(_ name: String, _ fence: UInt64, _ end: (Instant) -> Instant) {
         guard var holds = holds[name] else { return }
         for place in holds.indices where holds[place].grant.fence == fence {
@@ -152,7 +153,7 @@ struct Exclusion: QuestionChecker {
 }
 
 extension ServiceMessage {
-    /// The message itself, or the parts of its batch that concern the service.
+    /// The message itself or the parts of its batch, filtered by service.
     fileprivate func parts(for service: (some Service).Type) -> [ServiceMessage] {
         var parts = batch?.commands ?? [self]
         if case .done(let answers)? = batchAnswer { parts = answers }

@@ -1,4 +1,4 @@
-/// Takes a few locks, sometimes two at once, and does not always release them.
+/// Acquires a few locks, sometimes two at once, and does not always release them.
 package struct LockUse: ServiceUse {
     private struct Held: Equatable, Sendable {
         let name: String
@@ -9,9 +9,9 @@ package struct LockUse: ServiceUse {
     private let owner: String
     private let habits: ServiceHabits
     private var held: [Held] = []
-    /// A lock that it has released.
+    /// A lock that the client no longer holds.
     private var former: Held?
-    /// It has got a lock since the faults stopped.
+    /// The client has acquired a lock since faults stopped.
     private var hasGot = false
 
     package init(_ habits: ServiceHabits, _ id: ClientID) {
@@ -20,7 +20,7 @@ package struct LockUse: ServiceUse {
         self.habits = habits
     }
 
-    /// Forgotten locks expire, waiting clients get them, and they can be released.
+    /// Shows that abandoned locks expire, pass to waiters and can be released.
     package var isSatisfied: Bool { hasGot && held.isEmpty }
 
     package mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage

@@ -1,5 +1,5 @@
-/// An operator that replaces members with emptied disks, and sometimes removes a healthy one or
-/// transfers the leadership.
+/// An operator that replaces members whose disks were wiped, and sometimes removes a healthy member
+/// or transfers the leadership.
 struct MemberUse: ServiceUse {
     private var rows: [MemberRow] = []
     private(set) var isSatisfied = false
@@ -8,7 +8,7 @@ struct MemberUse: ServiceUse {
 
     mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
         let present = rows.filter { $0.wish != .leaves }
-        // The newest directory of a node replaces its oldest one that is still a member.
+        // A node's newest incarnation replaces its oldest one that is still a member.
         let newcomer = present.first { row in
             row.wish == .none && row.id.formerDirectory != nil
                 && !present.contains { $0.id.number == row.id.number && $0.id > row.id }
@@ -44,22 +44,23 @@ struct MemberUse: ServiceUse {
     }
 }
 
-/// A member that has left never returns under the same id, each id belongs to one directory, and
-/// all nodes use the agreed members for their majorities.
+/// A removed member never returns under the same ID, each ID belongs to one incarnation, and all
+/// nodes compute quorums from the agreed membership.
 package struct Standings: QuestionChecker {
     package static let name = "members"
-    /// How many rows and lists of members were compared.
+    /// How many rows and member lists were compared.
     package private(set) var exercised = 0
-    /// The latest row of each id that a client received.
+    /// The latest row that any client received for each ID.
     private var known: [NodeID: MemberRow] = [:]
-    /// The rows that were known when a request began.
+    /// The rows that were known when each request began.
     package var questions: [Asked: [NodeID: MemberRow]] = [:]
-    /// The members after the newest entry that any node has applied, and all former members.
+    /// The members as of the newest entry that any node has applied, its index, and all former
+    /// members.
     private var members: [NodeID] = []
     private var since = LogIndex.zero
     private var gone: Set<NodeID> = []
 
-    /// A node that has applied its whole log must use the members of its state for its majorities.
+    /// A node that has applied its whole log must compute quorums from the members in its state.
     package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
         let members = node.pointee.state.members.map(\.id)
         let applied = node.pointee.state.applied.index

@@ -1,8 +1,7 @@
-/// No message is lost, none returns after its acknowledgement, and no worker receives a message
-/// that another one has.
+/// No message is lost, redelivered after its acknowledgement, or held by two workers at once.
 struct Custody: QuestionChecker {
     static let name = "custody"
-    /// How many deliveries were compared, and how many messages were searched for at the end.
+    /// How many deliveries were checked, plus how many messages were looked up at the end.
     private(set) var exercised = 0
 
     struct Question: Sendable {
@@ -16,14 +15,14 @@ struct Custody: QuestionChecker {
         var delivery: UInt64
         var client: ClientID
         var toldAt: Instant
-        /// The time until which no other client can have the message; zero once the client asked to
-        /// return it, which may be done at any time.
+        /// The time until which no other client may receive the message. Zero once the client has
+        /// asked to return it, because that request may take effect at any time.
         var until: Instant
     }
 
     private struct Message: Sendable {
         var queue: String
-        /// A client was told that it is in the queue.
+        /// A client received confirmation that it was enqueued.
         var isSent = false
         /// A client may have removed it.
         var mayBeGone = false
@@ -34,19 +33,19 @@ struct Custody: QuestionChecker {
 
     var questions: [Asked: Question] = [:]
     private var messages = OrderedMap<UInt64, Message>()
-    /// The contents of all messages. Each content is sent only once.
+    /// The bodies of all messages. Each body is sent only once.
     private var contents: Set<[UInt8]> = []
-    /// The message that was first sent with each key, and when.
+    /// The message that was first sent with each deduplication key, and when.
     private var keys: [String: (message: UInt64, at: Instant)] = [:]
-    /// How many messages may have been taken for good by clients that received no answer.
+    /// How many messages unanswered receive requests may have removed permanently.
     private var taken: [String: Int] = [:]
-    /// How many purges are under way.
+    /// How many purges are in flight.
     private var purging: [String: Int] = [:]
     /// The last time at which a purge may have removed all messages.
     private var purged: [String: Instant] = [:]
 
     mutating func asks(_ request: ServiceMessage, at now: Instant) -> Question? {
-        // What batches change is compared by `told`.
+        // `ModelChecker` covers the queues that batches modify.
         guard let command = request.command(to: Queues.self),
             !BatchUse.others.contains(request.key)
         else { return nil }
@@ -54,7 +53,7 @@ struct Custody: QuestionChecker {
         return Question(queue: request.key, command: command, at: now)
     }
 
-    /// A request begins. From now on, it may be done at any time.
+    /// A request was sent, and may take effect at any time from now on.
     private mutating func begins(_ command: QueueCommand, _ queue: String, _ now: Instant) {
         switch command {
         case .send(let message): contents.insert(message.body)
@@ -66,9 +65,9 @@ struct Custody: QuestionChecker {
             }
         case .giveBack(let receipt, _), .refund(let receipt, _): limit(receipt) { _ in .zero }
         case .extend(let receipt, let time):
-            // The time may also end earlier than before.
+            // An extension may also shorten the visibility timeout.
             limit(receipt) { min($0, Self.end(of: time, from: now)) }
-        // Clients cannot know which messages are dead letters: `told` compares that.
+        // Clients cannot know which messages are dead letters; `ModelChecker` covers that.
         case .purge, .purgeDead:
             for (number, message) in messages where message.queue == queue {
                 messages[number]?.mayBeGone = true
@@ -85,7 +84,7 @@ struct Custody: QuestionChecker {
         if purging[queue] == 0 { purged[queue] = now }
     }
 
-    /// Changes the time until which no other client can have a message.
+    /// Changes the time until which no other client may receive a message.
     private mutating func limit(_ receipt: QueueReceipt, _ end: (Instant) -> Instant) {
         guard var message = messages[receipt.message] else { return }
         for place in message.holds.indices
@@ -138,7 +137,7 @@ struct Custody: QuestionChecker {
         }
     }
 
-    /// For five minutes, a second message with the same key is not added.
+    /// A second message with the same key must not be added within five minutes.
     private mutating func putIn(
         _ number: UInt64, under key: String, _ question: Question
     ) throws(Violation) {
@@ -181,7 +180,7 @@ struct Custody: QuestionChecker {
         messages[number] = message
     }
 
-    /// Searches the queues for all messages that no client can have removed.
+    /// Every message that no client can have removed must still be in its queue.
     mutating func finished(_ state: ReplicatedState) throws(Violation) {
         guard let queues = state.services.state(of: Queues.self) else { return }
         var missing: [String: Int] = [:]

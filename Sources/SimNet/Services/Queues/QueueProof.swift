@@ -1,4 +1,4 @@
-/// Sends messages to a few queues and works on those that it receives, sometimes badly.
+/// Sends messages to a few queues and processes those that it receives, sometimes unsuccessfully.
 struct QueueUse: ServiceUse {
     private struct Work: Equatable, Sendable {
         let queue: String
@@ -6,13 +6,13 @@ struct QueueUse: ServiceUse {
     }
 
     private let queues: [String]
-    /// The beginning of its messages.
+    /// The prefix of its messages.
     private let tag: String
     private let habits: ServiceHabits
     private var work: [Work] = []
-    /// It has sent a message since the faults stopped.
+    /// The client has sent a message since faults stopped.
     private var hasSent = false
-    /// It has received a message since then and acknowledged it.
+    /// It has also received and acknowledged a message.
     private var hasWorked = false
 
     init(_ habits: ServiceHabits, _ id: ClientID) {
@@ -21,7 +21,7 @@ struct QueueUse: ServiceUse {
         self.habits = habits
     }
 
-    /// A message that is sent arrives and can be acknowledged.
+    /// Shows that a message can be sent, received and acknowledged.
     var isSatisfied: Bool { hasSent && hasWorked }
 
     mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
@@ -96,7 +96,7 @@ struct QueueUse: ServiceUse {
             (.extend?, .extended?):
             return true
         case (.receive?, .empty?):
-            // Other clients have taken its message.
+            // Other clients have taken this client's message.
             if isLast { hasSent = false }
             return true
         case (.send(let message)?, .sent?):
@@ -113,7 +113,7 @@ struct QueueUse: ServiceUse {
             receipts.forEach { drop($0) }
             return true
         case (.acknowledge(let receipts)?, .stale?):
-            // Only one of several messages may have gone to another worker by now.
+            // Drop only the first receipt: the others may still be valid.
             drop(receipts[0])
             return true
         case (.giveBack(let receipt, _)?, .givenBack?), (.giveBack(let receipt, _)?, .stale?),

@@ -1,6 +1,6 @@
-/// The answers to scripted clients, in the order of their requests.
+/// The answers that scripted clients received, in request order.
 public struct Answers: Equatable, Sendable {
-    /// What a scenario can expect answers to.
+    /// The kinds of results that a scenario can expect.
     public enum Question: String, CaseIterable, Sendable {
         /// The values of a key that a client read.
         case reads
@@ -16,7 +16,7 @@ public struct Answers: Equatable, Sendable {
         var client: Int
         var question: Question
         var about: String
-        /// Distinguishes it from other answers of the client until `word` is known.
+        /// Identifies the client's operation or message, so that `word` can be filled in later.
         var name: String
         var word: String
     }
@@ -25,24 +25,24 @@ public struct Answers: Equatable, Sendable {
     static let nothing = "nothing"
     /// Written, or acknowledged.
     static let done = "done"
-    /// Surely not done.
+    /// Definitely had no effect.
     static let failed = "failed"
-    /// There was no answer. It may have been done, or may still be done.
+    /// Unanswered. It may have taken effect, or may still do so.
     static let unknown = "unknown"
-    /// Words with a meaning in expectations, which a client must not write as a value.
+    /// Words that are reserved in expectations, and that a client must not write as values.
     package static let words = [nothing, done, failed, unknown]
 
     private var answers: [Answer] = []
 
     package init() {}
 
-    /// The answers to a client about a key or a room.
+    /// A client's results for one key or room.
     package func words(of client: Int, _ question: Question, _ about: String) -> [String] {
         answers.filter { $0.client == client && $0.question == question && $0.about == about }
             .map(\.word)
     }
 
-    /// Takes what a client saw; returns a line for the story, or nil if it is not worth one.
+    /// Records an observation. Returns a line for the trace, or nil if it does not merit one.
     package mutating func take(_ what: Observation, of client: Int, room: String?) -> String? {
         switch what {
         case .invoked(let operation, let request):

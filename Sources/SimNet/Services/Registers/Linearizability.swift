@@ -1,13 +1,13 @@
-/// Registers behave like one copy, on which each operation happens at one moment between its
-/// request and its answer (Herlihy & Wing 1990). `RegisterSearch` describes the search.
+/// Registers behave like a single copy on which each operation takes effect atomically between its
+/// request and its answer (Herlihy & Wing 1990). `RegisterSearch` describes the algorithm.
 ///
-/// An operation without an answer may have happened at any time since, or never. One that failed
-/// surely did not happen. Histories are searched when the run is over.
+/// An unanswered operation may take effect at any later time, or never. A failed one definitely has
+/// no effect. Histories are checked at the end of the run.
 struct Linearizability: ServiceChecker {
     static let name = "linearizability"
     /// How many answered operations were checked.
     private(set) var exercised = 0
-    /// How many histories were too wide to search.
+    /// How many histories exceeded the search limit.
     private(set) var undecided = 0
 
     private struct Place: Sendable {
@@ -19,7 +19,6 @@ struct Linearizability: ServiceChecker {
     private var numbers: [String: Int] = [:]
     private var open: [Asked: Place] = [:]
 
-    /// Takes an operation's beginning or end.
     mutating func observed(
         _ client: ClientID, _ observation: Observation, at now: Instant
     ) throws(Violation) {
@@ -49,10 +48,9 @@ struct Linearizability: ServiceChecker {
         }
     }
 
-    /// Searches all histories.
     mutating func finished(_ state: ReplicatedState) throws(Violation) { try search() }
 
-    /// Searches all histories for an order.
+    /// Searches each history for a linearization.
     mutating func search() throws(Violation) {
         for history in registers {
             var search = RegisterSearch(history)

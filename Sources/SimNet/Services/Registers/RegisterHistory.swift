@@ -1,19 +1,18 @@
-/// The requests of clients to one register and their answers, in order of time.
+/// The operations on one register, with their invocations and completions in time order.
 struct RegisterHistory: Sendable {
-    /// One operation.
     struct Operation: Sendable {
         /// The client, and its number for the operation.
         var client: ClientID
         var number: Int
         /// Nil for a read.
         var write: RegisterOperation?
-        /// The answer; nil if there is none yet or never will be.
+        /// Nil if the operation is pending or was abandoned.
         var result: RegisterAnswer?
-        /// The operation surely did not happen.
+        /// The operation definitely had no effect.
         var hasFailed = false
     }
 
-    /// The beginning or end of an operation. Its position in the array is its time.
+    /// An invocation or completion. Its position in `events` is its logical time.
     struct Event: Sendable {
         var operation: Int
         var isReturn: Bool
@@ -39,7 +38,6 @@ struct RegisterHistory: Sendable {
 }
 
 extension RegisterHistory.Operation: CustomStringConvertible {
-    /// The operation for reports.
     var description: String {
         let asked: String
         switch write {
@@ -59,5 +57,5 @@ extension RegisterHistory.Operation: CustomStringConvertible {
     }
 }
 
-/// A register's value for reports.
+/// Formats a register's value for reports.
 func text(_ value: [UInt8]) -> String { "\"\(String(decoding: value, as: UTF8.self))\"" }

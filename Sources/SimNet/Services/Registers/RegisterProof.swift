@@ -1,12 +1,12 @@
-/// Reads, sets and compares-and-sets a few registers.
+/// Sends reads, writes and compare-and-set operations to a few registers.
 struct RegisterUse: ServiceUse {
-    /// The next operation to try after the faults have stopped.
+    /// The next operation to try after faults have stopped.
     private enum Goal: Equatable, Sendable {
         case set, compareAndSet, read, done
     }
 
     private let keys: [String]
-    /// The beginning of its values.
+    /// The prefix of its values.
     private let tag: String
     /// The versions last seen, by position in `keys`.
     private var versions: [UInt64]
@@ -47,7 +47,7 @@ struct RegisterUse: ServiceUse {
         prng.chance(1, in: 8) ? versions[place] + prng.below(3) : versions[place]
     }
 
-    /// The name of an answer in the expectations of scenarios.
+    /// The word for an answer in a scenario's expectations.
     static func word(for answer: ServiceMessage) -> String {
         switch answer.answer(of: Registers.self) {
         case .value(let content)?:

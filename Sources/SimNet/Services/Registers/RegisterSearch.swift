@@ -1,15 +1,16 @@
-/// Looks for an order of one register's operations that a single copy could have had.
+/// Searches for a linearization of one register's history.
 ///
-/// Source: Wing & Gong, "Testing and verifying concurrent objects" (1993), with the memory of
-/// configurations from Lowe, "Testing for linearizability" (2017). A configuration consists of the
-/// register's content and the set of operations that are already in the order. The set is known by
-/// an exclusive-or fingerprint of 128 bits, so a step costs the same in a long history.
+/// Source: Wing & Gong, "Testing and verifying concurrent objects" (1993), with the memoization of
+/// configurations from Lowe, "Testing for linearizability" (2017). A configuration is the
+/// register's content plus the set of operations linearized so far. The set is represented by a
+/// 128-bit XOR fingerprint, so the cost of a step does not depend on the length of the history.
 ///
-/// Three rules keep the search narrow without losing an order:
-/// - An operation that fits and changes nothing is taken at once.
-/// - A version counts the writes, so the version in an answer identifies its writer: no other
-///   operation may take that place.
-/// - Unconditional writes without an answer whose value no client saw are equal: the oldest is taken.
+/// Three rules prune the search without losing a linearization:
+/// - An operation that matches the content and changes nothing is linearized immediately.
+/// - Versions count writes, so the version in an answer identifies its writer, and no other
+///   operation may take that position.
+/// - Unanswered unconditional writes whose values no client saw are interchangeable, so only the
+///   oldest is tried.
 struct RegisterSearch {
     private struct Content: Equatable {
         var version: UInt64 = 0
@@ -17,10 +18,10 @@ struct RegisterSearch {
     }
 
     private enum Action {
-        /// Changes nothing and returns this content; for a failed compare-and-set, its version was
-        /// not `unless`.
+        /// Changes nothing and returns this content. For a failed compare-and-set, the version must
+        /// differ from `unless`.
         case observe(Content, unless: UInt64?)
-        /// Writes the value; `expected` is the version it needs, `version` the one it makes.
+        /// Writes the value. `expected` is the required version and `version` the resulting one.
         case write(value: Int, expected: UInt64?, version: UInt64?)
     }
 
@@ -34,7 +35,7 @@ struct RegisterSearch {
     private struct Level {
         var operation: Int
         var before: Content
-        /// Operations to try in place of this one.
+        /// Operations to try instead of this one when backtracking.
         var alternatives: [Int]
     }
 
@@ -57,13 +58,11 @@ struct RegisterSearch {
     private var seen: Set<Configuration> = []
     private var levels: [Level] = []
 
-    /// What the search found out.
     enum Verdict: Equatable {
-        /// There is such an order.
         case linearizable
-        /// There is none; with an explanation for reports.
+        /// The history is not linearizable. The string explains why, for reports.
         case impossible(String)
-        /// Too many configurations to tell.
+        /// The search exceeded its limit.
         case undecided
     }
 
@@ -73,7 +72,7 @@ struct RegisterSearch {
         linkEvents()
     }
 
-    /// Searches for an order. `limit` is the maximum number of configurations.
+    /// `limit` is the maximum number of configurations to visit.
     mutating func run(limit: Int = 2_000_000) -> Verdict {
         var deepest = -1
         var explanation = ""
@@ -165,7 +164,8 @@ struct RegisterSearch {
 
     // MARK: Steps
 
-    /// The operations that may come next, the best one last: all that began before the first end, if they fit.
+    /// The operations that may be linearized next, best last: those that were invoked before the
+    /// first remaining completion and match the content.
     private func nextOperations() -> [Int] {
         var fitting: [Int] = []
         var blind: Int?
@@ -209,7 +209,7 @@ struct RegisterSearch {
         }
     }
 
-    /// Goes back to the last step with an alternative and takes that; false if there is none.
+    /// Returns to the last step with an untried alternative and takes it. False if there is none.
     private mutating func retreat() -> Bool {
         while var level = levels.popLast() {
             if let end = returned[level.operation] {
@@ -253,7 +253,7 @@ struct RegisterSearch {
         preceding[following[place]] = place
     }
 
-    /// Names the first completed operation that fits nowhere, with the register's content at that point.
+    /// Describes the first completed operation that cannot be linearized, and the version reached.
     private func explainStop() -> String {
         var place = following[0]
         while place != 0 {
