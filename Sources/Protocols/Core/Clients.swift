@@ -1,25 +1,23 @@
-/// The clients whose connections are open, and what each may still ask.
+/// The open client connections, with their rate limits and permissions.
 package struct Clients: Equatable, Sendable {
     package struct Client: Equatable, Sendable {
-        /// Bytes that wait for the client, as the driver last said.
+        /// Unsent bytes, as last reported by the driver.
         package var backlog = 0
-        /// When the client last asked for something or was answered.
+        /// The time of the last request or reply.
         package var lastActive: Instant
-        /// Nothing more is taken of the client, for it is about to be closed.
+        /// The connection is about to be closed and accepts no more requests.
         var isLeaving = false
-        /// Up to when the client's requests have used up what it may ask.
+        /// When its rate-limit bucket will be full again.
         var spentUntil = Instant.zero
-        /// How many lists it waits for.
+        /// The number of list requests in progress.
         var lists = 0
-        /// What its token allows.
         var access: Access?
     }
 
     package private(set) var table = OrderedMap<ConnectionID, Client>()
-    /// How many lists each caller waits for.
+    /// The list requests in progress, by caller.
     private(set) var listLoads = CallerLoads()
 
-    /// How many there are.
     package var count: Int { table.count }
     /// All open connections, ascending.
     package var connections: [ConnectionID] { table.map(\.key) }
@@ -29,7 +27,7 @@ package struct Clients: Equatable, Sendable {
         table[connection] = Client(lastActive: now)
     }
 
-    /// What the token of a client allows; nil if it has shown none.
+    /// The permissions of the client's token; nil if it has presented none.
     package func access(of connection: ConnectionID) -> Access? {
         table.read(connection) { $0.access } ?? nil
     }
@@ -41,32 +39,31 @@ package struct Clients: Equatable, Sendable {
         if lists > 0 { countLists(lists, of: connection) }
     }
 
-    /// Forgets a connection; false if it was not open.
+    /// Returns false if the connection was not open.
     package mutating func close(_ connection: ConnectionID) -> Bool {
         let lists = lists(of: connection)
         if lists > 0 { countLists(-lists, of: connection) }
         return table.removeValue(forKey: connection) != nil
     }
 
-    /// Notes that a client does something; false when the connection is not open.
+    /// Records activity. Returns false if the connection is not open.
     package mutating func touch(_ connection: ConnectionID, _ now: Instant) -> Bool {
         table.update(connection) { $0.lastActive = now } != nil
     }
 
-    /// Takes no more requests of a connection, which is about to be closed.
+    /// Stops accepting requests from a connection that is about to be closed.
     package mutating func refuseRequests(of connection: ConnectionID) {
         table.update(connection) { $0.isLeaving = true }
     }
 
-    /// True when nothing more is taken of the connection.
     package func refusesRequests(of connection: ConnectionID) -> Bool {
         table.read(connection) { $0.isLeaving } ?? true
     }
 
-    /// Counts one request of a client; false when it is one too many. One that makes much work costs more.
+    /// Charges a request to the connection's rate limit. Returns false if the limit is exceeded.
     ///
-    /// A bucket of `burst` tokens, `cost` of them taken by each request, that is filled at `rate` tokens a
-    /// second; kept as the time at which it will be full again.
+    /// This is a token bucket of size `burst` that refills at `rate` tokens per second. A request
+    /// takes `cost` tokens. The bucket is stored as the time at which it will be full again.
     package mutating func spend(
         _ connection: ConnectionID, _ cost: Int = 1, rate: Int, burst: Int, _ now: Instant
     ) -> Bool {
@@ -80,12 +77,10 @@ package struct Clients: Equatable, Sendable {
         } ?? false
     }
 
-    /// How many lists the client waits for.
     package func lists(of connection: ConnectionID) -> Int {
         table.read(connection) { $0.lists } ?? 0
     }
 
-    /// The client waits for more of them, or fewer.
     package mutating func countLists(_ change: Int, of connection: ConnectionID) {
         table.update(connection) { $0.lists += change }
         listLoads.change(access(of: connection)?.callerKey, pending: change)
@@ -95,7 +90,7 @@ package struct Clients: Equatable, Sendable {
         table.update(connection) { $0.backlog = bytes }
     }
 
-    /// True when the client has taken all that it was sent.
+    /// True if the client has no backlog.
     package func isReady(_ connection: ConnectionID) -> Bool {
         table.read(connection) { $0.backlog == 0 } ?? false
     }

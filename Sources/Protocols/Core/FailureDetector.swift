@@ -1,14 +1,15 @@
-/// Tells which members have been silent for so long that they are probably down.
+/// Detects members that have been silent for so long that they are probably down.
 ///
-/// A node's session outlasts a failure by many seconds, so that a short outage does not end its users'
-/// memberships. Its waiting clients cannot be left in line for that long: each lock or message that they were
-/// granted would be lost until its lease ends. A wrong suspicion costs them only a retry.
+/// A node's session outlives a failure by many seconds, so that a short outage does not remove its
+/// users from their rooms. Its clients cannot stay in wait queues for that long: every lock or
+/// message granted to them would be lost until its lease expires. A false suspicion only costs them
+/// a retry.
 package struct FailureDetector: Equatable, Sendable {
     private var lastHeard = SortedMap<NodeID, Instant>()
 
     package mutating func heard(from peer: NodeID, at now: Instant) { lastHeard[peer] = now }
 
-    /// How long a member has been silent, counted from the first question if it was never heard.
+    /// How long a member has been silent. Without any contact yet, this counts from the first call.
     mutating func silence(of peer: NodeID, at now: Instant) -> Interval {
         if let heard = lastHeard[peer] { return now - heard }
         lastHeard[peer] = now
@@ -21,7 +22,7 @@ extension NodeCore {
     package mutating func detectFailures() {
         let linked = peering.accepted
         guard raft.role == .leader else {
-            // Followers do not talk to each other. The next leader knows since when the leader is silent.
+            // Followers do not talk to each other, so only the leader's silence is tracked here.
             guard let leader = raft.leader else { return }
             for peer in linked where peer != leader { failureDetector.heard(from: peer, at: now) }
             return
@@ -34,7 +35,7 @@ extension NodeCore {
                 suspects.append(member.id)
             }
         }
-        // A leader that hears too few was paused or is cut off itself.
+        // A leader that hears from too few voters was paused or is partitioned itself.
         let silentVoters = state.members.count { suspects.contains($0.id) }
         guard silentVoters * 2 < state.members.count,
             state.spokenVersion >= Operation.withdrawSince
@@ -43,7 +44,7 @@ extension NodeCore {
             guard let session = state.nodeSession(of: suspect),
                 state.sessions.tickets.isWaiting(session)
             else { continue }
-            // It is not repeated as a request would be: under the next leader the suspicion may be void.
+            // Unlike a request, this is not retried: the next leader may not share the suspicion.
             let command = Command(
                 session: SessionID(0), sequence: 0, acknowledgedBelow: 0,
                 operation: .withdrawWaits(of: session))

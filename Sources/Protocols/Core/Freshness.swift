@@ -1,19 +1,19 @@
-/// How new the state of a node is.
+/// Tracks how up to date a node's state is.
 ///
 /// ```
 /// 7.0  the leader has committed 17 entries; 12 are applied here
 /// 7.4  entry 17 is applied: the state is as new as the leader's was at 7.0
 /// ```
 package struct Freshness: Equatable, Sendable {
-    /// The state has all that was committed then; nil until the node has caught up after its start.
+    /// The state includes everything committed by this time; nil until the node first catches up.
     package private(set) var asOf: Instant?
-    /// When the leader was heard whose last entry is not applied yet.
+    /// When the leader reported the target index, if that is not applied yet.
     private var heardAt: Instant?
     private var goal = LogIndex.zero
 
-    /// The leader was heard, and has no committed entry behind this one.
+    /// Records that the leader has no committed entry after `last`.
     mutating func heard(through last: LogIndex, at now: Instant) {
-        // Of an old leader's entries some may have gone.
+        // A new leader may have truncated some of the old leader's entries.
         goal = heardAt == nil ? last : min(goal, last)
         heardAt = heardAt ?? now
     }
@@ -24,7 +24,7 @@ package struct Freshness: Equatable, Sendable {
         heardAt = nil
     }
 
-    /// The state has all that was committed at that time.
+    /// Records that the state includes everything committed by `time`.
     mutating func isWhole(asOf time: Instant) {
         asOf = time
         heardAt = nil
@@ -32,16 +32,16 @@ package struct Freshness: Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// Notes how new the state is, after each step.
+    /// Called after each step.
     package mutating func noteFreshness() {
         if raft.role == .leader {
             guard state.applied.index == raft.commitIndex, state.applied.term == raft.term else {
                 return
             }
-            // A leader hears a majority at least so often.
+            // A leader hears from a majority at least this often.
             freshness.isWhole(asOf: now - raft.configuration.electionLower)
         } else {
-            // A heartbeat alone does not say how far the leader is.
+            // A heartbeat alone does not reveal the leader's commit index.
             if raft.lastLeaderContact == now, raft.leaderCommit > .zero {
                 freshness.heard(through: max(raft.leaderCommit, raft.log.lastIndex), at: now)
             }

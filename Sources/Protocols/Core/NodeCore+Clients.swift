@@ -1,5 +1,5 @@
 extension NodeCore {
-    /// Forgets a client; false if it was not there.
+    /// Removes a client and ends its waits. Returns false if it was not connected.
     package mutating func close(_ connection: ConnectionID) -> Bool {
         let access = clients.access(of: connection)
         guard clients.close(connection) else { return false }
@@ -9,7 +9,7 @@ extension NodeCore {
         return true
     }
 
-    /// Gives back what a command got, or will get, if no client hears of it.
+    /// Revokes what a command was or will be granted, because no client will receive the answer.
     package mutating func takeBack(_ ticket: Ticket, _ pending: PendingCommand) {
         for gift in pending.gifts {
             submit(

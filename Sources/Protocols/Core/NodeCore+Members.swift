@@ -1,12 +1,13 @@
-/// How the wishes of operators become memberships; see `Members`.
+/// Converges the actual membership on the desired one; see `Members`.
 extension NodeCore {
     /// The ids of the voting members.
     package var members: [NodeID] {
         state.members.isEmpty ? configuration.members : state.members.map(\.id)
     }
 
-    /// The members without those that are to leave. While they can decide, an upload counts only when most of
-    /// them have it as well, so that a leaver never takes the only copies along.
+    /// The members that are not marked for removal, or all members if those have no reachable
+    /// majority. An upload must also reach a majority of these, so that a leaving member never
+    /// holds the only copies.
     package var stayers: [NodeID] {
         let all = members
         guard let wishes, all.contains(where: { wishes[$0]?.wish == .leaves }) else { return all }
@@ -15,7 +16,7 @@ extension NodeCore {
         return reached > rest.count / 2 ? rest : all
     }
 
-    /// The wishes, once all members understand them.
+    /// Nil until the cluster version supports `Members`.
     package var wishes: Members? {
         state.spokenVersion >= Members.since ? state.services.state(of: Members.self) : nil
     }
@@ -27,12 +28,12 @@ extension NodeCore {
 
     // MARK: Announcements
 
-    /// Has the log say which directory this node has, where it is reached, and which nodes ask to join.
+    /// Records this node's incarnation and address in the log, and the nodes that ask to join.
     package mutating func announceMembers() {
         guard session != nil, let wishes else { return }
         if let asked = upkeep.announcement, requests.commands.contains(asked) { return }
         let (own, address) = (wishes[configuration.id], configuration.address)
-        // An empty address leaves the one that is known.
+        // An empty address keeps the known one.
         if own == nil || !address.isEmpty && own?.address != address {
             return announce(configuration.id, configuration.incarnation, address)
         }
@@ -49,9 +50,9 @@ extension NodeCore {
             .service(.member(id, .announce(incarnation, address: address))))
     }
 
-    // MARK: What the leader does
+    // MARK: Leader
 
-    /// Takes the next step from the members that there are to those that are wanted, if it can be taken now.
+    /// Takes the next step toward the desired membership, if one is possible now.
     mutating func changeMembers() {
         let caughtUp = upkeep.committedBefore
         upkeep.committedBefore =
@@ -61,7 +62,7 @@ extension NodeCore {
         else {
             return
         }
-        // An earlier leader has seen to earlier wishes.
+        // Transfer requests from earlier terms were for an earlier leader.
         let chosen = wishes.rows.first {
             $0.leadsFrom > upkeep.handedOver
                 && raft.log.term(at: LogIndex($0.leadsFrom)) == raft.term
@@ -82,15 +83,15 @@ extension NodeCore {
     }
 
     private enum MemberStep {
-        /// All is as it is wanted.
         case same
         case change(MembershipPayload)
-        /// This leader is to leave: another one sees to that.
+        /// This leader is being removed, which the next leader has to do.
         case handOver
         case wait(MemberObstacle)
     }
 
-    /// Newcomers learn first, so that a replaced member counts until its successor has the whole log.
+    /// New nodes join as learners, so that a replaced member votes until its successor has caught
+    /// up.
     private func nextMembers(_ wishes: Members, _ caughtUp: SnapshotPoint) -> MemberStep {
         func leaves(_ member: Member) -> Bool { wishes[member.id]?.wish == .leaves }
         var next = MembershipPayload(members: state.members, clusterVersion: state.clusterVersion)
@@ -104,14 +105,15 @@ extension NodeCore {
             next.learners.append(Member(id: newcomer.id, incarnation: newcomer.incarnation))
             next.learners.sort()
         } else if let learner = next.learners.first(where: {
-            // At first this leader does not know what learners lack.
+            // A new leader does not yet know how far the learners are.
             caughtUp.term != raft.term || raft.matchIndex(of: $0.id) < caughtUp.index
         }) {
             return .wait(.learner(learner.id))
         } else {
             let leavers = next.members.filter(leaves)
-            // An even number bears no more losses than the odd one below it. So while there is an odd number, a
-            // member leaves before its successor votes, and with an even one the successor comes first.
+            // An even number of voters tolerates no more failures than the odd number below it. So
+            // with an odd number, remove the old member before promoting its successor; with an
+            // even number, promote first.
             if let learner = next.learners.first,
                 leavers.isEmpty || next.members.count.isMultiple(of: 2)
             {
@@ -120,10 +122,11 @@ extension NodeCore {
                 next.members.sort()
                 return .change(next)
             }
-            // One that is gone goes first: the others may need its successor before they can do without more.
+            // Remove unreachable members first: the rest may need their successors before another
+            // can leave.
             let obstacles = leavers.map { ($0, obstacle(toLeaving: $0.id)) }
             let able = obstacles.filter { $0.1 == nil }.map(\.0)
-            // This leader goes last, for it cannot see to that itself.
+            // The leader goes last, because it cannot remove itself.
             let others = able.filter { $0.id != configuration.id }
             let gone = others.first { !peering.accepts($0.id) }
             guard let leaver = gone ?? others.first ?? able.first else {
@@ -135,13 +138,14 @@ extension NodeCore {
         return .change(next)
     }
 
-    /// Why a member cannot leave now; others may have gone since that was asked for.
+    /// Why a member cannot leave now. Other members may have failed since its removal was
+    /// requested.
     private func obstacle(toLeaving leaver: NodeID) -> MemberObstacle? {
         let rest = members.filter { $0 != leaver }
         guard canDecide(without: leaver) else {
             return .majority(leaver: leaver, missing: rest.filter { !isReached($0) })
         }
-        // What it alone has the others must get first, if it is there to be asked.
+        // If the member is reachable, the others must first copy the data that only it has.
         guard peering.accepts(leaver) || leaver == configuration.id else { return nil }
         return state.services.obstacle(toLeaving: leaver, others: rest)
     }
@@ -151,9 +155,9 @@ extension NodeCore {
         drive(.transfer(member))
     }
 
-    // MARK: What comes of it
+    // MARK: Applying changes
 
-    /// A membership is committed, or came with a snapshot.
+    /// Called when a membership entry is applied or a snapshot is installed.
     package mutating func membersChanged() {
         emit(.note(.membersChanged(members, learners: state.learners.map(\.id))))
         if state.isRemoved(configuration.id) { return halt(.removed) }
@@ -161,15 +165,15 @@ extension NodeCore {
         for peer in peering.accepted where state.isRemoved(peer) { tellRemoved(peer) }
     }
 
-    /// A node that was removed would ask for votes for ever.
+    /// Otherwise a removed node would request votes forever.
     mutating func tellRemoved(_ peer: NodeID) {
         mark(.removedNodeTold)
         peering.forget(peer)
         emit(.send(peer, .removed))
     }
 
-    /// True if most of the members that would remain are there. A link says little, for it may carry
-    /// messages one way only: a leader counts the members that answer.
+    /// True if a majority of the remaining members is reachable. An open link may work in one
+    /// direction only, so a leader counts the members that respond.
     package func canDecide(without leaver: NodeID) -> Bool {
         let rest = members.filter { $0 != leaver }
         return rest.count(where: isReached) > rest.count / 2
@@ -182,22 +186,21 @@ extension NodeCore {
 }
 
 extension ReplicatedState {
-    /// The directory that belongs to an id; nil if the id votes and learns nowhere.
+    /// The incarnation of a voter or learner; nil for any other ID.
     func directory(of id: NodeID) -> Incarnation? {
         (members + learners).first { $0.id == id }?.incarnation
     }
 
-    /// The directory that an id stands for, whatever became of it; nil if the id is unknown.
+    /// The last known incarnation of an ID, even if it is not a member; nil if the ID is unknown.
     package func lastDirectory(of id: NodeID) -> Incarnation? {
         directory(of: id) ?? services.state(of: Members.self)?[id]?.incarnation
     }
 
-    /// True for a node that belonged to the cluster and does not any more.
     func isRemoved(_ id: NodeID) -> Bool {
         services.state(of: Members.self)?[id]?.wish == .leaves && directory(of: id) == nil
     }
 
-    /// The id for a directory whose node came with the id of another one.
+    /// An unused ID for a new data directory whose node connected under the ID of an older one.
     func freeID(after taken: NodeID) -> NodeID {
         let known = services.state(of: Members.self)?.rows.map(\.id) ?? []
         let used = known + founders.map(\.id) + members.map(\.id)
@@ -206,7 +209,6 @@ extension ReplicatedState {
 }
 
 extension ServiceMessage {
-    /// A command about a member.
     public static func member(_ id: NodeID, _ command: MemberCommand) -> ServiceMessage {
         ServiceMessage(Members.self, id.description, command: command)
     }

@@ -1,13 +1,14 @@
-/// From a request to a proposal or a read, and back to the client.
+/// Turns requests into proposals and reads, and sends the answers to clients.
 extension NodeCore {
-    /// Takes a command on and proposes it until its outcome is known; returns its number.
+    /// Queues a command and proposes it until its outcome is known. Returns its request number.
     @discardableResult
     package mutating func submit(
         _ operation: Operation, numbering: RequestNumbering? = nil,
         for client: ConnectionID? = nil, _ facts: RequestFacts = RequestFacts(),
         endsWait: Bool = false
     ) -> UInt64 {
-        // A client that has named or numbered its request asks again, perhaps another node, and is told the same.
+        // With an idempotency key or a sequence number, the client can retry at any node and get
+        // the same answer, so its grants are not revoked.
         let isAskedAgain = facts.name != nil || numbering != nil
         let number = requests.add(
             PendingCommand(
@@ -19,12 +20,13 @@ extension NodeCore {
         return number
     }
 
-    /// Proposes a command, if there is a leader to propose to and a session to propose in.
+    /// Proposes a command, or postpones it while there is no leader or no session.
     package mutating func propose(_ number: UInt64) {
         guard let pending = requests.commands[number] else { return }
         guard raft.leader != nil, let session else { return requests.postpone(number) }
         if let numbering = pending.numbering {
-            // A client's session may not be known here yet; no client may use that of a node.
+            // The client's session may not be applied here yet. A client must not use a node's
+            // session.
             guard numbering.session <= state.lastSession else { return requests.postpone(number) }
             guard state.session(numbering.session)?.node == nil else {
                 _ = requests.removeCommand(number)
@@ -51,7 +53,7 @@ extension NodeCore {
         drive(.propose(.command, payload: command.encoded()))
     }
 
-    /// Proposes and asks again what was last proposed or asked at `before` or earlier.
+    /// Retries the proposals and reads last attempted at or before `before`.
     package mutating func proposePending(before: Instant) {
         guard raft.leader != nil else { return }
         if session != nil {
@@ -60,8 +62,8 @@ extension NodeCore {
         for number in requests.readsToAsk(before: before) { ask(number) }
     }
 
-    /// Takes a read on, which may be answered when all is applied that was committed before; returns
-    /// its number.
+    /// Queues a linearizable read, which is answered once everything committed before it is
+    /// applied. Returns its request number.
     @discardableResult
     package mutating func submitRead(
         _ query: ServiceMessage? = nil, for client: ConnectionID? = nil
@@ -74,7 +76,7 @@ extension NodeCore {
         return number
     }
 
-    /// Takes a client's request again when all is applied that was committed before.
+    /// Handles a client's request again once everything committed before it is applied.
     package mutating func submitRead(for client: ConnectionID, then request: ClientRequest) {
         ask(
             requests.add(
@@ -83,8 +85,8 @@ extension NodeCore {
                     deadline: now + configuration.limits.requestTimeout)))
     }
 
-    /// Tells a client what it has waited for once all is applied that was committed before: the node may have
-    /// been cut off for long, and another client may have the lock by now.
+    /// Delivers a late answer once everything committed before it is applied. The node may have
+    /// been partitioned for a long time, and another client may hold the lock by now.
     package mutating func submitRead(for late: LateAnswer) {
         ask(
             requests.add(
@@ -103,12 +105,12 @@ extension NodeCore {
                 alone: query.map(isReadAlone) ?? false))
     }
 
-    /// Nodes may answer questions to this service alone, and all members know what that means.
+    /// True if both the service and the cluster version support local reads.
     private func isReadAlone(_ service: UInt8) -> Bool {
         state.services.type(of: service)?.isReadAlone == true && state.spokenVersion >= 3
     }
 
-    /// Answers a client's query alone if this node may do so now, else asks the leader first.
+    /// Answers a query locally under a read lease if possible, and otherwise through the leader.
     package mutating func read(_ query: ServiceMessage, for connection: ConnectionID) {
         guard isReadAlone(query.service) else {
             submitRead(query, for: connection)
@@ -123,7 +125,7 @@ extension NodeCore {
         }
     }
 
-    /// Answers a client's query.
+    /// Answers a query from the local state.
     package mutating func answer(_ query: ServiceMessage, to connection: ConnectionID) {
         guard clients.isOpen(connection) else { return }
         guard let answer = copied(query, at: now) else {
@@ -133,44 +135,42 @@ extension NodeCore {
         emit(.reply(connection, .answered(answer)))
     }
 
-    /// There were so many bytes of answers that the next ones wait for a tick: the driver must see which clients
-    /// do not take them, and hear the other members in between.
+    /// If true, further answers wait for the next tick. The driver needs a chance to report slow
+    /// readers and to deliver messages from other members.
     public var hasAnsweredMuch: Bool { answeredBytes > 4 << 20 }
 
-    /// What a question is answered from this copy; nil if no service knows it.
+    /// Answers a query from the local state; nil if no service can decode it.
     package func copied(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
         state.services.answer(query, at: clusterTime(at: now)).map(query.answered)
     }
 
-    /// About what time it is for the state. Where no entries come, the node's own clock says how long
-    /// something lasts.
+    /// An estimate of the current cluster time. Between entries it advances with the local clock.
     package func clusterTime(at now: Instant) -> ClusterTime { state.stamp + (now - appliedAt) }
 
-    /// The latest time that it can be for the state.
+    /// An upper bound on the current cluster time.
     ///
-    /// An entry may come here long after it was made, and the lease in it began when it was made. But this
-    /// node's commands are made after it asked for them, so its own clock counts from there. Without a
-    /// leader, cluster time stood still: right after that a client is told less than it has, or that its lease is
-    /// over.
+    /// An entry may arrive long after it was created, and a lease starts at its creation. But this
+    /// node's commands are stamped after it submits them, so the local clock can count from the
+    /// submission. Cluster time stands still without a leader; right after that, a client may be
+    /// told that its lease is shorter than it is, or has expired.
     private func latestClusterTime(at now: Instant) -> ClusterTime {
         max(clusterTime(at: now), clock.map { $0.stamp + (now - $0.at) } ?? .zero)
     }
 
-    /// The state has the node's session, which it asked for after its start.
+    /// Calibrates with the opening of the node's session, which it requested after it started.
     package mutating func readClock() {
         guard clock == nil, let asked = upkeep.firstOpeningAt else { return }
         clock = ClockReading(stamp: state.stamp, at: asked)
     }
 
-    /// A command of this node was applied just now.
+    /// Calibrates with a command of this node that was just applied.
     package mutating func readClock(by command: PendingCommand) {
-        // What a client numbers itself may have been asked for earlier, at another node.
+        // A client-numbered command may have been submitted earlier through another node.
         guard command.numbering == nil, command.deadline > now else { return }
         clock = ClockReading(
             stamp: state.stamp, at: command.deadline - configuration.limits.requestTimeout)
     }
 
-    /// Answers a client's command.
     package mutating func answer(
         _ pending: PendingCommand, _ outcome: Outcome, to connection: ConnectionID
     ) {
@@ -211,20 +211,20 @@ extension NodeCore {
 
     // MARK: Late answers
 
-    /// The service of a command answers later. The client waits as long as the command says.
+    /// Parks a command that its service will answer later, for up to its `maxWait`.
     package mutating func wait(_ ticket: Ticket, _ pending: PendingCommand) {
         guard let client = pending.client else {
             preconditionFailure("agents ask for nothing that waits")
         }
         requests.wait(
             ticket, pending, until: now + configuration.limits.requestTimeout + pending.patience)
-        // The client left, or its token ended, while the command was under way.
+        // The client disconnected, or its token expired, while the command was in flight.
         guard !mayAnswer(pending, client) else { return }
         fail(pending, .unauthenticated)
         stopWaiting(ticket)
     }
 
-    /// Tells a client what it has waited for, or gives that back if it has gone.
+    /// Sends a late answer to its client, or revokes the grant if the client is gone.
     package mutating func tell(_ late: LateAnswer) {
         if let client = late.command.client, mayAnswer(late.command, client) {
             answer(late.command, late.outcome, to: client)
@@ -234,13 +234,13 @@ extension NodeCore {
         }
     }
 
-    /// The client has gone. If the session of its command is over, what it got stays taken until the lease ends:
-    /// the client may have found it through another node and know of it.
+    /// Revokes the grant of a client that is gone. If the command's session has ended, the grant
+    /// stays until its lease expires: the client may have learned of it through another node.
     package mutating func giveBack(_ late: LateAnswer) {
         if late.ticket.session == session { takeBack(late.ticket, late.command) }
     }
 
-    /// The client does not wait any more for the answer of a service to this ticket.
+    /// Stops waiting for this ticket's answer and cancels the command.
     package mutating func stopWaiting(_ ticket: Ticket) {
         if let pending = requests.removeWaiting(ticket) { takeBack(ticket, pending) }
     }

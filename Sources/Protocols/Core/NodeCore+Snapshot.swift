@@ -5,14 +5,13 @@ package struct Restoration: Equatable, Sendable {
     package var decoder: StateDecoder
 }
 
-/// Snapshots, taken and taken over a part at a time: the node serves its clients between two parts.
+/// Takes and restores snapshots incrementally, so that the node serves clients between parts.
 extension NodeCore {
-    /// The least pause between two parts.
+    /// The minimum pause between two parts.
     private static let snapshotPause = Interval.milliseconds(1)
-    /// The most bytes of a part.
     private static let longestPart = 8 << 20
 
-    /// Goes on with what is under way.
+    /// Encodes or restores the next part, if one is due.
     package mutating func goOnWithSnapshot() {
         guard let due = upkeep.snapshotAt, due <= now else { return }
         upkeep.snapshotAt = nil
@@ -28,10 +27,10 @@ extension NodeCore {
 
     // MARK: Taking
 
-    /// Begins a snapshot when the log has outgrown the last one: over time, snapshots then write about
-    /// twice what the log does at the most.
+    /// Starts a snapshot once the log is larger than the last one. Over time, snapshots then write
+    /// at most about twice as much as the log.
     package mutating func takeSnapshotIfDue() {
-        // Asked after every event; mostly the first answer is no.
+        // This runs after every event, and the first condition is usually false.
         guard upkeep.logBytes >= max(configuration.limits.snapshotLogBytes, upkeep.snapshotBytes),
             encoder.isEmpty, restoration.isEmpty, raft.canTakeSnapshot
         else { return }
@@ -43,7 +42,7 @@ extension NodeCore {
     }
 
     private mutating func goOnEncoding() {
-        // Not slower than the log grows, which is in memory until this is done.
+        // Keep pace with the log, which stays in memory until the snapshot is done.
         let grown = min(upkeep.logBytes - upkeep.partLogBytes, NodeCore.longestPart)
         upkeep.partLogBytes = upkeep.logBytes
         let isDone = encoder[0].encode(for: max(configuration.limits.snapshotPartBytes, grown))
@@ -55,12 +54,13 @@ extension NodeCore {
         saveEncoded()
     }
 
-    /// Saves what was encoded once the own log is durable up to there. Where the own disk is the slowest, the
-    /// others always have committed more than it holds.
+    /// Saves the encoded snapshot once the local log is durable up to its index. If the local disk
+    /// is the slowest, the commit index is always ahead of it.
     private mutating func saveEncoded() {
         guard let snapshot = encoded, snapshot.point.index <= raft.durableIndex else { return }
         encoded = nil
-        // One of the leader's may be on its way to the disk: then the log decides anew after it.
+        // A snapshot from the leader may be being saved. The log's size then decides again
+        // afterwards.
         guard raft.canTakeSnapshot else { return }
         upkeep.logBytes -= upkeep.encodedLogBytes
         upkeep.snapshotBytes = snapshot.size
@@ -68,16 +68,16 @@ extension NodeCore {
         drive(.snapshotTaken(snapshot))
     }
 
-    // MARK: Taking over
+    // MARK: Restoring
 
-    /// A leader's snapshot replaced the log. Until its state is restored the node stays in the old
-    /// one, as if it had not heard of anything newer.
+    /// Starts restoring a snapshot from the leader, which has replaced the log. Until that is
+    /// complete the node keeps its old state, as if it had received nothing newer.
     mutating func restore(_ snapshot: Snapshot) {
         encoder = []
         encoded = nil
         do throws(DecodeError) {
             let decoder = try NodeCore.decoder(of: snapshot, state.services, configuration)
-            // The node may lead before the state is whole.
+            // The node may become leader before the state is restored.
             raft.restored(
                 stamp: decoder.state.stamp, members: decoder.state.members,
                 learners: decoder.state.learners)
@@ -85,7 +85,7 @@ extension NodeCore {
                 Restoration(point: snapshot.point, size: snapshot.size, decoder: decoder)
             ]
         } catch {
-            // A leader of a later version wrote it; this one can go on only as that version.
+            // A leader with a later version wrote it; this node needs an upgrade to continue.
             return halt(.snapshotUnreadable(at: snapshot.point.index))
         }
         goOnRestoring()
@@ -101,7 +101,7 @@ extension NodeCore {
                 return
             }
             upkeep.snapshotBytes = whole.size
-            // The agents hear of it when all that is under way is done.
+            // The agents are notified later, in `Node.handleReplacedState`.
             if replaced.isEmpty { replaced = [state] }
             state = whole.decoder.state
             appliedAt = now

@@ -1,18 +1,16 @@
-/// What the agents of a node's services share: consensus, the replicated state, the clients and their
+/// The parts of a node that its agents share: Raft, the replicated state, the clients and their
 /// requests.
 ///
-/// `Node` hands it to each part that acts in a step. It has the time and collects the effects for that long.
+/// `Node` passes it to everything that runs in a step. During the step it holds the current time
+/// and collects the effects.
 public struct NodeCore: Equatable, Sendable {
-    /// What the node was told at its start.
     public let configuration: NodeConfiguration
-    /// Consensus.
     public internal(set) var raft: Raft
-    /// What entries apply to.
     public package(set) var state: ReplicatedState
-    /// Why the node stopped deciding, if it did.
+    /// Why the node halted; nil while it runs.
     public internal(set) var halted: HaltReason?
     package var peering: Peering
-    /// The members that the accepted peers were last compared with.
+    /// The membership against which the accepted peers were last validated.
     private var judgedBy: [Member] = []
     package var requests = Requests()
     package var clients = Clients()
@@ -25,33 +23,34 @@ public struct NodeCore: Equatable, Sendable {
     /// The node's exactly-once session, once it is open.
     package var session: SessionID?
     package var upkeep: Upkeep
-    // What is large and seldom there is in an array of one or none, which keeps a node small.
+    // Large values that are rarely present are stored as arrays of at most one, to keep a node
+    // small.
 
     /// The snapshot that is being taken.
     package var encoder: [StateEncoder] = []
-    /// It is written, and waits until the own log is durable up to there.
+    /// A fully encoded snapshot that waits for the local log to be durable up to its index.
     var encoded: Snapshot?
-    /// The leader's snapshot that takes the state's place.
+    /// The leader's snapshot that is being restored.
     package var restoration: [Restoration] = []
-    /// The state in whose place a snapshot has come, until the agents have heard of that.
+    /// The state that a snapshot replaced, until the agents have been notified.
     package var replaced: [ReplicatedState] = []
 
     package var prng: Prng
     private var wall = WallReading()
-    /// The time of the step that is under way.
+    /// The time of the current step.
     package private(set) var now = Instant.zero
-    /// When the state last came to where it is.
+    /// When the state last advanced.
     package var appliedAt = Instant.zero
     package var freshness = Freshness()
-    /// What the newest command of this node, or the opening of its session, says of cluster time.
+    /// The cluster time of this node's newest command, or of the opening of its session.
     package var clock: ClockReading?
     private var out = Outbox<NodeEffect>()
-    /// About how many bytes of answers there were since the last tick.
+    /// The approximate size of the answers since the last tick.
     package var answeredBytes = 0
     /// Scratch space, empty between steps; kept for its storage.
     private var raftOut = Outbox<Raft.Effect>()
 
-    /// Makes what a node begins with; throws when the disk's content is not this node's.
+    /// Throws if the durable state is unreadable or belongs to another incarnation.
     package init(
         _ configuration: NodeConfiguration, services: ServiceTable, durable: DurableState,
         now: Instant
@@ -61,7 +60,7 @@ public struct NodeCore: Equatable, Sendable {
         let durable = try FirstVersion.open(durable)
         state = try NodeCore.state(of: durable, services, configuration)
         let founders = try NodeCore.founders(state, durable)
-        // A member that is no founder was added later.
+        // A member that is not a founder was added later.
         if let own = founders.first(where: { $0.id == configuration.id }),
             own.incarnation != configuration.incarnation
         {
@@ -80,31 +79,28 @@ public struct NodeCore: Equatable, Sendable {
         if founders.isEmpty, configuration.members.count == 1 { upkeep.mustFound = true }
     }
 
-    /// What the wall clock shows.
     public var wallTime: WallTime { wall.read(now) }
     package mutating func setWallTime(_ time: WallTime) { wall = WallReading(time: time, at: now) }
 
     // MARK: Steps
 
-    /// Begins a step: what is put out from now on goes into the driver's outbox.
+    /// Begins a step. Effects go into the driver's outbox until `end`.
     package mutating func begin(_ now: Instant, _ out: inout Outbox<NodeEffect>) {
         self.now = now
         swap(&self.out, &out)
     }
 
-    /// Ends a step.
     package mutating func end(_ out: inout Outbox<NodeEffect>) {
         now = .zero
         swap(&self.out, &out)
     }
 
-    /// Has the driver do something.
     package mutating func emit(_ effect: NodeEffect) { out.emit(effect) }
     /// Records that a named rare path was taken.
     package mutating func mark(_ mark: Mark) { out.mark(mark) }
     package mutating func merge(_ marks: MarkSet) { out.merge(marks) }
 
-    /// Stops deciding.
+    /// Stops the node permanently.
     package mutating func halt(_ reason: HaltReason) {
         halted = reason
         emit(.halt(reason))
@@ -123,7 +119,7 @@ public struct NodeCore: Equatable, Sendable {
 
     // MARK: Consensus
 
-    /// Steps consensus and carries its effects out.
+    /// Steps Raft and performs its effects.
     package mutating func drive(_ event: Raft.Event) {
         raft.step(event, at: now, into: &raftOut)
         collect()
@@ -145,7 +141,7 @@ public struct NodeCore: Equatable, Sendable {
             case .restore(let snapshot): restore(snapshot)
             case .readReady(let read, let index): requests.confirm(read.sequence, at: index)
             case .readFailed:
-                // It is asked again when a leader is known, or after a while: see `readsToAsk`.
+                // Retried when a leader is known, or after a delay; see `readsToRetry`.
                 break
             case .repaired: emit(.note(.repaired))
             case .contradicted(let leader, let index):
@@ -180,18 +176,18 @@ public struct NodeCore: Equatable, Sendable {
         }
     }
 
-    /// The log or the state knows more of the members now. A peer that was taken for a member and has another
-    /// directory must not count as that member, and needs another id.
+    /// Checks the accepted peers again after a membership change. A peer that was accepted under a
+    /// member's ID but has another incarnation must not count as that member, and needs a new ID.
     package mutating func judgePeers() {
         for (peer, hello) in peering.mistaken(state, named: raft.namedMembers) {
             onHello(hello, from: peer)
         }
     }
 
-    /// The cluster begins with these founders: its first entry, the same on all of them.
+    /// Bootstraps the cluster by writing its first entry, which is identical on all founders.
     package mutating func found(_ founders: [Member]) {
         upkeep.mustFound = false
-        // A node that joins a cluster is no founder.
+        // A node that joins an existing cluster is not a founder.
         if founders.contains(peering.own), let reason = configuration.reasonNotToFound {
             return halt(reason)
         }
@@ -210,13 +206,13 @@ public struct NodeCore: Equatable, Sendable {
     }
 }
 
-/// Cluster time had not gone beyond `stamp` when this node's own clock showed `at`.
+/// Cluster time was at most `stamp` when the local clock read `at`.
 package struct ClockReading: Equatable, Sendable {
     let stamp: ClusterTime
     let at: Instant
 }
 
-/// The wall clock as last told, carried on by the monotonic one.
+/// The last reported wall-clock time, extrapolated with the monotonic clock.
 struct WallReading: Equatable, Sendable {
     var time = WallTime(milliseconds: 0)
     var at = Instant.zero

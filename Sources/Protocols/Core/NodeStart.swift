@@ -1,10 +1,10 @@
-/// Why a node cannot start from what its disk holds.
+/// Why a node cannot start from its data directory.
 public enum StartRefusal: Error, Equatable, Sendable {
-    /// The snapshot is whole but of no form that this version knows.
+    /// The snapshot is intact, but this version does not know its format.
     case snapshotUnreadable(DecodeError)
-    /// The log does not begin with a membership, or with one of no known form.
+    /// The log does not start with a readable membership entry.
     case membershipUnreadable
-    /// The log has entries that an earlier build wrote, and that cannot be taken over.
+    /// The log has entries from an earlier release that cannot be migrated.
     case outdatedDirectory
     /// The membership names another data directory for this node.
     case foreignDirectory
@@ -25,8 +25,8 @@ extension NodeCore {
         }
     }
 
-    /// Begins to read a snapshot, whose state must be the one at the snapshot's own point: the log
-    /// goes on from there.
+    /// Starts decoding a snapshot. Its state must be at the snapshot's point, because the log
+    /// continues from there.
     static func decoder(
         of snapshot: Snapshot, _ services: ServiceTable, _ configuration: NodeConfiguration
     ) throws(DecodeError) -> StateDecoder {
@@ -44,7 +44,7 @@ extension NodeCore {
             newestVersion: configuration.versions.upperBound)
     }
 
-    /// The founders that snapshot or log name; none for an empty disk.
+    /// The founders according to the snapshot or the log; empty for a new directory.
     static func founders(
         _ state: ReplicatedState, _ durable: DurableState
     ) throws(StartRefusal) -> [Member] {

@@ -1,27 +1,25 @@
-/// Decides which peers a node listens to, and when a new cluster begins.
+/// Decides which peers a node accepts, and when a new cluster is bootstrapped.
 ///
-/// The first membership names every member with its data directory. A node with an empty directory
+/// The first membership lists every member with its incarnation. A node with an empty directory
 /// cannot know whether the cluster is new or its directory was wiped, and a wiped node that voted
-/// as its old self could undo what it had acknowledged. So it takes no part until it has heard
-/// *every* configured member: if all are as blank as itself, the cluster begins with them; if one
-/// belongs to a cluster, the blank node finds its own directory among the founders and goes on with
-/// them; or it is a newcomer. One whose id belongs to another directory is told which id it may take
-/// (docs/decisions/0003 and 0024).
+/// under its old identity could undo what it had acknowledged. So it does not participate until it
+/// has a hello from *every* configured member. If all are empty, they bootstrap the cluster. If one
+/// already belongs to a cluster, the node either finds its own incarnation among the founders and
+/// continues with them, or is a newcomer. A node whose ID belongs to another incarnation is
+/// assigned a new ID (docs/decisions/0003 and 0024).
 package struct Peering: Equatable, Sendable {
-    /// What became of a hello.
+    /// The result of a hello.
     enum Verdict: Equatable, Sendable {
-        /// The peer may be listened to.
         case accepted
-        /// Not yet: the cluster has not begun.
+        /// The cluster has not been bootstrapped yet.
         case waiting
-        /// The peer is not listened to.
         case refused(PeerRefusal)
-        /// The cluster begins, or is found, with these founders.
+        /// The cluster is bootstrapped, or was discovered, with these founders.
         case founded([Member])
-        /// The cluster knows this node with another directory, and cannot give this one a new id: it is
-        /// too old for that, or the node has begun a cluster of its own.
+        /// The cluster knows this node under another incarnation and cannot assign a new ID: its
+        /// version is too old, or this node has bootstrapped a cluster of its own.
         case wiped(ClusterID)
-        /// The peer has a new directory: it needs another id.
+        /// The peer has a new data directory and needs a new ID.
         case needsName
         /// The peer was removed from the cluster.
         case removed
@@ -31,16 +29,16 @@ package struct Peering: Equatable, Sendable {
     let incarnation: Incarnation
     let configured: [NodeID]
     let versions: ClosedRange<UInt32>
-    /// The first membership; empty before the cluster begins.
+    /// The first membership; empty before the cluster is bootstrapped.
     package private(set) var founders: [Member]
-    /// What the peers said whose links are up.
+    /// The hellos of the connected peers.
     private(set) var hellos: SortedMap<NodeID, PeerHello> = [:]
-    /// What those said that were refused before the cluster began; by then they may be members.
+    /// Hellos that were refused before the bootstrap. Their senders may turn out to be members.
     private var refusedHellos: SortedMap<NodeID, PeerHello> = [:]
-    /// The newest version of each peer's program, as it last said; by the node's number, for a
-    /// node with a new directory runs the same program as before.
+    /// The newest version that each peer last announced. Keyed by node number, because a node with
+    /// a new directory still runs the same program.
     private var newestVersions: SortedMap<NodeID, UInt32> = [:]
-    /// The peers that are listened to.
+    /// The peers whose messages are processed.
     package private(set) var accepted: [NodeID] = []
 
     init(_ configuration: NodeConfiguration, founders: [Member]) {
@@ -54,17 +52,17 @@ package struct Peering: Equatable, Sendable {
     /// The identity of the cluster, once there is one.
     package var cluster: ClusterID? { founders.isEmpty ? nil : ClusterID(founders: founders) }
 
-    /// What this node says first on a link.
+    /// This node's first message on a link.
     package var hello: PeerHello {
         PeerHello(
             incarnation: incarnation, oldestVersion: versions.lowerBound,
             newestVersion: versions.upperBound, configured: configured, founders: founders)
     }
 
-    /// The configured members that were not heard yet, for the operator.
+    /// The configured members that have not sent a hello yet.
     package var missing: [NodeID] { configured.filter { $0 != id && hellos[$0] == nil } }
 
-    /// The newest version that all members speak, once each was heard.
+    /// The newest version that all members support; nil until each has sent a hello.
     func commonVersion(of members: [Member]) -> UInt32? {
         var version = versions.upperBound
         for member in members where member.id != id {
@@ -78,15 +76,15 @@ package struct Peering: Equatable, Sendable {
 
     package func accepts(_ peer: NodeID) -> Bool { accepted.contains(peer) }
 
-    /// The link is gone: nothing from the peer counts until it has said hello again.
+    /// Ignores the peer until its next hello.
     package mutating func forget(_ peer: NodeID) {
         hellos[peer] = nil
         refusedHellos[peer] = nil
         accepted.removeAll { $0 == peer }
     }
 
-    /// Takes what a peer says of itself. The newest membership of the log, which may be ahead of the
-    /// state, and the state say which directory an id stands for.
+    /// Validates a peer's hello. An ID's incarnation comes from the log's latest membership, which
+    /// may be ahead of the state, or else from the state.
     mutating func hear(
         _ hello: PeerHello, from peer: NodeID, _ state: ReplicatedState, named: [Member] = []
     ) -> Verdict {
@@ -118,9 +116,10 @@ package struct Peering: Equatable, Sendable {
         return .accepted
     }
 
-    /// True if this node is alone in a cluster of its own, and belongs to the peer's by another directory. A
-    /// node that knows no other member begins anew when its disk is lost, and two clusters would serve. One
-    /// that was restored from a backup (its epoch says so) is meant to be alone.
+    /// True if this node is alone in its own cluster, while the peer's cluster has it under another
+    /// incarnation. A node configured without peers bootstraps again when it loses its disk, and
+    /// two clusters would then serve clients. A node restored from a backup (nonzero epoch) is
+    /// meant to be alone.
     private func isSecondCluster(
         _ others: [Member], _ state: ReplicatedState, named: [Member]
     ) -> Bool {
@@ -129,7 +128,7 @@ package struct Peering: Equatable, Sendable {
             && others.contains { $0.id == id && $0.incarnation != incarnation }
     }
 
-    /// False if the cluster knows the peer with another directory.
+    /// False if the cluster knows the peer under another incarnation.
     private func isDirectory(
         _ incarnation: Incarnation, of peer: NodeID, _ state: ReplicatedState, named: [Member]
     ) -> Bool {
@@ -137,8 +136,8 @@ package struct Peering: Equatable, Sendable {
         return member?.incarnation ?? state.lastDirectory(of: peer) ?? incarnation == incarnation
     }
 
-    /// The peers that were taken for newcomers, and whose ids belong to other directories as is known by
-    /// now.
+    /// Peers that were accepted as newcomers, but whose IDs are now known to belong to other
+    /// incarnations.
     func mistaken(
         _ state: ReplicatedState, named: [Member]
     ) -> [(peer: NodeID, hello: PeerHello)] {
@@ -159,19 +158,18 @@ package struct Peering: Equatable, Sendable {
             if own.incarnation == incarnation { return .founded(hello.founders) }
             return isOld ? .wiped(ClusterID(founders: hello.founders)) : .waiting
         }
-        // Where one belongs to a cluster there is nothing to begin: the others have lost their disks.
+        // If any peer already has a cluster, do not bootstrap: the others have lost their disks.
         guard missing.isEmpty, hellos.allSatisfy({ $0.value.founders.isEmpty }) else {
             return .waiting
         }
-        // The members as they introduced themselves, and this one.
+        // The founders are all peers, as their hellos describe them, and this node.
         let others = hellos.map { Member(id: $0.key, incarnation: $0.value.incarnation) }
         return .founded((others + [own]).sorted())
     }
 
-    /// This node as a member.
     package var own: Member { Member(id: id, incarnation: incarnation) }
 
-    /// The cluster begins: judges the peers heard so far again; returns those listened to now.
+    /// Sets the founders and validates all hellos again. Returns the accepted peers.
     mutating func begin(with founders: [Member], _ state: ReplicatedState) -> [NodeID] {
         precondition(self.founders.isEmpty, "\(id) belongs to a cluster already")
         self.founders = founders
@@ -195,7 +193,7 @@ package struct Peering: Equatable, Sendable {
 }
 
 extension ClusterID {
-    /// The identity that the founders give a cluster.
+    /// Derives the cluster's identity from its founders.
     public init(founders: [Member]) {
         var digest = Digest()
         for member in founders {

@@ -2,23 +2,22 @@
 public enum NotReady: Equatable, Sendable {
     /// It is being stopped.
     case draining
-    /// The first start waits for these members.
+    /// Bootstrapping waits for these members.
     case waitingForMembers([NodeID])
     /// Its disk does not complete writes.
     case diskStalled
-    /// The leader lacks what this node knows as committed: most members have lost data.
+    /// The leader lacks an entry that this node knows to be committed: a majority has lost data.
     case contradicted
-    /// Its log may lack what it acknowledged, and one of these members may have that.
+    /// Its log may lack acknowledged entries, which one of these members may have.
     case waitingForRepair([NodeID])
     /// No operator has added it to the cluster.
     case notAdded
-    /// It knows no leader.
     case noLeader
-    /// It has no session with the leader yet.
+    /// Its session is not open yet.
     case noSession
 
-    /// True for what is not over within a moment: until then the node hears of nothing that others decide, so
-    /// it cannot tell its clients what became of their requests.
+    /// True for conditions that do not clear quickly. Meanwhile the node learns of no commits, so
+    /// it cannot tell its clients the outcome of their requests.
     public var lasts: Bool {
         switch self {
         case .waitingForMembers, .diskStalled, .contradicted, .waitingForRepair, .notAdded: true
@@ -28,7 +27,7 @@ public enum NotReady: Equatable, Sendable {
 }
 
 extension NodeCore {
-    /// Says so when the disk begins to hang, and when it completes writes again.
+    /// Logs when the disk stalls and when it recovers.
     package mutating func watchDisk() {
         let isStalled = raft.isDiskStalled(at: now)
         guard isStalled != upkeep.isDiskStalled else { return }

@@ -1,37 +1,37 @@
-/// What the node has to know of a request. It is worked out once, when the request comes, with one
-/// decoding of each command; all later code reads it here.
+/// What the node needs to know about a request. It is computed on arrival, so that each command is
+/// decoded only once.
 public struct RequestFacts: Equatable, Sendable {
-    /// What a request needs of the budget of the replicated state.
+    /// How a request counts against the size limit of the replicated state.
     package enum Growth: Equatable, Sendable {
-        /// Nothing that lasts.
+        /// It adds nothing permanent.
         case none
-        /// Little: it may use the eighth that is kept beyond the budget.
+        /// It adds little, and may exceed the limit by an eighth.
         case small
-        /// Like `small`, and it ends by itself: an idempotency key, or a place in a line. A caller who has
-        /// filled the state can still have that, for it may be the worker who empties it.
+        /// Like `small`, but the memory is released automatically: an idempotency key or a wait
+        /// queue entry. This is allowed even for a caller who has filled the state, who may be the
+        /// worker that drains it.
         case transient
-        /// As much as it likes: it is refused as soon as the budget is used up.
+        /// It may add any amount, and is refused once the limit is reached.
         case full
     }
 
-    /// What is wrong with the request, whatever the state is.
+    /// Why the request is invalid, regardless of the state.
     package var fault: RequestError?
-    /// How many plain requests it counts for.
+    /// Its cost for rate limiting; an ordinary request costs 1.
     package var cost = 1
-    /// The first cluster version whose members all understand it.
+    /// The first cluster version that supports it.
     package var since: UInt32 = 1
-    /// How long the client would wait, besides the time that a request takes.
+    /// How long the client is willing to wait, in addition to the request timeout.
     package var patience = Interval.zero
     package var growth = Growth.none
     /// About how many bytes it may add to the state.
     package var size = NodeCore.commandOverhead
-    /// What the request asks of services: one message, or all commands of a batch.
+    /// The service messages: one, or all commands of a batch.
     package var messages: [ServiceMessage] = []
-    /// Those of them that give the client something, such as a lock.
+    /// Those that grant the client something, such as a lock.
     package var gifts: [ServiceMessage] = []
-    /// It is a question about all that a service has.
+    /// It lists all items of a service.
     package var isList = false
-    /// The client's own name for the request, under which it gets the same answer again.
     package var name: String?
 
     package init(

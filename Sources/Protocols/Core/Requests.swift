@@ -1,36 +1,33 @@
 /// A command that waits for its outcome.
 public struct PendingCommand: Equatable, Sendable {
-    /// The client that waits for the answer; nil if the node or one of its agents asks.
+    /// The client that waits for the answer; nil for commands of the node or its agents.
     package var client: ConnectionID?
     package var operation: Operation
-    /// Whose token asked for it.
     var caller: TextKey?
-    /// The client numbers the request itself.
+    /// Set if the client numbers the request itself.
     package var numbering: RequestNumbering?
     /// How long its service may let it wait.
     var patience = Interval.zero
-    /// The commands whose results are given back if no client hears of them, such as a lock.
+    /// The commands whose grants, such as a lock, are revoked if no client receives the answer.
     var gifts: [ServiceMessage] = []
     /// It cancels a command that was waiting.
     var endsWait = false
     var deadline: Instant
-    /// When it was last proposed; `nil` when that is to happen as soon as can be.
+    /// When it was last proposed; `nil` if it should be proposed as soon as possible.
     package var proposedAt: Instant?
-    /// It was proposed at least once, so it may have happened.
+    /// It was proposed at least once, so it may have been committed.
     package var mayHaveHappened = false
 }
 
-/// A read that waits to be linearizable.
+/// A linearizable read that waits for its read index to be confirmed and applied.
 package struct PendingRead: Equatable, Sendable {
-    /// The client that waits for the answer; nil if an agent asks.
+    /// The client that waits for the answer; nil for an agent's read.
     package var client: ConnectionID?
-    /// Whose token asked for it.
     var caller: TextKey?
-    /// What a client asks of a service.
     package var query: ServiceMessage?
-    /// What a client has waited for, and is told if it is still so.
+    /// A late answer to deliver once the state is up to date.
     package var late: LateAnswer?
-    /// A request that is taken again then; one or none.
+    /// A request to handle again once the state is up to date; at most one.
     package var request: [ClientRequest] = []
     package var deadline: Instant
     var askedAt: Instant?
@@ -38,7 +35,7 @@ package struct PendingRead: Equatable, Sendable {
     var index: LogIndex?
 }
 
-/// What came of a command that had to wait.
+/// The outcome of a command that had to wait.
 package struct LateAnswer: Equatable, Sendable {
     package let ticket: Ticket
     package let command: PendingCommand
@@ -51,18 +48,18 @@ package struct LateAnswer: Equatable, Sendable {
     }
 }
 
-/// The requests of a node's clients that have no answer yet; bounded by `NodeLimits`.
+/// A node's unanswered requests, bounded by `NodeLimits`.
 ///
-/// Each has a number that counts up over the boot. It is the request's number in the node's own
-/// exactly-once session, unless the client numbers its requests itself.
+/// Each gets a number that increases during one boot. This is also its sequence number in the
+/// node's session, unless the client numbers its requests itself.
 package struct Requests: Equatable, Sendable {
     package private(set) var commands: OrderedMap<UInt64, PendingCommand> = OrderedMap()
     package private(set) var reads: OrderedMap<UInt64, PendingRead> = OrderedMap()
     /// Commands that their services answer later.
     package private(set) var waiting = Waiting()
-    /// Of the commands without those that wait for their services.
+    /// The total size of `commands`, which excludes `waiting`.
     package private(set) var bytes = 0
-    /// What each caller has among them.
+    /// The share of each caller.
     private(set) var loads = CallerLoads()
     /// The commands and reads that end a wait. They count as waits, not as new requests: when thousands of waits
     /// end at once, other clients must not be refused.
@@ -71,23 +68,24 @@ package struct Requests: Equatable, Sendable {
     /// The commands that are numbered in the node's own session, ascending.
     private var own = OrderedMap<UInt64, Nothing>()
     private var lastNumber: UInt64 = 0
-    /// The commands up to this number go on until their outcome is known.
+    /// Commands up to this number never time out.
     private var unlimitedThrough: UInt64 = 0
     private var proposals = Retries()
     private var questions = Retries()
-    /// Commands that wait until the oldest ones have their outcome, ascending.
+    /// Commands held back until older ones have their outcome, ascending.
     private var heldBack = OrderedMap<UInt64, Nothing>()
     /// Reads that may be answered once an index is applied.
     private var confirmed = TimerHeap<LogIndex, UInt64>()
 
-    /// How many requests have no answer, but for those that their services answer later.
+    /// The number of unanswered requests, excluding `waiting`.
     package var count: Int { commands.count + reads.count }
 
     /// The number below which every outcome in the node's own session is known.
     var acknowledgedBelow: UInt64 { own.first?.key ?? lastNumber + 1 }
 
-    /// True when a command's number is so near the oldest without a known outcome that the node's
-    /// session, which keeps `limit` outcomes, forgets none that is needed; else the command waits.
+    /// Holds a command back and returns false if it is `limit` or more ahead of the oldest one
+    /// without an outcome. The session keeps only `limit` outcomes, and would evict one that is
+    /// still needed.
     mutating func mayPropose(_ number: UInt64, limit: Int) -> Bool {
         guard number - acknowledgedBelow >= UInt64(max(1, limit)) else { return true }
         proposals.remove(number)
@@ -95,7 +93,7 @@ package struct Requests: Equatable, Sendable {
         return false
     }
 
-    /// The next command that was held back and need not wait any more.
+    /// The next held-back command that may now be proposed.
     package mutating func releaseHeldBack(limit: Int) -> UInt64? {
         guard let number = heldBack.first?.key,
             number - acknowledgedBelow < UInt64(max(1, limit))
@@ -104,14 +102,14 @@ package struct Requests: Equatable, Sendable {
         return number
     }
 
-    /// How many of them the clients numbered themselves.
+    /// The number of client-numbered commands.
     package var numberedCount: Int { numbers.count }
 
-    /// The earliest time at which a request has waited too long.
+    /// When the next request times out.
     @inline(__always)
     var deadline: Instant? { earliest(ownDeadline, waiting.deadline) }
 
-    /// The same without those that their services answer later.
+    /// Like `deadline`, but excluding `waiting`.
     @inline(__always)
     package var ownDeadline: Instant? { earliest(commandDeadline, reads.readFirst { $0.deadline }) }
 
@@ -123,7 +121,7 @@ package struct Requests: Equatable, Sendable {
         return firstLimited?.value.deadline
     }
 
-    /// The oldest command whose time is over.
+    /// The oldest command that has timed out.
     package func overdueCommand(_ now: Instant) -> UInt64? {
         firstLimited.flatMap { $0.value.deadline <= now ? $0.key : nil }
     }
@@ -140,7 +138,7 @@ package struct Requests: Equatable, Sendable {
         bytes += command.operation.weight
         loads.change(command.caller, pending: 1, pendingBytes: command.operation.weight)
         if let ticket = command.numbering?.ticket {
-            // Asked again, perhaps through another connection: the newest gets the answer.
+            // A retry, possibly over another connection. The newest request gets the answer.
             if let older = numbers[ticket] { _ = removeCommand(older) }
             numbers[ticket] = lastNumber
         } else {
@@ -149,7 +147,7 @@ package struct Requests: Equatable, Sendable {
         return lastNumber
     }
 
-    /// The command could not be proposed, and is as soon as can be.
+    /// Schedules the command to be proposed as soon as possible.
     mutating func postpone(_ number: UInt64) { proposals.add(number) }
 
     mutating func add(_ read: PendingRead) -> UInt64 {
@@ -161,7 +159,7 @@ package struct Requests: Equatable, Sendable {
         return lastNumber
     }
 
-    /// The number of the command that has this ticket; `own` is the node's session.
+    /// The request number of the command with this ticket.
     package func number(of ticket: Ticket, own: SessionID?) -> UInt64? {
         ticket.session == own ? ticket.sequence : numbers[ticket]
     }
@@ -189,24 +187,22 @@ package struct Requests: Equatable, Sendable {
         return read
     }
 
-    /// A service answers the command later. Until then the command costs nothing per step.
+    /// Parks a command that its service answers later. Until then it costs nothing per step.
     mutating func wait(_ ticket: Ticket, _ command: PendingCommand, until deadline: Instant) {
         _ = removeWaiting(ticket)
         waiting.add(ticket, command, until: deadline)
         loads.change(command.caller, waiting: 1, waitingBytes: command.operation.weight)
     }
 
-    /// The command that has waited under this ticket.
     package mutating func removeWaiting(_ ticket: Ticket) -> PendingCommand? {
         guard let command = waiting.remove(ticket) else { return nil }
         loads.change(command.caller, waiting: -1, waitingBytes: -command.operation.weight)
         return command
     }
 
-    /// The command goes on, however long it takes; it must be the oldest whose time is over.
+    /// The command must be the oldest one that has timed out.
     package mutating func setUnlimited(_ number: UInt64) { unlimitedThrough = number }
 
-    /// The command was proposed, so that it may happen from now on.
     mutating func proposed(_ number: UInt64, at now: Instant) {
         proposals.attempted(number, at: now)
         commands.update(number) {
@@ -215,7 +211,6 @@ package struct Requests: Equatable, Sendable {
         }
     }
 
-    /// A leader was asked for the read's index.
     mutating func asked(_ number: UInt64, at now: Instant) {
         questions.attempted(number, at: now)
         reads.update(number) { $0.askedAt = now }
@@ -236,9 +231,9 @@ package struct Requests: Equatable, Sendable {
         }
     }
 
-    /// The commands for whose outcome a client waits.
+    /// The commands that a client waits for.
     package var clientCommands: [UInt64] { commands.filter { $0.value.client != nil }.map(\.key) }
-    /// The reads for whose answer a client waits.
+    /// The reads that a client waits for.
     package var clientReads: [UInt64] {
         reads.filter { $0.value.client != nil || $0.value.late != nil }.map(\.key)
     }
@@ -248,14 +243,13 @@ package struct Requests: Equatable, Sendable {
         commands.filter { $0.value.mayHaveHappened }.map(\.key)
     }
 
-    /// True while anything that this client asked for waits for its answer; what its service answers
-    /// later does not count.
+    /// True while the client has a pending command or read. Commands in `waiting` do not count.
     package func isWaiting(_ connection: ConnectionID) -> Bool {
         commands.contains { $0.value.client == connection }
             || reads.contains { $0.value.client == connection }
     }
 
-    /// Has every command proposed anew.
+    /// Schedules every proposed command to be proposed again.
     package mutating func forgetProposals() {
         for number in proposedCommands {
             commands.update(number) { $0.proposedAt = nil }
@@ -263,7 +257,7 @@ package struct Requests: Equatable, Sendable {
         }
     }
 
-    /// The reads to ask for, likewise.
+    /// The unconfirmed reads that were never sent, or last sent at or before `before`.
     mutating func readsToAsk(before: Instant) -> [UInt64] {
         let reads = reads
         return questions.take(before: before) { number, time in
@@ -271,7 +265,7 @@ package struct Requests: Equatable, Sendable {
         }
     }
 
-    /// Takes out a read that may be answered when everything up to `applied` is.
+    /// Removes and returns a read whose read index has been applied.
     package mutating func nextRead(at applied: LogIndex) -> (UInt64, PendingRead)? {
         guard let (number, _) = confirmed.popFirst(through: applied) else { return nil }
         return removeRead(number).map { (number, $0) }
@@ -287,14 +281,12 @@ package struct Requests: Equatable, Sendable {
 }
 
 extension RequestNumbering {
-    /// The request by session and number.
     var ticket: Ticket { Ticket(session: session, sequence: sequence) }
 }
 
-/// Commands that wait for their services, by ticket, by time and by client, so that none of them costs
-/// anything while it waits.
+/// Commands that their services answer later. They are indexed by ticket, deadline and client, so
+/// that waiting costs nothing per step.
 package struct Waiting: Equatable, Sendable {
-    /// The most of them.
     package static let limit = 65_536
 
     private var commands = OrderedMap<Ticket, PendingCommand>()
@@ -309,7 +301,7 @@ package struct Waiting: Equatable, Sendable {
     package var connections: [ConnectionID] {
         clients.reduce(into: []) { if $0.last != $1.key.first { $0.append($1.key.first) } }
     }
-    /// True if each command that waits for a client waits for one of these.
+    /// True if the clients of all commands satisfy the predicate.
     package func areForClients(where isOpen: (ConnectionID) -> Bool) -> Bool {
         clients.allSatisfy { isOpen($0.key.first) }
     }
@@ -330,12 +322,11 @@ package struct Waiting: Equatable, Sendable {
         return command
     }
 
-    /// A ticket whose time is over.
+    /// A ticket that has timed out.
     package func overdue(_ now: Instant) -> Ticket? {
         deadlines.first.flatMap { $0.time <= now ? $0.id : nil }
     }
 
-    /// The tickets for which a client waits.
     func tickets(of connection: ConnectionID) -> [Ticket] {
         clients.partners(of: connection, from: Ticket(session: SessionID(0), sequence: 0))
     }

@@ -1,18 +1,19 @@
-/// What is asked for again and again until it is done, in the order in which that is due.
+/// Schedules requests that are retried until they complete.
 ///
-/// The cost does not grow with how many wait: those that are not due are not looked at.
+/// The cost does not grow with the number of requests, because those not yet due are never
+/// examined.
 struct Retries: Equatable, Sendable {
     private struct Attempt: Equatable, Sendable {
         let number: UInt64
         let at: Instant
     }
 
-    /// To be asked for as soon as can be, ascending.
+    /// Requests to send as soon as possible, ascending.
     private var due = OrderedMap<UInt64, Nothing>()
-    /// Attempts in order of time. Those that are done, or were made again, are skipped when it is
-    /// their turn.
+    /// Attempts in time order. Those that completed or were superseded are skipped when they come
+    /// due.
     private var attempts: [Attempt] = []
-    /// Attempts before this one are gone already.
+    /// The index of the first live attempt.
     private var head = 0
 
     mutating func add(_ number: UInt64) { due[number] = Nothing() }
@@ -23,8 +24,8 @@ struct Retries: Equatable, Sendable {
         attempts.append(Attempt(number: number, at: now))
     }
 
-    /// The numbers that are due, with those whose last attempt was at `before` or earlier and is
-    /// still `isOpen`.
+    /// The numbers that are due, including those whose last attempt was at or before `before` and
+    /// is still pending.
     mutating func take(
         before: Instant, where isOpen: (_ number: UInt64, _ at: Instant) -> Bool
     ) -> [UInt64] {

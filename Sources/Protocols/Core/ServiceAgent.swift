@@ -1,100 +1,102 @@
-/// What one node does for a service by itself, besides answering clients from the replicated state.
+/// The node-local part of a service, such as chat fan-out.
 ///
-/// An agent reads the state, and asks for commands and reads, through the core that it is handed. Nothing
-/// that it knows itself is replicated. The node tells every agent everything, and each passes over what is
-/// about other services. By default an agent does nothing: most services need none.
+/// An agent reads the state and submits commands and reads through the `NodeCore` passed to it. Its
+/// own state is not replicated. The node calls every agent for everything, and each ignores what
+/// belongs to other services. All callbacks do nothing by default. Most services need no agent.
 public protocol ServiceAgent: Equatable, Sendable {
     init(_ configuration: NodeConfiguration, _ now: Instant)
 
-    // MARK: When it acts
+    // MARK: Scheduling
 
-    /// When the agent wants to act.
+    /// When the agent next needs a tick.
     func deadline(_ node: NodeCore) -> Instant?
-    /// Does what is due; called after every event.
+    /// Called after every event, to do any work that is due.
     mutating func act(_ node: inout NodeCore)
-    /// Does what is due once a period.
+    /// Called once per maintenance period.
     mutating func tidy(_ node: inout NodeCore)
-    /// Continues what could not be finished, such as a history for a client that was behind.
+    /// Called on every tick to continue deferred work, such as sending history to a client that is
+    /// behind.
     mutating func goOn(_ node: inout NodeCore)
 
     // MARK: Requests
 
-    /// Takes a request that comes because the node or another cluster waits for it, so that the limits for
-    /// clients' requests do not apply. Does nothing with any other request, and returns false.
+    /// Handles a request that the node or another cluster is waiting for, and that is therefore
+    /// exempt from client limits. Returns false, doing nothing, for any other request.
     mutating func acceptsBeyondLimits(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool
-    /// The facts of a request that only this agent understands; nil for all others. Like `refusal`, it
-    /// only reads the node, which without `inout` would be copied.
+    /// Describes a request that only this agent handles; nil for all others. Like `refusal`, it
+    /// only reads the node; `inout` avoids a copy.
     func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts?
     /// Why a valid request is refused now.
     func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError?
-    /// Answers a request from what the agent knows, although the node refuses it; false if it cannot.
+    /// Answers a refused request from the agent's own data, if possible. Returns whether it did.
     mutating func answersRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> Bool
-    /// Takes a request that only this agent understands, and that is not refused.
+    /// Handles an accepted request that only this agent understands.
     mutating func onRequest(
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore)
-    /// How many requests have no answer yet, besides those that the core knows.
+    /// The number of unanswered requests that the core does not track.
     var waitingCount: Int { get }
-    /// True while anything that this client asked the agent for waits for its answer.
+    /// True while the agent has an unanswered request from this client.
     func isWaiting(_ connection: ConnectionID) -> Bool
 
-    // MARK: What the agent asked for
+    // MARK: Results of commands and reads
 
-    /// What became of a command.
     mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore)
-    /// A command was done that had been given up.
+    /// Called when an abandoned command is applied after all.
     mutating func onLateOutcome(of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore)
-    /// The time limit of a command has come. True if it goes on.
+    /// Called when a command times out. Return true to keep proposing it.
     mutating func goesOn(
         _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
     ) -> Bool
-    /// The node does not wait any more for the outcome of a command.
+    /// Called when the node stops waiting for a command's outcome.
     mutating func onGivenUp(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore)
-    /// Everything is applied that was committed when the read came.
+    /// Called when everything committed before the read has been applied.
     mutating func mayRead(_ number: UInt64, _ node: inout NodeCore)
-    /// No leader confirmed the read in time.
+    /// Called when no leader confirmed the read in time.
     mutating func cannotRead(_ number: UInt64, _ node: inout NodeCore)
 
-    // MARK: What happens
+    // MARK: Events
 
-    /// An event that the node itself does not understand, such as a message of another member's agent.
+    /// An event that the node does not handle itself, such as a message from another member's
+    /// agent.
     mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore)
-    /// An entry of the log had news for an agent.
+    /// A service event from an applied entry.
     mutating func onNews(_ news: StateEffect, _ node: inout NodeCore)
-    /// An entry of the log may have changed these.
+    /// An applied entry may have changed these keys.
     mutating func changed(_ keys: [ServiceKey], _ node: inout NodeCore)
-    /// The cluster may have other members now.
+    /// The membership may have changed.
     mutating func membersChanged(_ node: NodeCore)
-    /// Another member's session is over.
+    /// Another node's session has ended.
     mutating func memberLeft(_ node: inout NodeCore)
-    /// A client has taken all that it was sent.
+    /// A client has read everything that was sent to it.
     mutating func onTaken(by connection: ConnectionID, _ node: inout NodeCore)
-    /// A client is gone.
     mutating func disconnected(_ connection: ConnectionID, _ node: inout NodeCore)
-    /// A client is gone with all others, and what it had ends with the node's session.
+    /// Drops a client's local state when all clients are closed at once. Its replicated state ends
+    /// with the node's session.
     mutating func forget(_ connection: ConnectionID)
-    /// The state jumped, and the session may still change by it.
+    /// A snapshot has replaced the state. The node has not yet checked whether its session
+    /// survived.
     mutating func beforeJump(from old: ReplicatedState, _ node: inout NodeCore)
-    /// The state jumped, and what it remembers of requests is answered.
+    /// Called after `onStateReplaced`, once the requests decided within the snapshot are answered.
     mutating func afterJump(_ node: inout NodeCore)
 
     // MARK: Inspection
 
-    /// What the agent keeps for others, by name; all of it is gone when nothing happens any more.
+    /// The agent's resources by name, for leak checks. All counts return to zero when the node is
+    /// idle.
     func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)]
-    /// What the agent still does for a client that is gone, though no client will hear of it.
+    /// Describes work that the agent still does for a disconnected client; nil if there is none.
     func vainWork(_ node: NodeCore) -> StaticString?
-    /// Feeds the state of the agent.
     func digest(into digest: inout Digest)
-    /// Feeds what decides the next step besides; see `Node.abstractDigest`.
+    /// Hashes any further state that determines the next step; see `Node.abstractDigest`.
     func abstractDigest(into digest: inout Digest)
 }
 

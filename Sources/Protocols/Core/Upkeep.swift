@@ -1,51 +1,49 @@
-/// When a node does what no event asks for.
+/// The timers and progress of a node's background work.
 package struct Upkeep: Equatable, Sendable {
-    /// This node begins a new cluster with itself alone: its disk is empty and its settings name no other, or an
-    /// operator asked for it.
+    /// The node should bootstrap a cluster by itself: its disk is empty and it has no configured
+    /// peers, or an operator requested it.
     package var mustFound = false
     /// The bytes of log applied since the last snapshot.
     package var logBytes = 0
-    /// Those of them that are in the snapshot being taken.
+    /// The part of `logBytes` that the snapshot in progress covers.
     var encodedLogBytes = 0
-    /// What `logBytes` was when a part of the snapshot was encoded last.
+    /// The value of `logBytes` when the last snapshot part was encoded.
     var partLogBytes = 0
     /// The size of the last snapshot.
     var snapshotBytes: Int
-    /// When a snapshot that is being taken or restored goes on.
+    /// When to continue taking or restoring a snapshot.
     var snapshotAt: Instant?
-    /// The operator wants the node to stop; how far that has come.
+    /// Set while the node is draining.
     package var drain: Drain?
-    /// The disk does not complete writes, as the operator was told.
+    /// Whether the disk was last logged as stalled.
     package var isDiskStalled = false
-    /// Requests must be proposed again when all that is committed is applied.
+    /// Pending requests must be proposed again once the committed entries are applied.
     package var mustPropose = false
     /// When the node's session was last renewed by a command.
     private(set) var renewedAt: Instant
     /// The last index whose state digest this node proposed as a checkpoint.
     var checkpointed = LogIndex.zero
-    /// When the node first asked for a session.
     var firstOpeningAt: Instant?
-    /// When it last did so.
+    /// When the node last requested a session.
     var openingAt: Instant?
-    /// When the node had a leader last.
+    /// When the node last had a leader.
     package var ledAt: Instant
-    /// When the periodic work is due.
     private(set) var periodAt: Instant
-    /// The newest version that all members speak, and since when this leader knows it.
+    /// The newest version that all members support, and since when this leader has known that.
     var update: Update?
-    /// The newest wish for another leader that this node has looked at.
+    /// The log index of the last leadership transfer request that this node handled.
     package var handedOver: UInt64 = 0
-    /// What was committed a period ago, in this leader's term: a learner that has it has caught up.
+    /// The commit point one period ago, in this leader's term. A learner that has it has caught up.
     var committedBefore = SnapshotPoint.zero
-    /// What the change of the members waits for that this leader sees to.
+    /// What blocks the membership change that this leader is making.
     package var memberObstacle: MemberObstacle?
     /// The number of the node's last request that announces a member.
     var announcement: UInt64?
-    /// The number of the node's last request that ends what is over.
+    /// The number of the node's last `expireSessions` request.
     var expiry: UInt64?
-    /// When the leader has to ask for that, if it is sooner than the next period.
+    /// When the leader must next propose `expireSessions`.
     var expiryAt: Instant?
-    /// When something that could not be finished goes on.
+    /// When to resume deferred work.
     private(set) var soon: Instant?
 
     struct Update: Equatable, Sendable {
@@ -66,18 +64,18 @@ package struct Upkeep: Equatable, Sendable {
     package var isDraining: Bool { drain != nil }
 
     mutating func renewed(_ now: Instant) { renewedAt = now }
-    /// The log is as good as outgrown.
+    /// Makes the next snapshot due, by counting the log as large enough.
     package mutating func mustTakeSnapshot(atLeast bytes: Int) {
         logBytes += max(bytes, snapshotBytes)
     }
     package mutating func continueAt(_ time: Instant) { soon = min(soon ?? time, time) }
 
-    /// The time to continue has come: what still cannot be finished asks again.
+    /// Clears the resume time once it has passed. Work that still cannot finish schedules it again.
     package mutating func continued(_ now: Instant) {
         if let time = soon, time <= now { soon = nil }
     }
 
-    /// True once a period.
+    /// Returns true once per period.
     package mutating func isDue(_ now: Instant) -> Bool {
         guard now >= periodAt else { return false }
         periodAt = now + Upkeep.period
@@ -98,7 +96,7 @@ package struct Upkeep: Equatable, Sendable {
 extension NodeCore {
     // MARK: The node's own session
 
-    /// Opens the node's session, or renews it when its clients were silent for long.
+    /// Opens the node's session, or renews it after a third of its lifetime without a command.
     package mutating func keepSession() {
         guard raft.leader != nil else { return }
         guard session != nil else {
@@ -118,9 +116,9 @@ extension NodeCore {
         if now - upkeep.renewedAt >= configuration.state.nodeSessionLife / 3 { submit(.keepAlive) }
     }
 
-    // MARK: What the leader does for the cluster
+    // MARK: Leader duties
 
-    /// Has the log end what is over, as soon as that is so by cluster time.
+    /// Proposes `expireSessions` as soon as something has expired in cluster time.
     package mutating func expireState() {
         upkeep.expiryAt = nil
         guard raft.role == .leader, session != nil, let expiry = state.nextExpiry,
@@ -143,7 +141,7 @@ extension NodeCore {
         changeMembers()
     }
 
-    /// The cluster speaks a new version when all members have known it for a while.
+    /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.
     private mutating func raiseVersion() {
         guard let version = peering.commonVersion(of: state.members), version > state.clusterVersion
         else {
@@ -154,7 +152,7 @@ extension NodeCore {
             upkeep.update = Upkeep.Update(version: version, at: now)
         }
         let delay = configuration.limits.upgradeDelay
-        // The log may not be applied yet, so that the state's own time says little.
+        // The log may not be applied yet, so the state's stamp is not a reliable age.
         let isYoung = raft.clusterTime(at: now).map { $0 < .zero + delay } ?? false
         guard isYoung || now - (upkeep.update?.at ?? now) >= delay else {
             return
@@ -164,11 +162,11 @@ extension NodeCore {
     }
 }
 
-/// A node on its way to a stop that was asked for.
+/// The progress of a graceful shutdown.
 package struct Drain: Equatable, Sendable {
-    /// When it ends, whatever is left.
+    /// When the node stops, even if work remains.
     package let until: Instant
-    /// When each connection is to go.
+    /// When each connection is to be closed.
     package var closing = TimerHeap<Instant, ConnectionID>()
 
     package init(

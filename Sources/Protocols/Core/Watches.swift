@@ -1,18 +1,17 @@
-/// Clients that wait until the answer to a question is another one than they know.
+/// Long polls: clients that wait until the answer to a query differs from the one they have.
 ///
 /// ```
 /// GET /lock/report               ──► held by ann, index 5512
-/// GET /lock/report?index=5512&wait=60   ... 20 s later ann gives it back ...  ──► free, index 77
+/// GET /lock/report?index=5512&wait=60   ... 20 s later ann releases it ...  ──► free, index 77
 /// ```
 ///
-/// A watch costs nothing until an entry is about its key, or its time is over. Then it is an ordinary
-/// question.
+/// A watch costs nothing until an entry touches its key or it times out. It then becomes an
+/// ordinary query.
 package struct Watches: Equatable, Sendable {
     package struct Watch: Equatable, Sendable {
         let query: ServiceMessage
         /// The fingerprint of the answer that the client has.
         let known: UInt64
-        /// Whose token asked for it.
         var caller: TextKey?
 
         var key: ServiceKey { ServiceKey(query.service, TextKey(query.key)) }
@@ -21,17 +20,16 @@ package struct Watches: Equatable, Sendable {
     private var table = OrderedMap<ConnectionID, Watch>()
     private var places = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
     private var ends = TimerHeap<Instant, ConnectionID>()
-    /// How many each caller has.
+    /// The number of watches of each caller.
     private(set) var loads = CallerLoads()
 
-    /// The longest that a client may wait.
     package static let longestWait = Interval.seconds(3_600)
 
     package var count: Int { table.count }
     var deadline: Instant? { ends.next }
     package var connections: [ConnectionID] { table.map(\.key) }
 
-    /// A client waits. It must not have a watch yet.
+    /// The connection must not have a watch yet.
     mutating func add(_ watch: Watch, for connection: ConnectionID, until end: Instant) {
         precondition(!table.contains(connection), "a client waits for one change at a time")
         table[connection] = watch
@@ -49,14 +47,13 @@ package struct Watches: Equatable, Sendable {
         return watch
     }
 
-    /// The clients that wait for a change of this.
     func watchers(of key: ServiceKey) -> [(connection: ConnectionID, watch: Watch)] {
         guard !table.isEmpty else { return [] }
         return places.partners(of: key, from: ConnectionID(slot: 0, generation: 0))
             .compactMap { connection in table[connection].map { (connection, $0) } }
     }
 
-    /// A client whose time is over.
+    /// A client whose watch has timed out.
     package func overdue(_ now: Instant) -> ConnectionID? {
         ends.first.flatMap { $0.time <= now ? $0.id : nil }
     }
@@ -65,14 +62,15 @@ package struct Watches: Equatable, Sendable {
 }
 
 extension ReplicatedState {
-    /// The fingerprint of what a question is answered now, but that time alone changes nothing.
+    /// The fingerprint of the query's current answer, computed so that the passage of time alone
+    /// does not change it.
     public func fingerprint(of query: ServiceMessage) -> UInt64 {
         query.answered(services.answer(query, at: .zero) ?? []).fingerprint
     }
 }
 
 extension ServiceMessage {
-    /// Stands for the content; fits a number in JSON.
+    /// A 53-bit hash of the body, which fits in a JSON number.
     public var fingerprint: UInt64 {
         var digest = Digest()
         digest.combine(body)
@@ -81,7 +79,7 @@ extension ServiceMessage {
 }
 
 extension NodeCore {
-    /// Answers a question once the client does not know the answer any more, or after a while.
+    /// Answers a query once its fingerprint differs from `known`, or after `wait`.
     package mutating func watch(
         _ query: ServiceMessage, known: UInt64, wait: Interval, for connection: ConnectionID
     ) {
@@ -98,7 +96,7 @@ extension NodeCore {
     package mutating func wakeWatchers(of changed: [ServiceKey]) {
         guard watches.count > 0 else { return }
         for key in changed {
-            // Most ask the same.
+            // Most watchers of a key have the same query.
             var last: (query: ServiceMessage, fingerprint: UInt64)?
             for (connection, watch) in watches.watchers(of: key) {
                 let now =
@@ -110,7 +108,7 @@ extension NodeCore {
         }
     }
 
-    /// What the client waits for becomes an ordinary question.
+    /// Turns the client's watch into an ordinary query.
     package mutating func endWatch(of connection: ConnectionID) {
         guard let watch = watches.remove(connection) else { return }
         guard !hasLostAccess(connection) else {

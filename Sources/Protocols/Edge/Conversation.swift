@@ -1,50 +1,51 @@
-/// Everything that a node and one client say to each other over one connection.
+/// The state machine for one client connection, between the protocol parser and the node.
 ///
 /// ## Overview
-/// `ClientEdge` turns bytes into requests and answers into bytes. This machine decides what happens between: what the node
-/// is asked, what its answers mean for the request that waits, how fast a client is sent what it reads slowly, and what is
-/// given up when the client leaves.
+/// `ClientEdge` turns bytes into requests and responses into bytes. This machine decides what
+/// happens in between: what to request from the node, how its answers become responses, how to pace
+/// a slow reader, and what to abandon when the client disconnects.
 ///
-///     bytes ──► ClientEdge ──► request ──► errand ──► the node's answers ──► response ──► ClientEdge ──► bytes
+///     bytes ──► ClientEdge ──► request ──► action ──► the node's answers ──► response ──► ClientEdge ──► bytes
 ///
 /// ## Function
-/// One request is answered at a time, in the order in which they came. A response waits until the client has read most of
-/// the earlier ones; then the next request is read. Chat messages do not pass through here on their way out: the driver
-/// writes frames that were encoded once for many clients, as long as `standing.isOpen`.
+/// Requests are answered one at a time, in order of arrival. A response is held until the client
+/// has read most of the earlier ones; then the next request is read. Outgoing chat messages bypass
+/// this machine: while `status.isOpen`, the driver writes frames that were encoded once for many
+/// clients.
 public struct Conversation: Equatable, Sendable {
     private var edge: ClientEdge
-    /// The time of the present step, and what comes of it.
+    /// The time and the outbox of the current step.
     private var now = Instant.zero
     private var out = Outbox<ConversationEffect>()
     /// The node knows of the connection.
     private var isConnected = false
-    /// What the node was told last of the rights of the client.
+    /// The client's permissions, as last reported to the node.
     private var access: Access?
-    /// The request that the node's next answer is for.
+    /// The action that waits for the node's next answer.
     private var question: HTTPErrand?
     private var calls: RPCRequest?
     private var transfer: ImageTransfer?
-    /// A request or its head, and the parts of its body, while its token cannot be judged yet.
+    /// A request, or its head and body parts, held until its token can be verified.
     private var deferred: [EdgeEffect] = []
-    /// What the request is about that is being answered.
+    /// The subject of the current request.
     private var subject = HTTPSubject.other
     /// That request has its token in the query, so shared caches must not store the answer (RFC 6750, 2.3).
     private var isPrivate = false
-    /// The answer to that request, until the client has read most of the earlier ones.
+    /// The response to that request, held until the client has read most of the earlier ones.
     private var response: HTTPResponse?
-    /// The bytes that the client had not read when that was told last, and those written since.
+    /// The client's unread bytes at the last report, and the bytes written since.
     private var unread = 0
     private var written = 0
-    /// The client has not read enough of the earlier answers to be read from.
+    /// Reading is paused because the client has too many unread bytes.
     private var isHeldBack = false
-    /// When the client last read bytes of an answer over HTTP; nil if none wait for it.
+    /// When the client last read part of an HTTP response; nil if nothing is unread.
     private var readAt: Instant?
-    /// A list of rooms is being made for another cluster, or that has not read it yet.
+    /// A room list for another cluster is being built, or has not been read yet.
     private var isListing = false
-    /// What the driver has to know between steps.
+    /// What the driver needs to know between steps.
     public private(set) var standing = ConnectionStatus()
 
-    /// Makes the machine of a connection that was accepted at `now`.
+    /// `now` is when the connection was accepted.
     public init(kind: EdgeKind, limits: EdgeLimits, at now: Instant) {
         edge = ClientEdge(kind: kind, limits: limits, at: now)
         standing = look()
@@ -70,7 +71,6 @@ public struct Conversation: Equatable, Sendable {
 
     // MARK: Events
 
-    /// Decides what an event changes.
     public mutating func step(
         _ event: ConversationEvent, at now: Instant, by codec: any ConversationCodec,
         into out: inout Outbox<ConversationEffect>
@@ -100,8 +100,9 @@ public struct Conversation: Equatable, Sendable {
         standing = look()
     }
 
-    /// The end of the client's bytes may mean that it has gone, or that it has said all. A client that waits for something,
-    /// or gets something, is taken to have gone: others could have what it waits for.
+    /// End of stream may mean that the client has gone, or only that it has finished sending. If
+    /// its request waits or is granted something, assume that it has gone, so that others can have
+    /// the resource.
     private var needsClient: Bool {
         guard case .ask(let request) = question, let asked = request.asked else { return false }
         return asked.patience > .zero || asked.gives
@@ -112,9 +113,8 @@ public struct Conversation: Equatable, Sendable {
         standing.isOpen && standing.heldBytes > edge.limits.maximumAnonymousBytes
     }
 
-    /// So many bytes wait for the client.
     private mutating func onUnread(_ bytes: Int, _ codec: any ConversationCodec) {
-        // Chat messages are written past this machine, so what it has written says little there.
+        // Chat messages bypass this machine, so `written` is meaningless on a WebSocket.
         let reads = bytes < unread + (edge.isOpen ? 0 : written)
         (unread, written) = (bytes, 0)
         guard !edge.isOpen else {
@@ -122,7 +122,7 @@ public struct Conversation: Equatable, Sendable {
             isHeldBack =
                 bytes > edge.limits.maximumUnreadMessageBytes
                 || bytes > edge.limits.maximumAnonymousBytes && codec.isAnonymous
-            // A client that reads is there, though our ping may stand far behind.
+            // A client that reads is alive, even if the ping is queued far behind other data.
             if reads { drive(.received([]), codec) }
             return out.emit(.backlog(bytes))
         }
@@ -130,7 +130,7 @@ public struct Conversation: Equatable, Sendable {
         if bytes == 0 {
             readAt = nil
             if calls == nil { isListing = false }
-            // The head of the answer goes out before the next part.
+            // The response head goes out before the next part of the body.
             if response == nil, transfer?.isSending == true {
                 perform(transfer?.next() ?? [], codec)
                 if transfer?.isSending == false { transfer = nil }
@@ -140,10 +140,10 @@ public struct Conversation: Equatable, Sendable {
         }
     }
 
-    /// The node ends the conversation. It says nothing more to this client.
+    /// Closes the connection at the node's request. The node sends nothing more to this client.
     private mutating func close(_ reason: CloseReason, _ codec: any ConversationCodec) {
         let isService = if case .ask = question { true } else { calls != nil }
-        // The bytes of an image cannot go on.
+        // An image transfer cannot continue.
         guard transfer == nil, question == nil || isService else { return cut() }
         question = nil
         calls = nil
@@ -189,11 +189,12 @@ public struct Conversation: Equatable, Sendable {
         case .bodyEnd: return perform(transfer?.complete() ?? [], codec)
         case .write(let bytes): written += bytes.count
         case .opened:
-            // On an HTTP port there may have been requests before.
+            // On an HTTP port, other requests may have preceded the upgrade.
             (isHeldBack, transfer, unread, written) = (false, nil, 0, 0)
             out.emit(.edge(effect))
             connect()
-            // Whatever was asked here before, behind a proxy perhaps by others: this client has shown no token yet.
+            // Behind a proxy, earlier requests may have come from other callers. This client has no
+            // token yet.
             access = nil
             if codec.wantsTokens { out.emit(.access(nil)) }
             return
@@ -230,8 +231,8 @@ public struct Conversation: Equatable, Sendable {
         }
     }
 
-    /// `ClientEdge` knows neither the time nor the routes. So its refusals get the date and the subject's
-    /// header fields here, behind the status line.
+    /// `ClientEdge` knows neither the time nor the routes, so this inserts the date and the
+    /// subject's header fields into its refusals, after the status line.
     private func completed(_ refusal: [UInt8], _ codec: any ConversationCodec) -> [UInt8] {
         var lines = "Date: \(codec.date(in: .zero))\r\n"
         if subject != .other {
@@ -282,7 +283,8 @@ public struct Conversation: Equatable, Sendable {
     private mutating func run(_ errand: HTTPErrand, _ codec: any ConversationCodec) {
         switch errand {
         case .inquire(let inquiry):
-            // The node is asked more for a backup: not if it has ended the conversation by then.
+            // A backup takes a further request, which must not be sent if the node closes the
+            // connection first.
             question = inquiry == .backup ? errand : nil
             out.emit(.inquire(inquiry, by: access))
         case .answer(let response): respond(response, codec)
@@ -294,9 +296,9 @@ public struct Conversation: Equatable, Sendable {
         case .upload(let id, let offset, let isChecked):
             transfer = ImageTransfer(upload: id, isChecked: isChecked)
             ask(.images(.append(id: id, at: offset, isChecked: isChecked)), for: nil)
-        // Only a whole image is sent.
+        // Only a complete image can be downloaded.
         case .download(let id, _, _): ask(.service(.images(.state, id), request: nil), for: errand)
-        // A node that was cut off for long answers no question, and so sends no backup of an old state.
+        // A linearizable read comes first, so that a partitioned node never serves a stale backup.
         case .backUp: ask(.readRegister(key: ""), for: errand)
         case .call(let request):
             calls = request
@@ -398,7 +400,8 @@ public struct Conversation: Equatable, Sendable {
             case .refuse(let problem, let offset):
                 var response = codec.response(problem)
                 if let offset { response.fields.append("Upload-Offset", "\(offset)") }
-                // What the node says about the upload until it hears of this must not be taken for the next one.
+                // Close, so that late replies about this upload are not mistaken for replies about
+                // the next one.
                 response.closes = problem.status == ImageTransfer.wrongChecksum
                 transfer = nil
                 respond(response, codec)
@@ -408,7 +411,7 @@ public struct Conversation: Equatable, Sendable {
         }
     }
 
-    /// The bytes up to an offset are safe.
+    /// Reports that the bytes up to `offset` are safe.
     private mutating func respondKept(
         _ offset: UInt64, _ isWhole: Bool, _ codec: any ConversationCodec
     ) {
@@ -427,7 +430,7 @@ public struct Conversation: Equatable, Sendable {
         respond(codec.response(problem), codec)
     }
 
-    /// Answers the request that was read last, as soon as the client has read enough.
+    /// Queues the response to the current request. It is sent once the client has read enough.
     private mutating func respond(
         _ response: consuming HTTPResponse, _ codec: any ConversationCodec
     ) {
@@ -438,9 +441,10 @@ public struct Conversation: Equatable, Sendable {
             }
         }
         if isPrivate { response.fields.append("Cache-Control", "private") }
-        // After any other failure tus-js-client begins a new upload.
+        // Use 423 for temporary failures: after any other status, tus-js-client starts a new
+        // upload.
         let cannotTell = response.status.code >= 500 || response.status.code == 429
-        // The same after 401, which would be over with the next token.
+        // The same applies to 401, which the next token would resolve.
         if subject == .upload, cannotTell || response.status.code == 401 {
             response.status = HTTPStatus(423)
         }
@@ -454,44 +458,44 @@ extension Optional {
     fileprivate var isThere: Bool { if case .some = self { true } else { false } }
 }
 
-/// What can happen to a conversation.
+/// An input to a `Conversation`.
 public enum ConversationEvent: Equatable, Sendable {
-    /// The connection, or time.
+    /// An event of the connection, or a tick.
     case edge(EdgeEvent)
-    /// The node answers what was asked last.
+    /// The node's answer to the last request.
     case answer(ServerMessage)
-    /// The node says what becomes of the request that it was asked about.
+    /// The action that results from an `HTTPLocalQuery`.
     indirect case decided(HTTPErrand)
-    /// So many bytes that were written have not been taken by the client.
+    /// The number of written bytes that the client has not read yet.
     case unread(bytes: Int)
-    /// The pieces of an upload have the checksum that the client has named, or another one.
+    /// Whether the pieces of an upload match the client's checksum.
     case verified(Bool)
-    /// The node ends the conversation.
+    /// The node closes the connection.
     case close(CloseReason)
-    /// The token of the request that the codec has deferred can be judged now.
+    /// The token of the deferred request can now be verified.
     case resume
 }
 
-/// What a conversation wants done.
+/// An action that a `Conversation` asks its driver to perform.
 public enum ConversationEffect: Equatable, Sendable {
-    /// Do this with the connection; never a request or a part of one.
+    /// Apply this to the connection. It is never a request or part of one.
     case edge(EdgeEffect)
-    /// Tell the node that there is a client.
+    /// Tell the node that the client has connected.
     case connected
-    /// Tell the node what the client may do from now on.
+    /// Tell the node the client's new permissions.
     case access(Access?)
-    /// Ask the node; what it answers comes back as `answer`.
+    /// Send this to the node, and deliver its reply as `answer`.
     indirect case ask(ClientRequest)
-    /// Ask the node what becomes of this request of this caller, and step `decided`.
+    /// Run this query on the node for this caller, and deliver the result as `resolved`.
     indirect case inquire(HTTPInquiry, by: Access?)
     /// Hand a piece of an image to the node, with its hash.
     case piece([UInt8])
-    /// Compare the pieces with the checksum that the client has named, and step `verified`.
+    /// Compare the pieces with the client's checksum, and deliver `verified`.
     case verify
-    /// Tell the node how many bytes wait for a chat client.
+    /// Tell the node how many bytes a chat client has not read.
     case backlog(Int)
-    /// Tell the node that the client has gone.
+    /// Tell the node that the client has disconnected.
     case disconnected
-    /// Close the connection, whatever was to be sent.
+    /// Close the connection immediately, discarding unsent data.
     case cut
 }

@@ -10,10 +10,10 @@ public struct DownloadQueue: Equatable, Sendable {
     private var issued: UInt64 = 0
     private var tickets = OrderedMap<ConnectionID, Ticket>()
     private var waiting = OrderedMap<Ticket, ConnectionID>()
-    /// How many reads of each caller are under way.
+    /// The number of reads in progress for each caller.
     private var active = OrderedMap<TextKey, Int>()
 
-    /// Makes a queue that allows each caller `limit` reads at a time.
+    /// Allows each caller `limit` concurrent reads.
     public init(limit: Int) { self.limit = limit }
 
     /// A connection needs its next slice. True if it may be read now; otherwise `leave` returns it later.

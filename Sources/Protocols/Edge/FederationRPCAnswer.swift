@@ -1,13 +1,13 @@
-/// Answers to calls between clusters as answers of XML-RPC, and back.
+/// Converts between federation answers and XML-RPC responses.
 extension FederationAnswer {
-    /// Says in the answer to a heartbeat that this cluster understands `CallContext`.
+    /// Advertises support for `CallContext` in heartbeat responses.
     static let protocolName = "parley/1"
 
-    /// The answer of XML-RPC to this call. `name` is the answering cluster, and `transaction` the caller's name
-    /// for the transaction if that is no UUID.
+    /// The XML-RPC response to this call. `name` is the answering cluster, and `transaction` is the
+    /// caller's transaction ID if that is not a UUID.
     ///
-    /// Where the result has no place for a refusal, a temporary one becomes the fault 503, so that the caller tries
-    /// again. Any other becomes false, ABORT or a fault.
+    /// If the method's result has no error field, a temporary refusal becomes fault 503, so that
+    /// the caller retries. Any other refusal becomes false, ABORT or a fault.
     public func reply(
         to call: FederationCall, from name: ClusterName, transaction: String? = nil
     ) -> RPCReply {
@@ -61,14 +61,15 @@ extension FederationAnswer {
 }
 
 extension FederationAnswer {
-    /// Reads the answer of the cluster `answering` to this call; `nil` if the call cannot have such an answer.
+    /// Decodes the response of the cluster `answering`; `nil` if it is not valid for this call.
     ///
-    /// Elements of lists that cannot be read are left out.
+    /// List elements that cannot be decoded are skipped.
     public init?(_ value: RPCValue, to call: FederationCall, of answering: ClusterName? = nil) {
         if call.hasErrorCode {
             guard let isDone = value["success"]?.truth else { return nil }
             guard isDone else {
-                // After a restart, a node of the guides' system does not know the room, and gives no code.
+                // After a restart, a node of the predecessor system does not know the room and
+                // sends no code.
                 if case .memberDisconnected = call, value["error_code"]?.text == nil {
                     self = .left
                     return
@@ -116,7 +117,6 @@ extension FederationAnswer {
 }
 
 extension CallResult {
-    /// The result of a call that got this answer of XML-RPC.
     public init(_ reply: RPCReply, to call: FederationCall, of answering: ClusterName? = nil) {
         switch reply {
         case .fault(let fault) where fault.isUnavailable:
@@ -140,7 +140,7 @@ extension HeartbeatAnswer {
 }
 
 extension FederationCall {
-    /// True when the result has a place for an error code.
+    /// True if the method's result has a field for an error code.
     fileprivate var hasErrorCode: Bool {
         switch self {
         case .heartbeat, .hostedRooms, .messageBroadcast, .memberEventBroadcast, .prepareDeletion:
@@ -153,7 +153,7 @@ extension FederationCall {
 }
 
 extension FederationRefusal {
-    /// The documented name.
+    /// The documented error code.
     public var code: String {
         switch self {
         case .invalidRequest: "INVALID_REQUEST"
@@ -167,7 +167,7 @@ extension FederationRefusal {
         }
     }
 
-    /// The refusal of this name; `unknown` for any other.
+    /// Unrecognized codes become `unknown`.
     public init(code: String) { self = Self.allCases.first { $0.code == code } ?? .unknown }
 }
 

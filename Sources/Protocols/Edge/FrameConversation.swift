@@ -1,8 +1,8 @@
-/// What a client says in its frames.
+/// A message from a client of the framed upload protocol.
 public enum UploadMessage: Equatable, Sendable {
-    /// Who coordinates?
+    /// Asks which member is the coordinator.
     case whoLeads
-    /// Keep this image.
+    /// An image to store.
     case image(UploadedImage)
     /// Something that needs no answer.
     case other
@@ -10,16 +10,13 @@ public enum UploadMessage: Equatable, Sendable {
 
 /// An image in one frame.
 public struct UploadedImage: Equatable, Sendable {
-    /// The client's name for it.
+    /// Chosen by the client.
     public let id: String
-    /// Who sends it.
     public let user: String
-    /// Where the client listens for the answer, as `host:port`, if it says so.
+    /// Where the client listens for the answer, as `host:port`, if it gave an address.
     public let address: String?
-    /// The image.
     public let bytes: [UInt8]
 
-    /// Makes an image.
     public init(id: String, user: String, address: String?, bytes: [UInt8]) {
         self.id = id
         self.user = user
@@ -28,38 +25,37 @@ public struct UploadedImage: Equatable, Sendable {
     }
 }
 
-/// The conversation with a client that sends images in frames.
+/// The state machine for a client that uploads images in frames.
 ///
 ///     frames ──► image ──► begin ──► pieces ──► finished ──► the next image
 ///
-/// Images are stored one after the other; meanwhile the client is not read from, so that many of them do not fill the memory.
+/// Images are stored one at a time. Reading pauses meanwhile, so that queued images cannot exhaust
+/// memory.
 public struct FrameConversation: Equatable, Sendable {
-    /// Those that have no answer, the one that is being stored first.
+    /// The unanswered images. The first is being stored.
     private var images: [UploadedImage] = []
     /// Hands the first one to the node, once its upload has begun.
     private var transfer: ImageTransfer?
-    /// A frame has begun and not ended.
     private var isUnfinished = false
-    /// The client sends no more.
+    /// The client has finished sending.
     private var hasEnded = false
     private var heardAt: Instant
 
-    /// How long the rest of a frame may take to come.
+    /// How long to wait for the rest of a frame.
     static let patience = Interval.seconds(10)
 
-    /// Makes the machine of a connection on which a frame has begun.
+    /// `now` is when the first frame started to arrive.
     public init(at now: Instant) { heardAt = now }
 
     /// False while an image is being stored.
     public var wantsBytes: Bool { images.isEmpty }
-    /// The bytes of images that have no answer.
+    /// The total size of the unanswered images.
     public var heldBytes: Int { images.reduce(0) { $0 + $1.bytes.count } }
     /// When the rest of a frame is overdue.
     public var deadline: Instant? {
         isUnfinished && images.isEmpty ? heardAt + Self.patience : nil
     }
 
-    /// Decides what an event changes.
     public mutating func step(
         _ event: FrameEvent, at now: Instant, into out: inout Outbox<FrameEffect>
     ) {
@@ -69,7 +65,7 @@ public struct FrameConversation: Equatable, Sendable {
             self.isUnfinished = isUnfinished
             for message in messages { take(message, &out) }
         case .endOfStream:
-            // The answer goes out all the same.
+            // Pending answers are still sent.
             hasEnded = true
             if images.isEmpty { out.emit(.close) }
         case .tick:
@@ -109,7 +105,7 @@ public struct FrameConversation: Equatable, Sendable {
         }
     }
 
-    /// The upload of the first image has begun: its bytes follow.
+    /// Sends the bytes of the first image, whose upload has been created.
     private mutating func send(_ now: Instant, _ out: inout Outbox<FrameEffect>) {
         guard let image = images.first else { return }
         guard !image.bytes.isEmpty else { return finish(nil, now, &out) }
@@ -134,7 +130,7 @@ public struct FrameConversation: Equatable, Sendable {
         }
     }
 
-    /// Answers for the first image, and goes on with the next.
+    /// Reports the result for the first image and starts the next.
     private mutating func finish(
         _ error: String?, _ now: Instant, _ out: inout Outbox<FrameEffect>
     ) {
@@ -150,25 +146,25 @@ public struct FrameConversation: Equatable, Sendable {
     }
 }
 
-/// What can happen to a conversation in frames.
+/// An input to a `FrameConversation`.
 public enum FrameEvent: Equatable, Sendable {
-    /// Frames came with these messages; perhaps a part of another one.
+    /// These messages arrived, possibly followed by part of another frame.
     case received([UploadMessage], isUnfinished: Bool)
     /// The client will send no more.
     case endOfStream
     /// Time passed; early ticks do nothing.
     case tick
-    /// The node answers what was asked last.
+    /// The node's answer to the last request.
     case answer(ServerMessage)
 }
 
-/// What a conversation in frames wants done.
+/// An action that a `FrameConversation` asks its driver to perform.
 public enum FrameEffect: Equatable, Sendable {
-    /// Tell the client which member coordinates.
+    /// Tell the client which member is the coordinator.
     case tellLeader
-    /// Ask the node to begin the upload of this image.
+    /// Ask the node to create the upload for this image.
     case begin(UploadedImage)
-    /// Ask the node for more of it.
+    /// Send this request to the node.
     case ask(ImageRequest)
     /// Hand a piece to the node, with its hash.
     case piece([UInt8])

@@ -1,28 +1,28 @@
-/// What a request over HTTP asks for. It is found out once, when the request is complete.
+/// What to do for an HTTP request. It is determined once, when the request is routed.
 public enum HTTPErrand: Equatable, Sendable {
-    /// Nothing more than this answer.
+    /// Send this response.
     case answer(HTTPResponse)
-    /// Nothing, for this reason.
+    /// Refuse the request.
     case refuse(HTTPProblem)
-    /// A service does or tells something.
+    /// Send a command or query to a service.
     case ask(ServiceRequest)
-    /// Only the node knows; it says what becomes of the request.
+    /// Query the node, which returns the next action.
     indirect case inquire(HTTPInquiry)
-    /// An image begins with the bytes in the body of the request. If `isChecked`, the client has named a checksum.
+    /// Create an image and upload the request body as its first bytes.
     case begin(ServiceRequest, isChecked: Bool)
-    /// The body has the next bytes of an image, which belong at `offset`.
+    /// Upload the request body as the bytes of an image at `offset`.
     case upload(id: String, offset: UInt64, isChecked: Bool)
-    /// The bytes of an image, or a part; none if the client knows the present ones.
+    /// Send an image or a range of it, unless the client's copy is current.
     case download(id: String, range: String?, known: String?)
-    /// The whole state.
+    /// Send a backup of the whole state.
     case backUp
-    /// The calls of an XML-RPC request.
+    /// Execute the calls of an XML-RPC request.
     indirect case call(RPCRequest)
 }
 
-/// What a node answers from what it has, without asking another member.
+/// A query that a node answers locally, without contacting another member.
 public enum HTTPInquiry: Equatable, Sendable {
-    /// A question to a service, which the node's copy of the state may answer however old it is.
+    /// A service query that may be answered from the local state, however stale.
     case copy(ServiceRequest)
     /// A request about the node itself, such as its health.
     case status(HTTPRequest, path: [String])
@@ -30,19 +30,20 @@ public enum HTTPInquiry: Equatable, Sendable {
     case backup
 }
 
-/// What the answers to a request have in common.
+/// The category of a request, which determines the header fields of its responses.
 public enum HTTPSubject: UInt8, Equatable, Sendable {
-    /// They are like any other.
+    /// No additional fields.
     case other
-    /// They say which version of tus is spoken, and pages of other sites may read them.
+    /// Responses state the tus version and allow cross-origin reads.
     case images
-    /// The same, and a tus client that asks how far its upload is must not take a failure for the upload's end.
+    /// Like `images`, for a tus client that queries its offset. It must not mistake a temporary
+    /// failure for the end of its upload.
     case upload
-    /// The web page that asks may read them.
+    /// Responses allow the requesting web page to read them.
     case page
 }
 
-/// What a client asks of a service over HTTP, and what its answer depends on.
+/// An HTTP request to a service, with everything that its response depends on.
 public struct ServiceRequest: Equatable, Sendable {
     private struct Fields: Equatable, Sendable {
         let message: ServiceMessage
@@ -54,25 +55,25 @@ public struct ServiceRequest: Equatable, Sendable {
         let ignored: [String]
     }
 
-    /// An array of one: a request is passed on a dozen times, and so each copy counts one reference, not ten.
+    /// Boxed in a one-element array: a request is copied a dozen times, and each copy then retains
+    /// one reference instead of ten.
     private let fields: [Fields]
 
-    /// The command or the question.
+    /// The command or query.
     public var message: ServiceMessage { fields[0].message }
-    /// The number of the service whose edge writes the answer.
+    /// The number of the service whose edge encodes the response.
     public var service: UInt8 { fields[0].service }
-    /// The command by itself, if `message` is a batch only because the client has named it.
+    /// The command itself, if `message` is a batch only to carry an idempotency key.
     public var named: ServiceMessage? { fields[0].named }
-    /// What the node is asked; nil if its own copy will do, however old it is.
+    /// The request for the node; nil if a stale local read is enough.
     public var asked: ClientRequest? { fields[0].asked }
-    /// The client may have asked to wait, so that the time until the answer says nothing about the node.
+    /// The client may have asked to wait, so the response time does not measure the node's latency.
     public var waits: Bool { fields[0].waits }
-    /// The entity tag that the client knows: the same answer is not sent again.
+    /// The entity tag that the client has. A response with the same tag is not sent again.
     public var knownTag: String? { fields[0].knownTag }
-    /// What the client said and nobody has understood.
+    /// Unknown parameter names.
     public var ignored: [String] { fields[0].ignored }
 
-    /// Makes a request.
     public init(
         _ message: ServiceMessage, service: UInt8, named: ServiceMessage? = nil,
         asked: ClientRequest?, waits: Bool = false, knownTag: String? = nil, ignored: [String] = []
@@ -85,44 +86,39 @@ public struct ServiceRequest: Equatable, Sendable {
     }
 }
 
-/// What a conversation needs from outside, because it takes a library or the state of the node. Equal arguments must give
-/// equal results within one step.
+/// The operations of a conversation that need a library or the node's state. Within one step, equal
+/// arguments must give equal results.
 public protocol ConversationCodec {
-    /// Finds out what a request asks for, and what its token allows.
+    /// Routes a request, and determines what its token allows.
     func errand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject, Access?)
-    /// True if clients have to show tokens.
     var wantsTokens: Bool { get }
-    /// Writes what a service has answered.
+    /// Encodes a service's answer.
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse
-    /// Writes why a request is not done.
+    /// Encodes an error.
     func response(_ problem: HTTPProblem) -> HTTPResponse
-    /// The time after a while, as HTTP writes it (RFC 9110, 5.6.7).
+    /// The current time plus `interval`, as an HTTP date (RFC 9110, 5.6.7).
     func date(in interval: Interval) -> String
-    /// The header fields of all answers about a subject.
+    /// The header fields common to all responses for a subject.
     func fields(about subject: HTTPSubject) -> HTTPFields
-    /// The state of the node.
     var backup: Backup { get }
-    /// False while no member leads, so that every call would wait in vain.
+    /// False while there is no leader, when every call would time out.
     var hasLeader: Bool { get }
-    /// False while the node makes as many lists of rooms for other clusters as its memory allows.
+    /// False while the node is building as many room lists for other clusters as its memory allows.
     var mayListRooms: Bool { get }
     /// Why the body of a request with this head is not accepted; nil if it is.
     func refusal(ofHead head: HTTPRequest) -> HTTPProblem?
-    /// True if the token of a request cannot be judged yet. The driver steps `resume` when it can.
+    /// True if the request's token cannot be verified yet. The driver delivers `resume` when it
+    /// can.
     func defers(_ request: HTTPRequest) -> Bool
-    /// What a request is about that is refused before it is complete.
+    /// The subject of a request that is refused before it is complete.
     func subject(ofHead head: HTTPRequest) -> HTTPSubject
-    /// True while a WebSocket client needs a token and has shown none.
+    /// True while a WebSocket client needs a token and has presented none.
     var isAnonymous: Bool { get }
 }
 
 extension ConversationCodec {
-    /// Every body is accepted.
     public func refusal(ofHead head: HTTPRequest) -> HTTPProblem? { nil }
-    /// No request waits.
     public func defers(_ request: HTTPRequest) -> Bool { false }
-    /// Refusals get no further header fields.
     public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }
-    /// No client has tighter limits.
     public var isAnonymous: Bool { false }
 }

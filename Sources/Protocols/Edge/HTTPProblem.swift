@@ -1,15 +1,13 @@
 /// Why an HTTP request was not carried out (RFC 9457).
 public struct HTTPProblem: Error, Equatable, Sendable {
-    /// The status.
     public var status: HTTPStatus
-    /// What is wrong, in a few words that are the same each time.
+    /// A short summary that is the same for every occurrence.
     public var title: String
     /// What is wrong with this request, and what to do.
     public var detail: String
     /// The request had no token at all, so the challenge of a 401 names no error (RFC 6750, 3.1).
     public var lacksToken = false
 
-    /// Makes a problem.
     public init(_ status: HTTPStatus, _ title: String, _ detail: String) {
         self.status = status
         self.title = title
@@ -21,7 +19,6 @@ public struct HTTPProblem: Error, Equatable, Sendable {
         HTTPProblem(.badRequest, "Invalid \(part)", detail)
     }
 
-    /// The problem for an error of the node.
     public init(_ error: RequestError) {
         let status: HTTPStatus =
             switch error {

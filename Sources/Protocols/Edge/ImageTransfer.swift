@@ -1,11 +1,12 @@
-/// The bytes of one image on their way over one HTTP connection.
+/// The upload or download of one image over one connection.
 ///
-/// An upload gathers what comes into pieces of the size that the node asks for. A download asks for the next piece when the
-/// client has read the last one; a backup is sent in the same way.
+/// An upload collects incoming bytes into pieces of the size that the node requests. A download
+/// requests the next piece when the client has read the previous one. Backups are sent the same
+/// way.
 struct ImageTransfer: Equatable, Sendable {
-    /// What the connection is to do.
+    /// An action for the connection.
     enum Step: Equatable, Sendable {
-        /// Ask the node.
+        /// Send this request to the node.
         case ask(ImageRequest)
         /// Hand the next piece of an upload to the node.
         case piece([UInt8])
@@ -15,17 +16,17 @@ struct ImageTransfer: Equatable, Sendable {
         case kept(UInt64, isWhole: Bool)
         /// Answer the request.
         case respond(HTTPResponse)
-        /// The request is not done. `offset` is where an upload goes on, if that is the reason.
+        /// Refuse the request. `offset` is where the upload must resume, if that is the reason.
         case refuse(HTTPProblem, offset: UInt64?)
-        /// Send more of the answer's body.
+        /// Send more of the response body.
         case send([UInt8])
-        /// End the connection, for the rest of the body cannot be sent.
+        /// Close the connection, because the rest of the body cannot be sent.
         case cut
     }
 
     private enum Work: Equatable, Sendable {
         case upload
-        /// The next byte and the end. The head goes out with the first piece.
+        /// The remaining range. The response head goes out with the first piece.
         case download(from: UInt64, to: UInt64, head: HTTPResponse?)
         case backup(Backup.Sections, head: HTTPResponse?)
     }
@@ -34,47 +35,42 @@ struct ImageTransfer: Equatable, Sendable {
     private var task: Work
     /// Received and not yet handed to the node.
     private var bytes: [UInt8] = []
-    /// The size of the piece that the node can take now; 0 if it can take none.
+    /// The size of the piece that the node can accept now; 0 if it cannot accept any.
     private var wanted = 0
-    /// The whole body of the request has come.
     private var isComplete = false
-    /// The node was asked for the next piece of a download.
     private var isAsking = false
     private var isOver = false
-    /// The client has named a checksum: no piece counts before it is compared.
+    /// The client sent a checksum, so no piece is added before it is verified.
     private let isChecked: Bool
-    /// The answer to the request that began the upload, if this is that request.
+    /// The response to the creation of the upload, if this request created it.
     var creation: HTTPResponse?
 
     /// The status of the only refusal that does not come from the node.
     static let wrongChecksum = HTTPStatus(460)
-    /// Bytes that are read before the node can take them.
+    /// How many bytes are buffered before the node can accept them.
     private static let readAhead = 64 << 10
 
-    /// The client should not be read from for now.
+    /// Reading from the client should pause.
     var isFull: Bool { bytes.count >= max(wanted, Self.readAhead) && !isOver }
     /// The bytes of an upload that the node has not taken yet.
     var heldBytes: Int { bytes.count }
-    /// It sends an answer in parts, and not all of them are written.
+    /// A response is being sent in parts, and some remain.
     var isSending: Bool { if case .upload = task { false } else { !isOver } }
     /// The next part follows when the client has read the last one.
     var awaitsReading: Bool { isSending && !isAsking }
 
-    /// An upload that goes on.
     init(upload id: String, isChecked: Bool) {
         self.id = id
         self.isChecked = isChecked
         task = .upload
     }
 
-    /// A part of an image, with the head of the answer.
     init(download id: String, _ range: Range<UInt64>, _ head: HTTPResponse) {
         self.id = id
         isChecked = false
         task = .download(from: range.lowerBound, to: range.upperBound, head: head)
     }
 
-    /// A backup.
     init(_ backup: Backup) {
         id = ""
         isChecked = false
@@ -86,14 +82,14 @@ struct ImageTransfer: Equatable, Sendable {
 
     // MARK: Uploads
 
-    /// The next bytes of the body.
+    /// Adds the next bytes of the request body.
     mutating func take(_ part: [UInt8]) -> [Step] {
         guard !isOver else { return [] }
         bytes += part
         return goOn()
     }
 
-    /// The body is complete.
+    /// Called at the end of the request body.
     mutating func complete() -> [Step] {
         isComplete = true
         return goOn()
@@ -119,7 +115,7 @@ struct ImageTransfer: Equatable, Sendable {
         return piece
     }
 
-    /// The pieces have the client's checksum, or another one.
+    /// Continues after the checksum was compared.
     func verified(_ isRight: Bool) -> [Step] {
         guard !isRight else { return [.ask(.finish)] }
         let problem = HTTPProblem(
@@ -128,7 +124,8 @@ struct ImageTransfer: Equatable, Sendable {
         return [.ask(.discard), .refuse(problem, offset: nil)]
     }
 
-    /// The client has gone: what it had sent need not be sent again.
+    /// The buffered bytes of a client that has disconnected. Storing them saves it from sending
+    /// them again.
     mutating func rest() -> [UInt8]? {
         guard wanted > 0, !isOver, !bytes.isEmpty, !isChecked else { return nil }
         return nextPiece()
@@ -136,7 +133,7 @@ struct ImageTransfer: Equatable, Sendable {
 
     // MARK: Downloads
 
-    /// The client has read all that was sent.
+    /// Called when the client has read everything sent so far.
     mutating func next() -> [Step] {
         if case .backup(var sections, let head) = task {
             guard let section = sections.next() else {
@@ -157,7 +154,6 @@ struct ImageTransfer: Equatable, Sendable {
 
     // MARK: The node's replies
 
-    /// The node says something about the image.
     mutating func hear(_ reply: ImageReply) -> [Step] {
         isAsking = false
         switch (task, reply) {
@@ -167,7 +163,7 @@ struct ImageTransfer: Equatable, Sendable {
         case (.upload, .safe(let offset, let isWhole)):
             isOver = true
             return [.kept(offset, isWhole: isWhole)]
-        // The upload has begun, and the answer says where it goes on.
+        // The upload was created, so the response tells the client where to resume.
         case (.upload, .elsewhere) where creation != nil, (.upload, .failed) where creation != nil,
             (.upload, .absent) where creation != nil:
             isOver = true
@@ -180,7 +176,7 @@ struct ImageTransfer: Equatable, Sendable {
             guard var head else { return [.send(bytes)] }
             head.body = bytes
             return [.respond(head)]
-        // The head of the answer has gone out.
+        // The response head was already sent.
         case (.download(_, _, head: nil), _): return [.cut]
         case (_, .absent):
             return end(HTTPProblem(.notFound, "No such image", "There is no image \(id)."))

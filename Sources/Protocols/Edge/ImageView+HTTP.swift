@@ -1,6 +1,6 @@
 extension ImageView {
-    /// The head of a response with the image or a part of it, and the range of its bytes.
-    /// `known` is `If-None-Match`.
+    /// The response head for the image or a range of it, and the range of bytes to send.
+    /// `known` is the value of `If-None-Match`.
     public func head(range text: String?, known: String?) -> (HTTPResponse, Range<UInt64>) {
         let tag = "\"\(String(tag, radix: 16))\""
         // The client may send a list of tags, and a proxy may put `W/` before them.

@@ -1,4 +1,4 @@
-/// One request over XML-RPC: its calls are made one after the other, and answered together.
+/// One XML-RPC request. Its calls run in order and are answered together.
 public struct RPCRequest: Equatable, Sendable {
     /// The name of this cluster, and the address at which others reach its XML-RPC port.
     private let cluster: ClusterName
@@ -10,8 +10,8 @@ public struct RPCRequest: Equatable, Sendable {
     /// The answers so far: the elements of the multicall's array, or the whole document.
     private var answers: [UInt8] = []
 
-    /// Makes a request to this cluster. In a multicall, an answer that would make the response longer than
-    /// `maximumBytes` becomes a fault. Otherwise a small request could get many large answers.
+    /// In a multicall, an answer that would make the response longer than `maximumBytes` becomes a
+    /// fault. Otherwise a small request could produce a huge response.
     public init(
         _ plan: RPCPlan, to cluster: ClusterName, at address: String?, maximumBytes: Int = 16 << 20
     ) {
@@ -32,7 +32,7 @@ public struct RPCRequest: Equatable, Sendable {
         return .chat(.call(call, context))
     }
 
-    /// Takes the node's answer to `next`. With `toAll`, it answers all remaining calls.
+    /// Records the node's answer to `next`. With `toAll`, it answers all remaining calls.
     public mutating func take(_ answer: FederationAnswer, toAll: Bool) {
         let answer = addressed(answer)
         repeat {
@@ -89,7 +89,7 @@ public struct RPCRequest: Equatable, Sendable {
 }
 
 extension RPCWriter {
-    /// An answer as the result of a multicall has it: in an array of one, or a fault as a struct.
+    /// Encodes one element of a multicall result: a one-element array, or a struct for a fault.
     fileprivate static func element(_ reply: RPCReply) -> [UInt8] {
         var writer = RPCWriter()
         switch reply {

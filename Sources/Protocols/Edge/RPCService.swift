@@ -1,19 +1,19 @@
-/// How one call of XML-RPC is answered.
+/// How to answer one XML-RPC call.
 public enum RPCTask: Equatable, Sendable {
-    /// With this.
+    /// The reply is already known.
     case reply(RPCReply)
-    /// By the node. `transaction` is the caller's name for a transaction if that is no UUID.
+    /// The node answers. `transaction` is the caller's transaction ID if that is not a UUID.
     case federation(FederationCall, CallContext, transaction: String? = nil)
 }
 
-/// How a request is answered: one call, or those of a `system.multicall`.
+/// How to answer an XML-RPC request: a single call, or the calls of a `system.multicall`.
 public struct RPCPlan: Equatable, Sendable {
     /// The tasks in the order of the answers.
     public var tasks: [RPCTask]
     /// The answers go out together as one array.
     public var isMulticall: Bool
 
-    /// The most calls in one `system.multicall`.
+    /// The maximum number of calls in a `system.multicall`.
     public static let maximumCalls = 64
 
     /// Plans the answer to a call. Each invalid call of a multicall gets a fault of its own.

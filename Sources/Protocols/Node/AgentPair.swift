@@ -1,4 +1,5 @@
-/// Two agents as one. Both get every call, in this order.
+/// Combines two agents. Calls go to `first`, then to `rest`; those that look for a handler or a
+/// refusal stop at the first match.
 struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
     var first: First
     var rest: Rest
@@ -62,7 +63,7 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.isWaiting(connection) || rest.isWaiting(connection)
     }
 
-    // MARK: What the agents asked for
+    // MARK: Results of commands and reads
 
     mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
         first.onOutcome(outcome, of: number, &node)
@@ -90,7 +91,7 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         rest.cannotRead(number, &node)
     }
 
-    // MARK: What happens
+    // MARK: Events
 
     mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
         first.onEvent(event, &node)

@@ -1,18 +1,19 @@
-/// A state that was once true: a snapshot, and what was committed after it.
+/// A past state of the cluster: a snapshot and the entries committed after it.
 ///
-/// As a file it consists of sections, and a program that copies one adds the images that the state names:
+/// A backup file consists of sections. The program that downloads it appends the images that the
+/// state refers to:
 ///
 /// ```
 /// section = kind 1, checksum 4, length 8, body       numbers are little-endian
 /// 1 point and chunks of the snapshot    2 entries    3 an image: id, name, length; its bytes follow
-/// 4 the end: without it, the file is not whole
+/// 4 the end: without it, the file is incomplete
 /// ```
 public struct Backup: Equatable, Sendable {
     private var point = SnapshotPoint.zero
     private var chunks: [[UInt8]] = []
     private var entries: [Entry] = []
 
-    /// What a section is about.
+    /// The content of a section.
     public enum Kind: UInt8, Sendable {
         /// A part of the snapshot.
         case chunk = 1
@@ -20,22 +21,21 @@ public struct Backup: Equatable, Sendable {
         case entries = 2
         /// An image; its bytes follow the section.
         case image = 3
-        /// There is no more.
+        /// Marks the file as complete.
         case end = 4
     }
 
-    /// The head of a section.
+    /// The header of a section.
     public struct Head: Equatable, Sendable {
-        /// What it is about.
         public let kind: Kind
-        /// How many bytes the body has.
+        /// The size of the body.
         public let length: Int
         let checksum: UInt32
 
-        /// The bytes of a head.
+        /// The size of a header.
         public static let length = 13
 
-        /// Reads a head; nil if it is none.
+        /// Returns nil if the bytes are not a valid header.
         public init?(_ bytes: [UInt8]) {
             var reader = ByteReader(bytes)
             guard bytes.count == Head.length, let kind = (try? reader.byte()).flatMap(Kind.init),
@@ -48,10 +48,9 @@ public struct Backup: Equatable, Sendable {
         }
     }
 
-    /// Makes a backup of nothing.
     public init() {}
 
-    /// Takes what the node has applied.
+    /// Captures what the node has applied.
     init(_ raft: Raft, through applied: LogIndex) {
         point = raft.snapshot?.point ?? .zero
         chunks = raft.snapshot?.chunks ?? []
@@ -63,7 +62,6 @@ public struct Backup: Equatable, Sendable {
 
     // MARK: Writing
 
-    /// A section with this body.
     public static func section(_ kind: Kind, _ body: [UInt8]) -> [UInt8] {
         var writer = ByteWriter(capacity: body.count + Head.length)
         writer.write(byte: kind.rawValue)
@@ -72,7 +70,7 @@ public struct Backup: Equatable, Sendable {
         return writer.bytes + body
     }
 
-    /// The sections, made one after the other.
+    /// Encodes the sections lazily.
     public struct Sections: Sequence, IteratorProtocol, Equatable, Sendable {
         private let backup: Backup
         private var chunk = 0
@@ -80,7 +78,6 @@ public struct Backup: Equatable, Sendable {
 
         fileprivate init(_ backup: Backup) { self.backup = backup }
 
-        /// The next section without images and end.
         public mutating func next() -> [UInt8]? {
             if chunk < backup.chunks.count {
                 var writer = ByteWriter(capacity: 16)
@@ -101,10 +98,10 @@ public struct Backup: Equatable, Sendable {
 
     private static let sectionBytes = 256 << 10
 
-    /// The sections without images and end.
+    /// The snapshot and entry sections, without images and the end marker.
     public var sections: Sections { Sections(self) }
 
-    /// The bytes of them all together.
+    /// The total size of `sections`.
     public var length: Int {
         var length = chunks.reduce(0) { $0 + $1.count + 16 + Head.length }
         var filled = 0
@@ -146,7 +143,7 @@ public struct Backup: Equatable, Sendable {
         }
     }
 
-    /// Takes what a data directory holds, also what may never have been committed.
+    /// Captures a data directory, including entries that may never have been committed.
     public init(_ durable: DurableState) {
         point = durable.snapshot?.point ?? .zero
         chunks = durable.snapshot?.chunks ?? []
@@ -181,15 +178,15 @@ extension Node {
 }
 
 extension ReplicatedState {
-    /// The same state as the beginning of a new cluster of these members, in which all numbers are above
-    /// those that the old one gave after it. Only images with files are kept. `round` tells
-    /// several clusters apart that begin in the same state.
+    /// This state as the initial state of a new cluster with these members. All its counters are
+    /// above any that the old cluster issued after the backup. Only images whose files exist are
+    /// kept. `round` distinguishes several clusters that start from the same state.
     public func refounded(
         by members: [NodeID], images: Set<String>, round: UInt64 = 1
     ) -> ReplicatedState {
         var state = self
         state.epoch += round
-        // No older program has a part in the new cluster.
+        // The new cluster has no members that run an older release.
         state.clusterVersion = state.newestVersion
         state.founders = members.sorted().map {
             Member(id: $0, incarnation: newDirectory(of: $0, round: round))
@@ -203,8 +200,9 @@ extension ReplicatedState {
         return state
     }
 
-    /// The directory that a node begins with in this state: each member knows those of the others. Programs of
-    /// different versions make different states, so that their directories refuse each other.
+    /// The incarnation of a node in the restored cluster. It is deterministic, so each member knows
+    /// those of the others. It includes the program version, because different versions produce
+    /// different states and must refuse each other.
     public func newDirectory(of id: NodeID, round: UInt64 = 1) -> Incarnation {
         var digest = Digest(rollingDigest)
         digest.combine(epoch + round)
@@ -213,7 +211,6 @@ extension ReplicatedState {
         return Incarnation(digest.value | 1)
     }
 
-    /// The ids and names of all whole images.
     public var wholeImages: [(id: String, name: String, length: UInt64)] {
         images.table.values.filter { $0.value.isWhole }
             .map { ($0.key.text, $0.value.name, $0.value.length) }

@@ -1,8 +1,9 @@
 extension ClientRequest {
-    /// The request as this node puts it into the log. Adapting it again changes nothing.
+    /// The request as this node writes it to the log. Adapting is idempotent.
     ///
-    /// A cluster that does not know refunds gets a plain `giveBack`. On a closed node, a new image takes the
-    /// node's quota along, so that uploads which begin at several nodes at once cannot exceed it together.
+    /// A cluster version without refunds gets a plain `giveBack`. On a closed node, the command for
+    /// a new image carries the node's quota, so that uploads started at several nodes at once
+    /// cannot exceed it together.
     func adapted(to node: NodeCore) -> ClientRequest {
         let knowsOwners = node.state.spokenVersion >= Command.callerSince
         let knowsRefunds = node.state.spokenVersion >= Queues.refundSince

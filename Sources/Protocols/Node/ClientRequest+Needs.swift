@@ -1,13 +1,15 @@
 extension ClientRequest {
-    /// The rights that a request needs, and whether this node knows all that they depend on.
+    /// The permissions that a request requires, and whether this node has the data to determine
+    /// them.
     struct Needs: Equatable, Sendable {
         var rights: [Need] = []
-        /// The room or image is not known here. The node may only be behind.
+        /// The room or image is unknown here, possibly because the node is behind.
         var hasUnknownRoom = false
     }
 
-    /// What a caller must be allowed for this request. If a narrower right for images suffices and the caller
-    /// has it, that one is named. `isKnown`: all is applied that was committed when the request came.
+    /// The permissions that this caller needs, using a narrower image permission where the caller
+    /// has one that suffices. `isCaughtUp` means that everything committed before the request is
+    /// applied.
     func needs(
         _ facts: RequestFacts, _ state: ReplicatedState, for access: Access?, isKnown: Bool
     ) -> Needs {
@@ -26,7 +28,8 @@ extension ClientRequest {
         return needs
     }
 
-    /// The rights that allow this request to any caller. They begin with one for each of `facts.messages`.
+    /// The permissions that suffice for any caller. The list starts with one for each of
+    /// `info.messages`.
     func needs(_ facts: RequestFacts, _ state: ReplicatedState) -> Needs {
         switch self {
         case .openSession: return Needs(rights: [ClientRequest.session(of: Registers.number)])
@@ -42,16 +45,16 @@ extension ClientRequest {
 }
 
 extension ClientRequest {
-    /// Sessions have small numbers and no owner: with that of another client one could read its answers and use up its
-    /// requests. They are made for registers, so a caller that uses one must be allowed all registers. Other services
-    /// have them only for tests.
+    /// Session IDs are guessable and sessions have no owner, so a client could read another's
+    /// answers and use up its sequence numbers. Sessions are meant for registers, so using one
+    /// requires access to all registers. Other services support them only for tests.
     private static func session(of service: UInt8) -> Need {
         service == Registers.number
             ? Need(Registers.scope, nil, isWrite: true)
             : Need(Need.everything, nil, isWrite: true)
     }
 
-    /// It goes on with a request that was judged: bytes of an upload or a download.
+    /// The request continues an upload or download that was already authorized.
     var isContinued: Bool {
         switch self {
         case .images(.append): false
@@ -62,7 +65,7 @@ extension ClientRequest {
 }
 
 extension RequestFacts {
-    /// What a caller must be allowed for what is asked of services.
+    /// One permission for each service message.
     var rights: [Need] {
         messages.map {
             Need(Services.scope(of: $0.service), isList ? nil : $0.key, isWrite: !$0.isQuery)
@@ -71,7 +74,7 @@ extension RequestFacts {
 }
 
 extension ServiceMessage {
-    /// The rights that it needs, as they would stand in a token.
+    /// The required permissions, as they would be written in a token.
     public var rights: String {
         RequestFacts(self).rights.map { "`\($0)`" }.joined(separator: " and ")
     }
@@ -80,7 +83,7 @@ extension ServiceMessage {
 extension ChatRequest {
     fileprivate func needs(_ state: ReplicatedState) -> ClientRequest.Needs {
         switch self {
-        // The answer has only the rooms that the caller may read.
+        // The answer only includes the rooms that the caller may read.
         case .listRooms, .discoverRooms, .findRooms: return ClientRequest.Needs()
         case .createRoom(let name, let creator, _):
             return ClientRequest.Needs(
@@ -107,7 +110,7 @@ extension ChatRequest {
 }
 
 extension FederationCall {
-    /// The cluster that the call says it is from, if it does.
+    /// The cluster that the call claims to come from, if it names one.
     fileprivate var sender: ClusterName? {
         switch self {
         case .joinRoom(_, _, let from), .leaveRoom(_, _, let from),

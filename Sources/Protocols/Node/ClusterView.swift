@@ -1,20 +1,17 @@
-/// The few facts of a node that its answers name, and that the threads of its clients keep a copy of.
+/// The part of a node's state that responses refer to. Each client thread keeps a copy.
 public struct ClusterView: Equatable, Sendable {
-    /// The member that leads.
     public private(set) var leader: NodeID?
     /// The voters.
     public private(set) var members: [NodeID] = []
-    /// Those of them that the node reaches, ascending.
+    /// The voters that the node can reach, ascending.
     public private(set) var live: [NodeID] = []
     /// The member that coordinates uploads.
     public private(set) var coordinator: Coordinator?
-    /// The callers whose tokens count no more.
     public private(set) var revocations = Revocations()
 
-    /// Makes the view of a node that knows nothing.
     public init() {}
 
-    /// Looks at a node, which is not changed: without `inout` its state would be copied first.
+    /// Does not change the node; `inout` avoids copying its state.
     public init(of node: inout Node) {
         leader = node.core.raft.leader
         members = node.members

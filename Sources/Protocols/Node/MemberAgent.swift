@@ -1,5 +1,5 @@
-/// Refuses changes of the members that would stop the cluster. The leader carries out all others; see
-/// `NodeCore+Members`.
+/// Refuses membership changes that would cost the cluster its quorum. The leader carries out all
+/// others; see `NodeCore+Members`.
 public struct MemberAgent: Equatable, Sendable {}
 
 extension MemberAgent: ServiceAgent {
@@ -16,13 +16,13 @@ extension MemberAgent: ServiceAgent {
         return nil
     }
 
-    /// The members that remain must be able to decide.
+    /// The remaining members must have a quorum.
     private func refusal(of message: ServiceMessage, _ node: NodeCore) -> RequestError? {
         let leaver: NodeID?
         switch message.command(to: Members.self) {
         case .remove?: leaver = NodeID(name: message.key)
         case .add(let replaced)?: leaver = replaced
-        // Nodes say that of themselves.
+        // Only nodes may announce.
         case .announce?: return .invalidRequest
         case .lead?, nil: leaver = nil
         }

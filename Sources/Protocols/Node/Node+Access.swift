@@ -1,16 +1,17 @@
-/// Who may ask what, if the node wants tokens.
+/// Authorizes requests, if the node checks tokens.
 ///
-/// The driver has verified the token. This decides what it gives now: it may be over, or an operator may have
-/// revoked it. All requests pass here, so none can be done in a way that is not judged.
+/// The driver has verified the token. This code decides what it permits now, since it may have
+/// expired or been revoked. Every request passes through here, so none can bypass the check.
 extension Node {
-    /// Why what needs this right is refused to a caller; nil if it is not. For what drivers answer by themselves,
-    /// such as metrics.
+    /// Why the caller lacks this permission; nil if it has it. For requests that drivers answer
+    /// themselves, such as metrics.
     public func refusal(of need: Need, by access: Access?) -> RequestError? {
         guard core.configuration.access != .open else { return nil }
         return core.refusal(of: [need], by: access)
     }
 
-    /// Why a caller may not ask a service this; nil if it may. For questions that drivers answer from the node's copy.
+    /// Why the caller may not run this query; nil if it may. For queries that drivers answer from
+    /// the local state.
     public func refusal(of question: ServiceMessage, by access: Access?) -> RequestError? {
         guard core.configuration.access != .open else { return nil }
         let request = ClientRequest.service(question, request: nil)
@@ -18,7 +19,7 @@ extension Node {
             of: request.needs(RequestFacts(question), core.state).rights, by: access)
     }
 
-    /// A client has shown a token, or goes on without one.
+    /// A client has presented a token, or continues without one.
     mutating func onAccess(_ access: Access?, of connection: ConnectionID, lasts: Bool) {
         guard core.clients.isOpen(connection) else { return }
         let former = core.clients.access(of: connection)
@@ -31,8 +32,9 @@ extension Node {
         }
         // The driver may have accepted the token just before it was revoked.
         if let access, core.state.isRevoked(access) { return drop(connection, .noAccess) }
-        // It may be in rooms that the new token does not allow: it can join those it may read again. Requests over HTTP
-        // that came before on the connection may have been those of others.
+        // The client may be in rooms that the new token does not allow, so it must reconnect and
+        // rejoin. Earlier HTTP requests on the connection do not count: they may have come from
+        // other callers.
         if let former, core.callers.lasts(connection), access.map({ $0.includes(former) }) != true {
             return drop(connection, .noAccess)
         }
@@ -40,8 +42,8 @@ extension Node {
         core.callers.expect(connection, until: end ?? core.now + Callers.patience)
     }
 
-    /// True if the client may ask this. Otherwise it is told why not, or the request waits until this node
-    /// has applied what was committed before: then it is `known` whether there is such a room.
+    /// Returns true if the request may proceed. Otherwise the client gets an error, or the request
+    /// is deferred until this node has caught up and knows whether the room exists.
     mutating func admits(
         _ request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
         isKnown: Bool
@@ -59,7 +61,7 @@ extension Node {
         }
         if error == .forbidden, needs.hasUnknownRoom {
             guard isKnown else {
-                // It takes a place like any other request.
+                // A deferred request counts against the limits like any other.
                 if let error = refusal(of: request, facts, from: connection) {
                     core.emit(.reply(connection, request.failure(error)))
                     return false
@@ -68,7 +70,8 @@ extension Node {
                 core.submitRead(for: connection, then: request)
                 return false
             }
-            // Only another cluster can have it. Without one, the client is told that there is no such room.
+            // Only a federated cluster could have the room. Without federation, report it as not
+            // found.
             if core.configuration.federation.peers.isEmpty { error = .roomNotFound }
         }
         let isRefused = core.configuration.access == .closed
@@ -86,7 +89,8 @@ extension Node {
         return !isRefused
     }
 
-    /// A caller with many connections must not slow down the others, or take all places of those that wait.
+    /// Refuses the request if the caller is over its limits. A caller with many connections must
+    /// not slow down the others or fill the table of waiting requests.
     private mutating func isOneTooMany(
         _ request: ClientRequest, _ facts: RequestFacts, of access: Access?,
         _ connection: ConnectionID
@@ -111,7 +115,7 @@ extension Node {
         return true
     }
 
-    /// The wall clock shows this. If it was set, tokens end at other times than was worked out.
+    /// If the wall clock has jumped, the token deadlines are recomputed.
     mutating func onWallClock(_ reading: WallTime) {
         let shift = reading.milliseconds - core.wallTime.milliseconds
         core.setWallTime(reading)
@@ -123,7 +127,7 @@ extension Node {
         endAccess()
     }
 
-    /// Ends the connections and the waiting requests whose token is over.
+    /// Ends the connections and the waiting requests whose token has expired.
     mutating func endAccess() {
         while let connection = core.callers.overdue(core.now) {
             guard let access = core.clients.access(of: connection),
@@ -139,7 +143,7 @@ extension Node {
         while let connection = core.callers.overdueWaits(core.now) {
             guard let access = core.clients.access(of: connection) else { continue }
             if core.hasLostAccess(connection) { core.endWaits(of: connection) }
-            // After a revocation the token may count again, and end later.
+            // A revocation may be lifted, and the token then still has to expire.
             guard !access.isOver(at: core.wallTime) else { continue }
             let rest = max(access.remaining(at: core.wallTime), .milliseconds(1))
             core.callers.endWaits(of: connection, at: core.now + rest)

@@ -1,12 +1,12 @@
-/// Clients that come, ask and go.
+/// Client connections and their requests.
 extension Node {
     mutating func onConnected(_ connection: ConnectionID) {
         core.clients.open(connection, core.now)
-        // It had begun to connect when the node was told to stop.
+        // The client was already connecting when the drain started.
         if core.upkeep.isDraining { drop(connection, .serviceRestart) }
     }
 
-    /// Takes a request. It may come a second time, when it `isKnown` whether there is what it is about.
+    /// Handles a request. One that `authorize` deferred comes back with `isCaughtUp` set.
     mutating func onRequest(
         _ request: ClientRequest, from connection: ConnectionID, isKnown: Bool = false
     ) {
@@ -47,7 +47,7 @@ extension Node {
             core.submit(.service(command), numbering: numbering, for: connection, facts)
         case .watch(let query, let known, let wait):
             core.watch(query, known: known, wait: wait, for: connection)
-        // The agents know the others.
+        // Agents handle all other requests.
         default: agents.onRequest(request, from: connection, &core)
         }
     }
@@ -66,7 +66,7 @@ extension Node {
         }
     }
 
-    /// Why a request is refused before anything is done about it.
+    /// Admission control: why a request is refused before any work is done.
     mutating func refusal(
         of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID
     ) -> RequestError? {
@@ -79,13 +79,13 @@ extension Node {
         if core.clients.refusesRequests(of: connection) || notReady?.lasts == true {
             return .unavailable
         }
-        // Members of an older version would not understand it in the log. The oldest is the least that
-        // every cluster speaks, also one whose log this node has not applied yet.
+        // Older members could not apply it. A node that has not applied the log yet assumes the
+        // oldest version, which every cluster supports.
         if facts.since > core.state.spokenVersion { return .unavailable }
         guard pendingCount - core.requests.endingWaits < limits.pendingRequests,
             core.requests.bytes < limits.pendingBytes
         else { return .overloaded }
-        // Requests that wait for long do not keep out those that are done at once.
+        // Waiting requests have their own limit, so that they cannot crowd out immediate ones.
         if core.waitCount >= Waiting.limit
             || core.requests.waiting.bytes >= limits.pendingBytes,
             facts.patience > .zero
@@ -96,14 +96,14 @@ extension Node {
         return agents.refusal(of: request, facts, from: connection, &core)
     }
 
-    /// True if the state has the answer to a request of this name: the client is only told again.
+    /// True if this idempotency key has a stored answer, so the request adds nothing to the state.
     @inline(__always)  // A call would copy the node.
     private func isAnswered(_ name: String?) -> Bool {
         guard let name else { return false }
         return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(name)] != nil
     }
 
-    /// The log names everybody who changes the cluster itself.
+    /// Writes an audit log line for each administrative command.
     private mutating func noteAdministration(_ facts: RequestFacts, by connection: ConnectionID) {
         for message in facts.messages where Services.scope(of: message.service) == Need.node {
             core.emit(
@@ -130,13 +130,13 @@ extension Node {
         if bytes == 0 { agents.onTaken(by: connection, &core) }
     }
 
-    /// Ends a client's connection and what it had by it.
+    /// Closes a client's connection and releases what it held.
     mutating func drop(_ connection: ConnectionID, _ reason: CloseReason) {
         core.emit(.close(connection, reason))
         onDisconnected(connection)
     }
 
-    /// Ends all clients' connections at once: their memberships end with the node's session.
+    /// Closes all client connections at once. Their room memberships end with the node's session.
     mutating func closeAll() {
         for connection in core.clients.connections {
             core.emit(.close(connection, .serviceRestart))

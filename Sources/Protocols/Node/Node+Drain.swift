@@ -1,18 +1,17 @@
-/// From the wish to stop to the stop.
+/// Graceful shutdown.
 ///
-/// Clients are closed with 1012 one by one, at times drawn over a span that grows with their
-/// number, so that they do not come to the other nodes all at once. Until its time each is served
-/// as ever; from then on its new requests are refused, and it is closed when the earlier ones are
-/// answered. The node stops when no client is left, its memberships have ended and another node leads.
+/// Clients are closed with 1012 at random times over a span that grows with their number, so that
+/// they do not all reconnect to other nodes at once. Until its time, each is served normally. After
+/// that its new requests are refused, and it is closed once the earlier ones are answered. The node
+/// stops when no client is left, its room memberships have ended and another node leads.
 extension Node {
-    /// What one connection adds to the span over which all are closed.
+    /// How much each connection adds to the span.
     static let drainPause = Interval.milliseconds(2)
-    /// How long after that span the node waits for what is pending.
+    /// How long the node waits for pending requests after the span.
     static let drainPatience = Interval.seconds(3)
-    /// When a connection whose requests are pending is looked at again.
+    /// How often a connection with pending requests is checked again.
     static let drainRetry = Interval.milliseconds(20)
 
-    /// The operator wants the node to stop.
     mutating func onDrain() {
         guard !core.upkeep.isDraining else { return }
         let open = core.clients.connections

@@ -1,89 +1,86 @@
-/// What drivers, checkers and exhaustive searches see of a node.
+/// Read-only views of a node for drivers, checkers and exhaustive searches.
 extension Node {
-    /// What it was told at its start.
     @inlinable public var configuration: NodeConfiguration { _read { yield core.configuration } }
-    /// Consensus.
     @inlinable public var raft: Raft { _read { yield core.raft } }
-    /// What entries apply to.
     @inlinable public var state: ReplicatedState { _read { yield core.state } }
-    /// Why the node stopped deciding, if it did.
+    /// Why the node halted; nil while it runs.
     @inlinable public var halted: HaltReason? { core.halted }
-    /// How many requests of clients wait for an answer.
+    /// The number of unanswered requests, excluding those that wait in a service.
     @inline(__always)  // A call would copy the node.
     public var pendingCount: Int { core.requests.count + agents.waitingCount }
-    /// How many requests of clients to services are under way or wait.
+    /// The number of client requests to services that are in flight or waiting, including watches.
     public var servedCount: Int {
         core.requests.clientCommands.count + core.requests.clientReads.count
             + core.requests.waiting.count + core.watches.count
     }
-    /// The bytes of the commands among them.
+    /// The total size of the pending commands.
     public var pendingBytes: Int { core.requests.bytes }
-    /// The bytes of the commands that their services answer later.
+    /// The total size of the commands that their services answer later.
     public var waitingBytes: Int { core.requests.waiting.bytes }
-    /// The identity of the cluster, once it has begun.
+    /// The identity of the cluster, once it is bootstrapped.
     public var cluster: ClusterID? { core.peering.cluster }
-    /// The members that were not heard yet on this node's first start.
+    /// The members that bootstrapping still waits for.
     public var missingMembers: [NodeID] {
         core.peering.founders.isEmpty ? core.peering.missing : []
     }
     /// The voting members; before there is a cluster, the configured ones.
     public var members: [NodeID] { core.members }
-    /// The members that get the log and do not vote yet.
+    /// The members that receive the log but do not vote yet.
     public var learners: [NodeID] { core.state.learners.map(\.id) }
     /// The nodes that ask to join and that no operator has added.
     public var newcomers: [NodeID] { core.wishes.map(core.newcomers) ?? [] }
-    /// The members that are to leave.
+    /// The members that are marked for removal.
     public var leavers: [NodeID] {
         members.filter { core.wishes?[$0]?.wish == .leaves }
     }
-    /// Where the others are reached, as they said themselves.
+    /// The peer addresses that nodes have announced.
     public var addresses: [(id: NodeID, address: String)] {
         let rows = core.wishes?.rows ?? []
         return rows.filter { $0.wish != .leaves && !$0.address.isEmpty }.map { ($0.id, $0.address) }
     }
-    /// The wish for another leader that this node followed last, by its place in the log; nil if it
-    /// hands over to leave the cluster itself.
+    /// The log index of the last leadership transfer request that this node handled; nil if the
+    /// node is itself marked for removal.
     public var followedWish: UInt64? {
         core.wishes?[configuration.id]?.wish == .leaves ? nil : core.upkeep.handedOver
     }
-    /// The members whose links are up and which this node listens to.
+    /// The connected peers that this node accepts.
     public var connectedMembers: [NodeID] { core.peering.accepted }
-    /// The members that this node reaches, itself among them if it is one, ascending; no learners and no newcomers.
+    /// The voters that this node can reach, including itself if it is one, ascending.
     public var liveMembers: [NodeID] {
         let reached = connectedMembers
         return members.filter { $0 == configuration.id || reached.contains($0) }.sorted()
     }
-    /// The bytes that wait for a client, as the driver last said; `nil` when it is not connected.
+    /// The unsent bytes for a client, as last reported by the driver; `nil` if it is not connected.
     public func backlog(of connection: ConnectionID) -> Int? {
         core.clients.table[connection]?.backlog
     }
 
-    /// What a question is answered from this node's copy; nil if no service knows it.
+    /// Answers a query from the local state, which may be stale; nil if no service can decode it.
     public func answer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
         core.copied(query, at: now)
     }
 
-    /// How old the state here may be. Nil until the node has caught up after its start.
+    /// How stale the local state may be. Nil until the node first catches up.
     public func copyAge(at now: Instant) -> Interval? { core.freshness.asOf.map { now - $0 } }
 
-    /// When the request came that has waited for its outcome longest; `nil` when none waits.
+    /// When the oldest pending request arrived; `nil` if there is none.
     ///
-    /// The simulator asks after each step, so the node is read where it lies: `self` would be copied.
+    /// The simulator calls this after each step, so it takes a pointer: `self` would be copied.
     public static func waitingSince(_ node: UnsafePointer<Node>) -> Instant? {
         node.pointee.core.requests.ownDeadline.map {
             $0 - node.pointee.core.configuration.limits.requestTimeout
         }
     }
 
-    /// What the node still does for a client that is gone, though no client will ever hear of it.
+    /// Describes work that the node still does for a disconnected client; nil if there is none.
     public var vainWork: StaticString? {
         let isOpen = core.clients.isOpen
         if !core.requests.waiting.areForClients(where: isOpen) { return "a place in a line" }
         return agents.vainWork(core)
     }
 
-    /// What the node keeps for clients, other clusters and what is under way, by name: all of it is
-    /// gone when all clients have left and nothing happens.
+    /// The node's resources by name, for leak checks. All counts return to zero once all clients
+    /// have left and the node is idle.
     public var holdings: [(name: StaticString, count: Int)] {
         [
             ("connections", core.clients.count),
@@ -98,7 +95,7 @@ extension Node {
         ] + agents.holdings(core) + raft.holdings
     }
 
-    /// Feeds the whole state.
+    /// Hashes the whole state.
     public func digest(into digest: inout Digest) {
         controlDigest(into: &digest)
         raft.log.digest(into: &digest)
@@ -118,14 +115,17 @@ extension Node {
         digest.combine(halted == nil)
     }
 
-    /// Feeds all that decides what the node does from here on, as `Raft.abstractDigest` does for
-    /// consensus: no point in time, no random state of elections.
+    /// Hashes everything that determines the node's future behavior, except times and the random
+    /// state of elections, like `Raft.abstractDigest`.
     ///
-    /// Two nodes with equal fingerprints take the same steps if their driver keeps to this:
-    /// the wall clock shows the same always; sessions and requests never expire; when time passes,
-    /// it passes by more than the period of upkeep and the time after which proposals are repeated,
-    /// and the node is ticked until nothing is due; no snapshot is taken, no reads are asked for.
-    /// The replicated state then follows from the log and how far it is applied.
+    /// Two nodes with equal digests take the same steps, provided that:
+    /// - the wall clock is constant;
+    /// - sessions and requests never expire;
+    /// - time advances by more than the maintenance period and the proposal retry interval, and the
+    ///   node is then ticked until nothing is due;
+    /// - there are no snapshots and no reads.
+    ///
+    /// The replicated state is then determined by the log and the applied index.
     public func abstractDigest(at now: Instant, names: [UInt32], into digest: inout Digest) {
         raft.abstractDigest(at: now, names: names, into: &digest)
         digest.combine(state.applied.index.rawValue)
@@ -140,15 +140,15 @@ extension Node {
         digest.combine(core.upkeep.isDraining)
     }
 
-    /// Feeds what decides the next step, at a cost that does not grow with log and state: for their
-    /// content stand the log's ends and the state's rolling digest.
+    /// Hashes what determines the next step, at a cost independent of the size of log and state.
+    /// The ends of the log and the rolling digest stand in for their content.
     public func controlDigest(into digest: inout Digest) {
         raft.controlDigest(into: &digest)
         state.applied.digest(into: &digest)
         digest.combine(state.rollingDigest)
         digest.combine(state.byteCount)
         digestOwn(into: &digest)
-        // Of upkeep and elections, which keep times: the earliest.
+        // The earliest deadline stands in for the maintenance and election timers.
         digest.combine(UInt64(bitPattern: deadline?.nanoseconds ?? -1))
     }
 }

@@ -1,6 +1,6 @@
-/// How callers share the replicated state and the node's tables of requests.
+/// Usage of the resources that callers share.
 extension Node {
-    /// How full the shared resources of this node are. It may take time in proportion to the callers and keys.
+    /// The usage of the state and the request tables. Takes time linear in the callers and keys.
     public var pools: [PoolUsage] {
         [
             PoolUsage(

@@ -13,11 +13,10 @@ extension Node {
         return core.session == nil ? .noSession : nil
     }
 
-    /// True when the node can serve.
     public var isReady: Bool { notReady == nil }
 
-    /// Sends clients away that would hear only much later what became of their requests. Other nodes can serve
-    /// them now.
+    /// Fails pending requests and disconnects waiting clients. This node would learn their outcomes
+    /// much later, while other nodes can serve them now.
     mutating func releaseClients() {
         for number in core.requests.clientCommands { giveUpAndTakeBack(number) }
         for number in core.requests.clientReads { giveUpRead(number) }

@@ -24,27 +24,28 @@ extension Node {
         if core.raft.role == .leader { core.keepCluster() }
     }
 
-    /// Without a leader no lock and no message comes to this node. When the cluster has given up the places
-    /// of the clients that wait here, they are sent to other nodes.
+    /// Without a leader this node cannot be granted locks or messages. Once its session must have
+    /// expired, and with it its clients' wait queue entries, they are disconnected so that they
+    /// fail over.
     private mutating func releaseWaiters() {
         if notReady?.lasts == true { releaseClients() }
         guard core.raft.leader == nil else { return core.upkeep.ledAt = core.now }
         guard core.now - core.upkeep.ledAt >= core.configuration.state.nodeSessionLife else {
             return
         }
-        // Clients that come now may wait as long again.
+        // Clients that connect from now on get the full wait again.
         core.upkeep.ledAt = core.now
         for client in core.requests.waiting.connections + core.watches.connections {
             drop(client, .serviceRestart)
         }
     }
 
-    /// Gives up the requests that have waited too long, saying what is known of them.
+    /// Abandons the requests that have timed out, and tells their clients what is known.
     private mutating func expireRequests() {
         while let number = core.requests.overdueCommand(core.now) {
             core.mark(.requestTimedOut)
             guard let pending = core.requests.commands[number] else { continue }
-            // A command that takes something back is tried until that is done.
+            // A cancellation is retried until it succeeds.
             let isCancel = if case .cancel = pending.operation { true } else { false }
             if isCancel || agents.goesOn(number, pending.mayHaveHappened, &core) {
                 core.requests.setUnlimited(number)
@@ -63,7 +64,7 @@ extension Node {
         }
     }
 
-    /// Gives a command up. If it is done all the same, what it gets is given back.
+    /// Abandons a command. If it is applied after all, its grants are revoked.
     mutating func giveUpAndTakeBack(_ number: UInt64) {
         guard let pending = core.requests.commands[number] else { return }
         giveUp(number)
@@ -72,7 +73,7 @@ extension Node {
         }
     }
 
-    /// No leader has confirmed a read in time.
+    /// Fails a read that no leader has confirmed.
     mutating func giveUpRead(_ number: UInt64) {
         guard let read = core.requests.removeRead(number) else { return }
         if let late = read.late {
@@ -89,7 +90,7 @@ extension Node {
         }
     }
 
-    /// Gives a command up, and tells its client what is known of it.
+    /// Abandons a command, and tells its client whether it may have been applied.
     mutating func giveUp(_ number: UInt64) {
         guard let pending = core.requests.removeCommand(number) else { return }
         core.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)

@@ -1,25 +1,24 @@
-/// One node: consensus, replicated state, its clients' requests and its services' agents, in one
-/// machine.
+/// The state machine of one node: Raft, the replicated state, client requests and the services'
+/// agents.
 ///
 /// ## Overview
-/// A client's request becomes a command in the node's own exactly-once session and is proposed to
-/// the replicated log until its outcome is known, here or on any other leader. Every node applies
-/// every entry; the node where the request arrived answers it when it applies it, and the agents
-/// tell their clients what else came of it.
+/// A client's request becomes a command in the node's exactly-once session. The node proposes it,
+/// across leader changes, until its outcome is known. Every node applies every entry. The node that
+/// received the request answers it when it applies the entry, and the agents notify their clients
+/// of other consequences.
 ///
 /// ## Function
-/// Nothing is answered before it is committed on a majority. A restarted node applies its log again
-/// and says nothing, for it has no connections. Ordering rules stand at `NodeEffect`.
+/// Nothing is answered before it is committed on a majority. A restarted node replays its log
+/// without replies, since it has no connections. See `NodeEffect` for the ordering rules.
 public struct Node: Machine {
-    /// What the agents share.
     public internal(set) var core: NodeCore
     var agents: Agents
-    /// The earliest time at which something is due, after each step.
+    /// When the node next needs a tick; updated after each step.
     public private(set) var deadline: Instant?
     /// Scratch space, empty between steps; kept for its storage.
     private var effects: [StateEffect] = []
 
-    /// Makes a node from what its disk holds; throws when the disk's content is not this node's.
+    /// Throws if the durable state is unreadable or belongs to another incarnation.
     public init(
         _ configuration: NodeConfiguration, durable: DurableState, now: Instant
     ) throws(StartRefusal) {
@@ -28,7 +27,6 @@ public struct Node: Machine {
         updateDeadline()
     }
 
-    /// Takes one event.
     public mutating func step(
         _ event: NodeEvent, at now: Instant, into out: inout Outbox<NodeEffect>
     ) {
@@ -42,7 +40,7 @@ public struct Node: Machine {
         updateDeadline()
     }
 
-    /// A getter in its place would copy the node, after each step.
+    /// The deadline is stored because a computed property would copy the node after each step.
     private mutating func updateDeadline() {
         deadline = core.halted == nil ? earliest(core.nextDeadline(), agents.deadline(core)) : nil
     }
@@ -57,7 +55,7 @@ public struct Node: Machine {
             core.failureDetector.heard(from: peer, at: core.now)
             if core.peering.accepts(peer) { core.drive(.message(peer, message)) }
         case .peer(let peer, .takeName(let id)):
-            // It may have begun to listen to the peer's cluster before the name came.
+            // The node may have adopted the peer's cluster before the new ID arrived.
             let isBlank = core.peering.founders.isEmpty
             if !core.raft.isMember, isBlank || core.peering.accepts(peer) {
                 core.halt(.renamed(id))
@@ -76,12 +74,12 @@ public struct Node: Machine {
         case .drain: onDrain()
         case .transfer(let target): core.drive(.transfer(target))
         case .found: core.upkeep.mustFound = core.peering.founders.isEmpty
-        // The agents know the others.
+        // Agents handle all other events.
         default: agents.onEvent(event, &core)
         }
     }
 
-    /// After every event: applies what is committed, then does what has become possible by it.
+    /// Applies committed entries, then does the work that this has unblocked.
     private mutating func settle(since before: Standing) {
         guard core.halted == nil else { return }
         if core.upkeep.mustFound { core.found([core.peering.own]) }
@@ -89,13 +87,14 @@ public struct Node: Machine {
         applyCommitted()
         guard core.halted == nil else { return }
         core.noteFreshness()
-        // Also without anything new: what was applied may be on this node's disk only now.
+        // Check even without new entries: the applied ones may only now be durable here.
         core.takeSnapshotIfDue()
         if core.upkeep.mustPropose {
             core.upkeep.mustPropose = false
             core.proposePending(before: core.now)
         }
-        // The session's first entry was proposed after the start, so the log is whole up to there.
+        // The session was opened by an entry proposed after this boot, so the log is complete up to
+        // it.
         if core.session != nil, core.raft.isInRepair {
             core.drive(.rejoined(at: core.state.applied.index))
         }
@@ -116,9 +115,9 @@ public struct Node: Machine {
 
     // MARK: Applying
 
-    /// Applies what is committed, a bounded part of it a step.
+    /// Applies a bounded number of committed entries.
     private mutating func applyCommitted() {
-        // What comes after a snapshot waits for its state.
+        // Entries after a snapshot wait until it is restored.
         guard core.restoration.isEmpty, core.state.applied.index < core.raft.commitIndex else {
             return
         }
@@ -132,7 +131,7 @@ public struct Node: Machine {
             guard let entry = core.raft.log.entry(at: index) else {
                 preconditionFailure("\(core.configuration.id) holds no entry \(index) to apply")
             }
-            // A batch of many commands takes as long as they do.
+            // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
             core.upkeep.logBytes += entry.size
             let version = core.state.clusterVersion
@@ -140,7 +139,8 @@ public struct Node: Machine {
             let report = core.state.apply(entry, into: &effects, isMetered: isMetered)
             core.updateLedger(report, isMetered: isMetered)
             if version == FirstVersion.number, core.state.clusterVersion != version {
-                // The old program refuses to open it, and would pass over what this one writes.
+                // Version 1 refuses a current snapshot, whereas it would silently skip newer
+                // entries.
                 core.upkeep.mustTakeSnapshot(
                     atLeast: core.configuration.limits.snapshotLogBytes)
             }
@@ -184,17 +184,17 @@ public struct Node: Machine {
             }
         case .nodeSessionEnded(_, let ended):
             if ended == core.session { loseSession() } else { agents.memberLeft(&core) }
-        // The agents know the others.
+        // Agents handle all other effects.
         default: agents.onNews(effect, &core)
         }
     }
 
     private mutating func onOutcome(_ told: Outcome, _ ticket: Ticket) {
-        // A node that has just started does not know how late it hears this. What a client has asked by a number
-        // of its own is asked again when the node has a session.
+        // A node that has just started cannot tell how old this outcome is. Client-numbered
+        // requests are proposed again once the node has a session.
         guard core.clock != nil || core.session != nil else { return }
-        // The log may have a command several times. What a later copy says of one that waits, or has
-        // waited, is not what became of it.
+        // The log may contain a command several times. For one that waits or has waited, the ticket
+        // has the real outcome, not the later copy.
         let outcome = core.state.sessions.tickets.outcome(of: ticket) ?? told
         let number = core.requests.number(of: ticket, own: core.session)
         let isAskedAgain = number.map { core.requests.commands.contains($0) } ?? false
@@ -205,7 +205,7 @@ public struct Node: Machine {
             return core.submitRead(
                 for: LateAnswer(ticket: ticket, command: pending, outcome: outcome))
         }
-        // Through another connection: the newest gets the answer.
+        // The client may have retried over another connection. The newest request gets the answer.
         _ = core.requests.removeWaiting(ticket)
         guard let number, let pending = core.requests.removeCommand(number) else {
             if ticket.session == core.session {
@@ -249,9 +249,10 @@ public struct Node: Machine {
         core.upkeep.continueAt(core.now)
     }
 
-    // MARK: Jumps
+    // MARK: Installed snapshots
 
-    /// If a snapshot took the place of the state, no client may notice a gap.
+    /// Reconciles the session, requests and agents after a snapshot has replaced the state, so that
+    /// no client sees a gap.
     mutating func noticeJump() {
         guard let replaced = core.replaced.popLast() else { return }
         agents.beforeJump(from: replaced, &core)
@@ -260,7 +261,8 @@ public struct Node: Machine {
         if core.session != nil, core.session != restored { loseSession() }
         core.session = restored
         if restored != nil { core.readClock() }
-        // What was decided inside the snapshot the state remembers; the rest is asked again.
+        // The state has the outcomes of requests decided within the snapshot. Propose the rest
+        // again.
         core.requests.forgetProposals()
         answerRemembered()
         agents.afterJump(&core)
@@ -271,8 +273,8 @@ public struct Node: Machine {
         core.upkeep.mustPropose = true
     }
 
-    /// Answers the requests that were decided inside a snapshot. Proposing all of them again would
-    /// make the leader's log grow, which can end in the next snapshot, and so on without end.
+    /// Answers the requests that were decided within a snapshot. Proposing all of them again would
+    /// grow the leader's log, which could trigger another snapshot, and so on forever.
     private mutating func answerRemembered() {
         for number in core.requests.proposedCommands {
             guard let pending = core.requests.commands[number],
@@ -292,7 +294,8 @@ public struct Node: Machine {
         }
     }
 
-    /// The node's session is over, and with it what its clients had by it: they must begin again.
+    /// The node's session has ended, along with everything its clients held through it. They must
+    /// reconnect.
     private mutating func loseSession() {
         core.mark(.nodeSessionSuperseded)
         core.session = nil

@@ -1,5 +1,5 @@
 extension QueueSight {
-    /// Reads a node's state. `live` are the members that the node can reach, and itself, ascending.
+    /// `live` lists the members that the node can reach, including itself, ascending.
     public init(_ node: Node, live: [NodeID]) {
         self.init(
             node.state.services.state(of: Queues.self) ?? Queues(), live: live,

@@ -1,5 +1,5 @@
 extension RequestFacts {
-    /// The facts of what a client asks of a service.
+    /// Describes a request to a service, or a batch.
     init(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
         self.init()
         let batch = message.batch
@@ -21,7 +21,7 @@ extension RequestFacts {
             if traits.isList { isList = true }
             if traits.gives { gifts.append(message) }
             if traits.patience > .zero, growth == .none { growth = .transient }
-            // Under a client's own number a command waits on when the client has gone.
+            // A client-numbered command keeps waiting after the client disconnects.
             if traits.adds || numbering != nil && traits.patience > .zero { growth = .full }
             let isPlain = batch == nil || !message.isQuery && traits.patience == .zero
             if !traits.isSound || !isPlain { fault = .invalidRequest }
@@ -32,7 +32,7 @@ extension RequestFacts {
 }
 
 extension ClientRequest {
-    /// How long the client would wait, besides the time that a request takes.
+    /// How long the client is willing to wait, in addition to the request timeout.
     public var patience: Interval {
         switch self {
         case .service(let message, _): RequestFacts(message).patience
@@ -41,7 +41,7 @@ extension ClientRequest {
         }
     }
 
-    /// It gives the client something, such as a lock.
+    /// The request grants the client something, such as a lock.
     public var gives: Bool {
         guard case .service(let message, _) = self else { return false }
         return !RequestFacts(message).gifts.isEmpty

@@ -6,15 +6,14 @@ public enum Services {
         Members.self, Revocations.self,
     ])
 
-    /// What the node has to know of a command or a query.
     public static func traits(of request: ServiceMessage) -> CommandTraits {
         empty.traits(of: request)
     }
 
-    /// The first cluster version whose nodes all know the service of this number.
+    /// The first cluster version that supports the service.
     public static func since(_ service: UInt8) -> UInt32 { empty.since(service) }
 
-    /// What tokens call the service of this number. Only a token for everything covers an unknown one.
+    /// The service's name in tokens. Only a token for everything covers an unknown service.
     public static func scope(of service: UInt8) -> String {
         empty.type(of: service)?.scope ?? Need.everything
     }
@@ -24,7 +23,6 @@ public enum Services {
 typealias Agents = AgentPair<ChatAgent, AgentPair<ImageAgent, MemberAgent>>
 
 extension ServiceMessage: CustomStringConvertible {
-    /// The message as people read it.
     public var description: String {
         Services.empty.type(of: service)?.describe(self)
             ?? "service \(service), \(key): \(body.count) bytes"
@@ -32,7 +30,7 @@ extension ServiceMessage: CustomStringConvertible {
 }
 
 extension ReplicatedState {
-    /// Makes the state before the first entry.
+    /// Creates the state before the first entry, with all services.
     public init(
         limits: StateLimits = StateLimits(), checkpointEntries: UInt64 = 1_024,
         newestVersion: UInt32 = NodeConfiguration.newestVersion

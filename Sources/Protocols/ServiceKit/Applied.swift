@@ -1,34 +1,32 @@
-/// The entry that is being applied: what services learn of it, and what they have to say besides
-/// their answer.
+/// The context of the log entry being applied: its inputs to services, and what they produce
+/// besides their answer.
 public struct Applied: Sendable {
-    /// Where it stands in the log.
     public let index: LogIndex
-    /// Its cluster time.
+    /// The entry's cluster time.
     public let stamp: ClusterTime
-    /// How often the cluster was founded anew from a backup.
+    /// How many times the cluster has been recreated from a backup.
     public let epoch: UInt64
-    /// The version that the cluster speaks. What an entry does may change with that alone: while members are
-    /// updated, and when a log is read again, all must come to one state.
+    /// The cluster version. The result of an entry may only change with this version: all nodes
+    /// must reach the same state during a rolling upgrade and when they replay the log.
     public let version: UInt32
     /// The voting members.
     public internal(set) var members: [Member] = []
-    /// Names the command.
+    /// Identifies the command.
     public package(set) var ticket: Ticket
-    /// Whose token asked for the command; see `Command.caller`.
+    /// The caller whose token authorized the command; see `Command.caller`.
     public package(set) var caller: String?
-    /// Bounds of the state.
     public let limits: StateLimits
-    /// What the node learns, in order; those of earlier entries may stand before.
+    /// Effects for the node, in order. Those of earlier entries may come first.
     public package(set) var effects: [StateEffect]
-    /// Where those of this entry begin.
+    /// The index in `effects` of this entry's first effect.
     package let firstEffect: Int
     /// The rare paths that were taken.
     public package(set) var marks = MarkSet()
-    /// The answers to commands that have waited.
+    /// Answers to commands that were waiting.
     package var settled: [Settled] = []
-    /// What the entry may have changed, for clients that watch it. Services add what ends by itself.
+    /// Keys that the entry may have changed, for watchers. Services add the keys that expire.
     package var changed: [ServiceKey] = []
-    /// The node wants to know who makes the state grow; see `StateLedger`. Results do not depend on it.
+    /// Whether to record `stateChanges` for the `StateLedger`. Results do not depend on it.
     package var isMetered = false
     package var stateChanges: [StateChange] = []
 
@@ -60,34 +58,34 @@ public struct Applied: Sendable {
         package let answer: [UInt8]
     }
 
-    /// The number after `last` for something that counts up, such as a version.
+    /// The next value of a counter, such as a version.
     ///
-    /// A later epoch begins far above all that an earlier one can have given, so that nothing from a
-    /// lost future is ever taken for good.
+    /// A new epoch starts far above any value of an earlier one, so a value issued after the backup
+    /// was taken is never mistaken for a current one.
     public func number(after last: UInt64) -> UInt64 { max(last + 1, epoch << 40 + 1) }
 
-    /// Goes on to the number after `last`.
+    /// Advances a counter and returns its new value.
     package func count(_ last: inout UInt64) -> UInt64 {
         last = number(after: last)
         return last
     }
 
-    /// A number greater than all that earlier entries gave: the token by which others tell the
-    /// present holder of a lock from earlier ones.
+    /// A fencing token, greater than those of all earlier entries. It distinguishes the current
+    /// holder of a lock from previous ones.
     public var fence: UInt64 { epoch << 40 + index.rawValue }
 
-    /// The session that the entry opens. A client may still use one that was opened after the backup from
-    /// which the cluster began anew: no other session gets its number.
+    /// The ID of the session that this entry opens. It includes the epoch, because a client may
+    /// still use a session that was opened after the backup from which the cluster was restored.
     package var newSession: SessionID { SessionID(version >= 7 ? fence : index.rawValue) }
 
-    /// Answers a command that has waited.
+    /// Answers a waiting command.
     public mutating func settle(_ ticket: Ticket, _ answer: some Wire) {
         settled.append(Settled(ticket: ticket, answer: answer.encoded()))
     }
 }
 
 extension Applied {
-    /// Notes by how many bytes the state has changed, if the node keeps a ledger.
+    /// Records a change in the size of the state, if the entry is metered.
     package mutating func meter(
         _ bytes: Int, of service: UInt8, keys: @autoclosure () -> [TextKey],
         isTransient: @autoclosure () -> Bool = false
@@ -98,13 +96,13 @@ extension Applied {
     }
 }
 
-/// By how many bytes an entry changed the state under one key.
+/// A change in the size of the state, made by one entry under one key.
 package struct StateChange: Equatable, Sendable {
     package let service: UInt8
-    /// The keys that the change may belong to; none if the service does not say.
+    /// The keys that the change may belong to; empty if the service does not report them.
     package let keys: [TextKey]
     /// Negative if memory was freed.
     package let bytes: Int
-    /// The memory is freed again without a command: an idempotency key, or a request that waits.
+    /// The memory is released without a command, as for an idempotency key or a waiting request.
     package var isTransient = false
 }

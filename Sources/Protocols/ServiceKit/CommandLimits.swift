@@ -1,7 +1,7 @@
-/// Bounds of commands that services depend on.
+/// Limits of commands that services depend on.
 public enum CommandLimits {
-    /// The most commands in one batch.
+    /// The maximum number of commands in a batch.
     public static let batchCount = 64
-    /// The first cluster version whose commands name their caller.
+    /// The first cluster version whose commands include their caller.
     public static let callerSince: UInt32 = 11
 }

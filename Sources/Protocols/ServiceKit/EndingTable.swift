@@ -1,64 +1,51 @@
-/// A value that may end by itself.
+/// A value that may expire.
 public protocol EndingValue: Wire {
-    /// When it ends, by cluster time; nil for one that does not.
+    /// When it expires; nil if it never does.
     var end: ClusterTime? { get }
-    /// About how many bytes of memory it takes.
+    /// The estimated size in memory, in bytes.
     var weight: Int { get }
 }
 
-/// A service that consists of one such table. Only what it does is left to write.
+/// A service whose state is a single `ExpiringTable`. Expiry and snapshots are implemented for it.
 public protocol TableService: Service where Parts == EndingTable<Value>.Parts {
-    /// What the table has.
     associatedtype Value: EndingValue
-    /// The whole state.
     var table: EndingTable<Value> { get set }
 }
 
 extension TableService {
-    /// How many values there are.
     public var count: Int { table.count }
-    /// An estimate of the memory in use.
     public var byteCount: Int { table.byteCount }
-    /// When the next value ends.
     public var nextExpiry: ClusterTime? { table.nextEnd }
-    /// Removes what is over.
     public mutating func expire(_ entry: inout Applied) {
         for (key, _) in table.expire(through: entry.stamp) {
             entry.changed.append(ServiceKey(Self.number, key))
         }
     }
-    /// One value after the other.
     public func makeParts() -> EndingTable<Value>.Parts { table.parts }
-    /// Adds a value behind all others.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) { try table.restore(kind, from: &reader) }
 }
 
-/// Values by key, each of which may end by itself.
+/// A map from keys to values that may expire.
 public struct EndingTable<Value: EndingValue>: Sendable {
-    /// The values in order of their keys.
     public private(set) var values = OrderedMap<TextKey, Value>()
     private var ends = TimerHeap<ClusterTime, TextKey>()
     /// An estimate of the memory in use.
     public private(set) var byteCount = 0
 
-    /// How many values end in one entry at the most.
     private static var stepLimit: Int { 1_000 }
 
-    /// Makes an empty table.
     public init() {}
 
-    /// How many values there are.
     public var count: Int { values.count }
-    /// When the next value ends.
     public var nextEnd: ClusterTime? { ends.next }
 
-    /// May be over already: an entry of the log removes it soon after. Compare `end` with the stamp if
-    /// that matters.
+    /// An expired value stays until a log entry removes it, shortly afterwards. Where that matters,
+    /// compare `end` with the entry's stamp.
     public subscript(key: TextKey) -> Value? { values[key] }
 
-    /// Puts a value in, in place of what is there, or removes that.
+    /// Inserts or replaces a value; nil removes it.
     public mutating func set(_ key: TextKey, _ value: Value?) {
         func weight(_ value: Value) -> Int { value.weight + key.text.utf8.count }
         byteCount -= values.read(key, weight) ?? 0
@@ -67,7 +54,7 @@ public struct EndingTable<Value: EndingValue>: Sendable {
         if let end = value?.end { ends.schedule(key, at: end) } else { ends.cancel(key) }
     }
 
-    /// Changes a value in its place, for a copy may be large; nil if there is none.
+    /// Modifies a value in place, since it may be expensive to copy. Returns nil if there is none.
     public mutating func update<Result>(_ key: TextKey, _ change: (inout Value) -> Result)
         -> Result?
     {
@@ -82,7 +69,7 @@ public struct EndingTable<Value: EndingValue>: Sendable {
         return result
     }
 
-    /// Removes what is over, and returns it.
+    /// Removes and returns expired values, up to a limit per entry.
     public mutating func expire(through stamp: ClusterTime) -> [(key: TextKey, value: Value)] {
         var ended: [(key: TextKey, value: Value)] = []
         while ended.count < EndingTable.stepLimit, let (key, _) = ends.popFirst(through: stamp) {
@@ -92,11 +79,10 @@ public struct EndingTable<Value: EndingValue>: Sendable {
         return ended
     }
 
-    /// One value after the other, in order of the keys.
+    /// Writes one value per part, in key order.
     public struct Parts: SnapshotParts {
         fileprivate var values: OrderedMap<TextKey, Value>.Iterator
 
-        /// Writes the next value.
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             guard let (key, value) = values.next() else { return false }
             writer.item { $0.write(kind: 1, key.text, value) }
@@ -104,10 +90,9 @@ public struct EndingTable<Value: EndingValue>: Sendable {
         }
     }
 
-    /// All values.
     var parts: Parts { Parts(values: values.makeIterator()) }
 
-    /// Adds the next value of a snapshot behind all others.
+    /// Restores the next value of a snapshot. Keys must arrive in ascending order.
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader
     ) throws(DecodeError) {
@@ -120,6 +105,6 @@ public struct EndingTable<Value: EndingValue>: Sendable {
 }
 
 extension EndingTable: Equatable {
-    /// All else follows from the values.
+    /// The other fields are derived from the values.
     public static func == (a: EndingTable, b: EndingTable) -> Bool { a.values == b.values }
 }

@@ -1,9 +1,9 @@
-/// What a change of the members waits for; it goes on by itself when that is over.
+/// What blocks a membership change. The change resumes automatically once the obstacle is gone.
 public enum MemberObstacle: Equatable, Sendable {
-    /// This node has not got the whole log yet.
+    /// This learner has not caught up with the log yet.
     case learner(NodeID)
-    /// Without the leaver the others could not decide, for these of them do not answer.
+    /// The remaining members would have no quorum, because those in `missing` are unreachable.
     case majority(leaver: NodeID, missing: [NodeID])
-    /// Most of the others have not got so many of the leaver's images yet.
+    /// `count` of the leaving member's images are not yet on a majority of the remaining members.
     case images(leaver: NodeID, count: Int)
 }

@@ -1,22 +1,20 @@
-/// A right that a request needs.
+/// A permission that a request requires.
 public struct Need: Equatable, Sendable {
-    /// What it is about: `lock`, `room`, and so on.
+    /// The kind of resource: `lock`, `room`, and so on.
     public var kind: String
-    /// The name; nil if it is about all of the kind, as a list is.
+    /// The name of the resource; nil for all resources of the kind, as for a list.
     public var name: String?
-    /// True if the request may change something.
     public var isWrite: Bool
 
-    /// To speak as somebody.
+    /// The kind for acting as a user.
     public static let user = "user"
-    /// Status and metrics; for changes, the members.
+    /// The kind for reading status and metrics, and for changing the membership.
     public static let node = "node"
-    /// To speak for another cluster.
+    /// The kind for acting as another cluster.
     public static let peer = "peer"
-    /// Everything there is; only `*` covers it.
+    /// The kind that only the scope `*` covers.
     public static let everything = "*"
 
-    /// Makes a need.
     public init(_ kind: String, _ name: String?, isWrite: Bool) {
         self.kind = kind
         self.name = name
@@ -25,7 +23,7 @@ public struct Need: Equatable, Sendable {
 }
 
 extension Need: CustomStringConvertible {
-    /// The right as it would stand in a token: `write lock:report`.
+    /// The permission as written in a token: `write lock:report`.
     public var description: String {
         let entry = kind == Need.everything ? kind : name.map { "\(kind):\($0)" } ?? "\(kind)*:"
         return (isWrite ? "write " : "read ") + entry

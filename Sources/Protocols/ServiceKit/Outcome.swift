@@ -1,19 +1,17 @@
-/// What became of a command; the same on every replica.
+/// The result of a command, identical on every replica.
 public enum Outcome: Equatable, Sendable {
-    /// Done, with nothing to tell.
+    /// Succeeded, with no result.
     case done
-    /// The session is open under this id.
     case sessionOpened(SessionID)
-    /// What a service answered, in binary form.
+    /// A service's encoded answer.
     case answered([UInt8])
-    /// A service will answer later, with another outcome.
+    /// The service will answer later, in another outcome.
     case waiting
-    /// Nothing was done.
+    /// The command was not executed.
     case refused(Refusal)
 }
 
 extension Outcome: Wire {
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .done: writer.write(kind: 0)
@@ -24,7 +22,6 @@ extension Outcome: Wire {
         }
     }
 
-    /// Reads an outcome.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .done
@@ -39,26 +36,24 @@ extension Outcome: Wire {
 
 /// Why a command was refused by the replicated state.
 public enum Refusal: UInt8, Error, WireCase {
-    /// No room has this id.
     case roomNotFound = 0
-    /// A room has this name already.
     case nameTaken = 1
     /// The user has not joined the room through this connection.
     case notMember = 2
-    /// The session is unknown or over; whether the request was done before is unknown.
+    /// The session is unknown or has expired, so it is unknown whether the request ran before.
     case sessionExpired = 3
-    /// The request's number is below what its session has acknowledged.
+    /// The sequence number is below the session's acknowledgement watermark.
     case alreadyAcknowledged = 4
-    /// The node's directory is not the one the membership names.
+    /// The node's incarnation differs from the one in the membership.
     case foreignIncarnation = 5
-    /// The command is of a kind or form that this version does not know.
+    /// This version does not know the command's kind or format.
     case malformed = 6
     /// Only the creator of a room may delete it.
     case unauthorized = 7
     /// The room is being deleted, or another cluster hosts it.
     case invalidState = 8
-    /// The cluster that hosts the room is away.
+    /// The cluster that hosts the room is unreachable.
     case hostUnavailable = 9
-    /// The call was overtaken by a later one of the same cluster.
+    /// A later call from the same cluster has already been applied.
     case superseded = 10
 }

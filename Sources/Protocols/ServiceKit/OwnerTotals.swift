@@ -4,13 +4,13 @@ package struct OwnerTotals: Equatable, Sendable {
 
     package init() {}
 
-    /// What a caller holds.
     package subscript(owner: String) -> Int { totals[TextKey(owner)] ?? 0 }
 
-    /// The caller who holds the most. Examines all callers.
+    /// The caller who holds the most. Takes linear time.
     package var largest: String? { totals.max { $0.value < $1.value }?.key.text }
 
-    /// Charges an owner, or with a negative amount relieves it. What has no owner is not counted.
+    /// Charges an owner, or credits it if `amount` is negative. Usage without an owner is not
+    /// counted.
     package mutating func add(_ amount: Int, to owner: String?) {
         guard let owner else { return }
         let total = self[owner] + amount

@@ -7,10 +7,10 @@
 ///
 /// The share shrinks with what is left, so several greedy callers together do not exhaust the pool either.
 public enum Reserve {
-    /// How much can be in use before the reserve is touched.
+    /// The usage at which the reserve begins.
     public static func start(limit: Int) -> Int { limit - limit / 10 }
 
-    /// The most that one caller may hold once the reserve is touched.
+    /// The maximum that one caller may hold once the reserve is in use.
     public static func share(used: Int, limit: Int) -> Int { max(limit - used, 0) / 8 }
 
     /// True if a caller who holds `held` may add `amount`. `held` is only evaluated within the reserve.

@@ -1,86 +1,92 @@
-/// One thing that Parley does for its users: a part of the replicated state, equal on all nodes.
+/// A feature of Parley, such as locks, with its own part of the replicated state.
 ///
-/// A client's command goes into the log, and `apply` carries it out on every node. A query asks one
-/// node, after everything that was committed when it came. Both name a key, such as the name of a
-/// lock, and both are answered.
+/// A command goes into the log, and `apply` executes it on every node. A query is answered by one
+/// node, once that node has applied everything that was committed when the query arrived. Both
+/// carry a key, such as the name of a lock, and both get an answer.
 ///
-/// `Services` lists all of them. CONTRIBUTING.md, "Add a service", shows what else there is to do.
+/// `Services` lists all services. See "Add a service" in CONTRIBUTING.md for the other steps.
 public protocol Service: ServiceBytes {
-    /// What changes the service.
+    /// A request that changes the state.
     associatedtype Command: Wire
-    /// What reads it.
+    /// A request that only reads the state.
     associatedtype Query: Wire
-    /// What came of either. Sessions remember it, so that a retry gets the same answer.
+    /// The result of a command or query. Sessions store it, so that a retry gets the same answer.
     associatedtype Answer: Wire
-    /// What is left of a snapshot that is being taken.
+    /// The remaining parts of a snapshot in progress.
     associatedtype Parts: SnapshotParts
 
-    /// The number that names the service in logs and snapshots; never given to another one, and
-    /// not 0.
+    /// Identifies the service in logs and snapshots. It must not be 0 and is never reused.
     static var number: UInt8 { get }
-    /// What people call it.
+    /// The name in metrics and log messages.
     static var name: String { get }
-    /// What tokens call it, as in `lock:report`; its name if it does not say otherwise.
+    /// The name in tokens, as in `lock:report`. Defaults to `name`.
     static var scope: String { get }
-    /// The first cluster version whose nodes all know it.
+    /// The first cluster version that supports the service.
     static var since: UInt32 { get }
 
-    /// Makes the state before the first command.
+    /// Creates the state before the first command.
     init()
-    /// How many rooms, locks or the like there are.
+    /// The number of items, such as rooms or locks.
     var count: Int { get }
-    /// An estimate of the memory in use; follows from the state alone, and is 0 before the first
-    /// command.
+    /// An estimate of the memory in use. It must depend only on the state, and be 0 before the
+    /// first command.
     var byteCount: Int { get }
-    /// Carries a command out. What it does must follow from the state and the arguments alone.
+    /// Executes a command. The result must depend only on the state and the arguments.
     mutating func apply(
         _ command: Command, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<Answer>
-    /// Answers a question; `time` is about what it is now. It may say for how long something lasts, never
-    /// whether it is there: that ends by an entry alone, at the same place for all nodes.
+    /// Answers a query at approximately `time`.
+    ///
+    /// Use the time only to report how long something remains valid, never to decide whether it
+    /// exists: only a log entry removes things, so that all nodes do so at the same index.
     func answer(_ query: Query, of key: String, at time: ClusterTime) -> Answer
-    /// True if nodes may answer questions alone for a while, without asking the leader each time.
-    /// Then all writes of the cluster wait for the nodes that do so.
+    /// Whether nodes may answer queries locally under a read lease, without contacting the leader.
+    /// All writes in the cluster then wait for the nodes that hold a lease. Defaults to false.
     static var isReadAlone: Bool { get }
-    /// What the client is told, which may be long after the command: puts in what the answer refers to, for
-    /// sessions need not keep twice what is in the state, and takes out what is over by now.
+    /// Prepares a stored answer for the client, possibly long after the command was applied.
+    ///
+    /// Fills in data that the answer only refers to, so that sessions need not duplicate the state,
+    /// and removes what has expired since.
     func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage
 
-    /// The client does not wait any more: removes the ticket from the line, and takes back what it has got
-    /// if no client was told of that.
+    /// Called when a client stops waiting. Removes the ticket from the wait queue, and revokes what
+    /// it was granted unless a client has been notified of the grant.
     mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout Applied)
-    /// The cluster time at which something ends by itself, such as a lease; nil if nothing does.
+    /// When the next item, such as a lease, expires; nil if none does.
     var nextExpiry: ClusterTime? { get }
-    /// Ends what ends by itself up to the entry's time. An entry of the log asks for it, soon after
+    /// Expires everything that is due at the entry's stamp. A log entry triggers this shortly after
     /// `nextExpiry`.
     mutating func expire(_ entry: inout Applied)
-    /// A session of a node or a client is over.
+    /// Called when the session of a node or a client ends.
     mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied)
-    /// What the service still needs of a member that is to leave, and that the others have not got yet.
+    /// Why `member` cannot leave yet, if it holds data of this service that the others lack.
     func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle?
 
-    /// True for a question about all that the service has. Its key is no name, but may say where a list begins.
+    /// Whether the query lists all items. Its key is then not a name, but may be where the list
+    /// starts.
     static func isList(_ query: Query) -> Bool
-    /// False for a command that no correct client sends; it never reaches the log.
+    /// False for a command that no correct client sends. Such a command never reaches the log.
     static func isSound(_ command: Command, for key: String) -> Bool
-    /// False for a sound command that clients may not send, over any transport. Unlike `isSound`, this is
-    /// never asked when an entry is applied, so it may become stricter: older entries keep their results.
+    /// False for a valid command that clients may not send, over any transport. Unlike `isValid`,
+    /// this is never checked when an entry is applied, so it can become stricter without changing
+    /// the results of older entries.
     static func isAdmissible(_ command: Command, for key: String) -> Bool
-    /// False for an answer that says that nothing was done: it stops a batch.
+    /// False for an answer that reports that nothing was done. Such an answer aborts a batch.
     static func isDone(_ answer: Answer) -> Bool
-    /// True if a sound command will be done when its turn in a batch comes; false if that is not known. `isFirst`: no
-    /// earlier command of the batch is about this key. A batch of such commands needs no copy of the state to go
-    /// back to, which costs the more, the larger the state is.
+    /// True if a valid command is certain to succeed in a batch; false if that is unknown.
+    ///
+    /// `isFirst` means that no earlier command of the batch has this key. A batch of such commands
+    /// needs no copy of the state to roll back to; the cost of that copy grows with the state.
     func isSure(_ command: Command, of key: String, isFirst: Bool) -> Bool
-    /// True if a later command of a batch can undo an earlier one for the same key, as a release undoes
-    /// a lock. The earlier answer is then returned as it was, without `complete`.
+    /// True if a later command of a batch can undo an earlier one for the same key, as a release
+    /// undoes a lock. The earlier answer is then returned unchanged, without `finalize`.
     static var canUndoInBatch: Bool { get }
-    /// What the node has to know of a command.
+    /// By default a command may grow the state and is answered immediately.
     static func traits(of command: Command) -> CommandTraits
 
-    /// The state in parts, which may share memory with it.
+    /// Starts a snapshot. The parts may share memory with the state.
     func makeParts() -> Parts
-    /// Restores the next part of a snapshot, whose first byte was `kind`; throws on anything that
+    /// Restores the next part of a snapshot, whose first byte was `kind`. Throws on anything that
     /// `makeParts` does not write.
     mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
@@ -88,56 +94,42 @@ public protocol Service: ServiceBytes {
 }
 
 extension Service where Query == Nothing {
-    /// The question is about one key.
     public static func isList(_ query: Nothing) -> Bool { false }
 }
 
 extension Service {
-    /// The name of the service.
     public static var scope: String { name }
-    /// The leader is asked.
     public static var isReadAlone: Bool { false }
     public static var canUndoInBatch: Bool { false }
-    /// Answers say all.
     public func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
     }
-    /// No command ever waits.
     public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout Applied) {}
-    /// Nothing ends by itself.
     public var nextExpiry: ClusterTime? { nil }
-    /// There is nothing to end.
     public mutating func expire(_ entry: inout Applied) {}
-    /// Nothing belongs to sessions.
     public mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied) {}
-    /// All members have the same.
     public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? { nil }
-    /// Every command that can be read may come.
     public static func isSound(_ command: Command, for key: String) -> Bool { true }
-    /// Clients may send every sound command.
     public static func isAdmissible(_ command: Command, for key: String) -> Bool { true }
-    /// Every answer says that it was done.
     public static func isDone(_ answer: Answer) -> Bool { true }
-    /// Any command may fail.
     public func isSure(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
-    /// Every command may make the state larger, and is answered at once.
     public static func traits(of command: Command) -> CommandTraits { CommandTraits() }
 }
 
-/// What is true of a command whatever the state is.
+/// Properties of a command that do not depend on the state.
 public struct CommandTraits: Equatable, Sendable {
-    /// False for what no correct client sends; it never reaches the log.
+    /// False for a command that no correct client sends. Such a command never reaches the log.
     package var isSound = true
-    /// It gives the client something, such as a lock, which is taken back if the client has gone before it
-    /// hears of it.
+    /// The command grants the client something, such as a lock. The grant is revoked if the client
+    /// disconnects before it gets the answer.
     public var gives = false
-    /// It may make the state larger: it is refused while the state is full.
+    /// The command may grow the state, so it is refused while the state is full.
     public var adds = true
-    /// How long it may have to wait for its answer.
+    /// How long the command may wait for its answer.
     public var patience = Interval.zero
-    /// The first cluster version that knows it, if it is younger than its service.
+    /// The first cluster version that supports the command, if it is newer than its service.
     public var since: UInt32 = 1
-    /// It is about all that the service has.
+    /// The request lists all items of the service.
     package var isList = false
 
     package init(
@@ -153,25 +145,24 @@ public struct CommandTraits: Equatable, Sendable {
     }
 }
 
-/// Writes a service's state, a part at a time.
+/// Writes a service's state, one part at a time.
 public protocol SnapshotParts: Sendable {
-    /// Writes the next part, which begins with a byte other than 0; false if there is none.
+    /// Writes the next part, which must start with a nonzero byte. Returns false if none is left.
     mutating func writeNext(to writer: inout SnapshotWriter) -> Bool
 }
 
-/// What a service replies to a command.
+/// A service's reply to a command.
 public enum Reply<Answer: Wire>: Equatable, Sendable {
-    /// This came of it.
     case done(Answer)
-    /// The answer comes by `Applied.settle`, under the ticket of the entry.
+    /// The answer follows later through `AppliedEntry.settle`, under the entry's ticket.
     case waiting
 }
 
-/// Why a session is over.
+/// Describes the end of a session.
 public struct SessionEnd: Equatable, Sendable {
-    /// It was that of a node, not of a client.
+    /// The session belonged to a node rather than a client.
     public var isNode: Bool
-    /// When it was seen, for display.
+    /// When the end was detected; for display only.
     public var at: WallTime
 
     package init(isNode: Bool, at: WallTime) {

@@ -1,23 +1,23 @@
-/// A service as the node calls it: with commands, queries and answers as bytes.
+/// The type-erased interface of a service, with commands, queries and answers as bytes.
 ///
-/// Every `Service` gets these methods by default. They are requirements, so that each is compiled for
-/// its service, and a call through `any Service` costs one indirect jump.
+/// Every `Service` gets default implementations. They are protocol requirements so that each is
+/// specialized for its service, and a call through `any Service` costs one indirect jump.
 public protocol ServiceBytes: Equatable, Sendable {
     /// Decodes and applies a command.
     mutating func apply(
         encoded command: ServiceMessage, _ entry: inout Applied
     ) throws(Refusal) -> ServiceReply
-    /// True if a command of a batch will be done; see `Service.isSure`.
+    /// See `Service.cannotFail`.
     func isSure(encoded command: ServiceMessage, isFirst: Bool) -> Bool
     /// Nil if the query cannot be decoded.
     func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]?
-    /// What the node has to know of a command or a query.
+    /// The traits of a command or a query.
     static func traits(ofEncoded request: ServiceMessage) -> CommandTraits
 }
 
-/// What a service replies to a command, in binary form.
+/// A service's encoded reply to a command.
 public enum ServiceReply: Equatable, Sendable {
-    /// The answer; `isDone` is false if it says that nothing was done.
+    /// `isSuccess` is false if the answer reports that nothing was done.
     case done([UInt8], isDone: Bool = true)
     /// The answer comes later.
     case waiting
@@ -52,7 +52,7 @@ extension Service {
         return answer(decoded, of: query.key, at: time).encoded()
     }
 
-    /// A query may be about all of a service; a command is about one key.
+    /// A command needs a key; a query may omit it to cover the whole service.
     public static func traits(ofEncoded request: ServiceMessage) -> CommandTraits {
         let hasKey = TextRules.isLabel(request.key)
         if request.isQuery {
@@ -66,7 +66,8 @@ extension Service {
             return CommandTraits(isSound: false)
         }
         var traits = traits(of: command)
-        // What was stored under an invalid name can still be read and removed. Waiting stores the name, too.
+        // Data stored under an invalid name can still be read and removed. Waiting stores the name,
+        // too.
         let storesKey = traits.adds || traits.patience > .zero
         traits.isSound =
             hasKey && !(storesKey && TextRules.hasASCIIControl(request.key))
@@ -74,7 +75,7 @@ extension Service {
         return traits
     }
 
-    /// A message to or from this service, for logs and traces.
+    /// Formats a message to or from this service, for logs and traces.
     public static func describe(_ message: ServiceMessage) -> String {
         func shown<Value: Wire>(_: Value.Type) -> String {
             (try? Value(decoding: message.body)).map { "\($0)" } ?? "unreadable"

@@ -1,6 +1,6 @@
-/// What an entry of the log may have changed: a lock, a queue or the like.
+/// Identifies an item of a service, such as a lock or a queue.
 public struct ServiceKey: Comparable, Sendable {
-    /// The number of the service.
+    /// See `Service.number`.
     package let service: UInt8
     package let key: TextKey
 
@@ -9,7 +9,6 @@ public struct ServiceKey: Comparable, Sendable {
         self.key = key
     }
 
-    /// Orders by service, then by key.
     public static func < (a: ServiceKey, b: ServiceKey) -> Bool {
         a.service == b.service ? a.key < b.key : a.service < b.service
     }

@@ -1,14 +1,13 @@
-/// What a service is asked or answers, in the form in which the log and the recorder keep it.
+/// A command, query or answer of a service, in the encoded form that logs and recordings store.
 public struct ServiceMessage: Equatable, Sendable {
-    /// The service's number; 0 for several commands that are done together (`Batch`).
+    /// The service's number, or 0 for a `Batch`.
     public var service: UInt8
-    /// What of the service is meant, such as the name of a lock.
+    /// The item that the message is about, such as the name of a lock.
     public var key: String
-    /// True for a question and its answer, false for a command and its answer.
+    /// True for a query and its answer, false for a command and its answer.
     public var isQuery: Bool
-    /// True for what the service says.
     public var isAnswer: Bool
-    /// The bytes of the command, the query or the answer.
+    /// The encoded command, query or answer.
     public var body: [UInt8]
 
     public init(
@@ -21,17 +20,14 @@ public struct ServiceMessage: Equatable, Sendable {
         self.body = body.encoded()
     }
 
-    /// Makes a command.
     public init<S: Service>(_: S.Type, _ key: String, command: S.Command) {
         self.init(service: S.number, key: key, body: command)
     }
 
-    /// Makes a query.
     public init<S: Service>(_: S.Type, _ key: String, query: S.Query) {
         self.init(service: S.number, key: key, isQuery: true, body: query)
     }
 
-    /// Makes the answer to a query or a command.
     public init<S: Service>(_: S.Type, _ key: String, answer: S.Answer, toQuery isQuery: Bool) {
         self.init(service: S.number, key: key, isQuery: isQuery, isAnswer: true, body: answer)
     }
@@ -44,13 +40,13 @@ public struct ServiceMessage: Equatable, Sendable {
         return answer
     }
 
-    /// The command, if it is one to this service.
+    /// The decoded command; nil unless this is a command for that service.
     public func command<S: Service>(to _: S.Type) -> S.Command? {
         guard service == S.number, !isAnswer, !isQuery else { return nil }
         return try? S.Command(decoding: body)
     }
 
-    /// The answer, if it is one of this service.
+    /// The decoded answer; nil unless this is an answer from that service.
     public func answer<S: Service>(of _: S.Type) -> S.Answer? {
         guard service == S.number, isAnswer else { return nil }
         return try? S.Answer(decoding: body)
@@ -58,7 +54,6 @@ public struct ServiceMessage: Equatable, Sendable {
 }
 
 extension ServiceMessage: Wire {
-    /// Writes service, kind, key and body.
     public func write(to writer: inout ByteWriter) {
         writer.write(byte: service)
         writer.write(byte: (isQuery ? 1 : 0) | (isAnswer ? 2 : 0))
@@ -66,7 +61,7 @@ extension ServiceMessage: Wire {
         writer.write(body)
     }
 
-    /// Reads a message; whether its service knows the body shows later.
+    /// Does not validate the body; its service decodes that later.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         service = try reader.byte()
         let kind = try reader.byte()

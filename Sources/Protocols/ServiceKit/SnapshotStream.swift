@@ -1,17 +1,18 @@
-/// Collects a snapshot: a stream that is cut into chunks, and blocks that are chunks as they are.
+/// Builds a snapshot from a byte stream, which is split into chunks, and from large blocks, each of
+/// which becomes a chunk without being copied.
 public struct SnapshotWriter: Sendable {
     private var stream = ByteWriter(capacity: 4_096)
     private var chunks: [[UInt8]] = []
     private var shared: [[UInt8]] = []
-    /// About how much work it was so far, in bytes of the stream.
+    /// An estimate of the work so far, in bytes of the stream.
     package private(set) var work = 0
 
     package init() {}
 
-    /// Blocks at least this long are shared by reference; shorter ones are copied, for a chunk has
-    /// its price, too.
+    /// Blocks of at least this size are shared by reference. Smaller ones are copied, because each
+    /// chunk has an overhead.
     static let sharedBytes = 8 << 10
-    /// A byte of a block that is shared counts for a sixteenth of one that is copied.
+    /// A shared byte counts as a sixteenth of the work of a copied one.
     static let sharedWork = 16
 
     /// Appends one item to the stream.
@@ -36,7 +37,7 @@ public struct SnapshotWriter: Sendable {
         }
     }
 
-    /// All chunks: the stream, whose length stands in its first bytes, then the shared blocks.
+    /// Returns all chunks: first the stream, with its length in its header, then the shared blocks.
     package consuming func finish() -> [[UInt8]] {
         var result = chunks
         if !stream.bytes.isEmpty { result.append(stream.bytes) }
@@ -66,7 +67,7 @@ public struct SnapshotReader: Sendable {
         var used = 0
         while UInt64(joined.count) < length {
             guard used < chunks.count else { throw .truncated }
-            // Each chunk of the stream but the last is full: there is one way to cut it.
+            // Every chunk of the stream except the last is full, so the encoding is unique.
             guard joined.count % maximumSnapshotChunk == 0 else { throw .malformed }
             if used == 0 { joined = first } else { joined.append(contentsOf: chunks[used]) }
             guard !chunks[used].isEmpty else { throw .malformed }
@@ -78,15 +79,15 @@ public struct SnapshotReader: Sendable {
         shared = chunks[used...]
     }
 
-    /// About how much was read, as `SnapshotWriter` counts it.
+    /// An estimate of the work so far, in the units of `SnapshotWriter.work`.
     package var work: Int { stream.offset + sharedWork }
 
-    /// A count of things that take at least a byte each in the stream.
+    /// Reads a count of items that each take at least one byte of the stream.
     package mutating func count() throws(DecodeError) -> Int {
         try stream.count(limit: stream.remaining)
     }
 
-    /// A block, from the stream or shared.
+    /// Reads a block, whether it is inline or shared.
     package mutating func block() throws(DecodeError) -> [UInt8] {
         let length = try stream.count(limit: maximumSnapshotChunk)
         guard length >= SnapshotWriter.sharedBytes else { return try stream.take(length) }

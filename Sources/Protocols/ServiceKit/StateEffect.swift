@@ -1,17 +1,16 @@
-/// What applying an entry lets the node know, in order.
+/// An event that applying an entry reports to the node, in order.
 public enum StateEffect: Equatable, Sendable {
-    /// A request is decided. A duplicate brings the outcome of its first execution.
+    /// A request has its outcome. A duplicate gets the outcome of its first execution.
     case outcome(session: SessionID, sequence: UInt64, Outcome)
-    /// A node's session is open (sequence-less, for the node has none before).
+    /// A node's session is open. This has no sequence number, since the node had no session before.
     case nodeSessionOpened(node: NodeID, boot: Boot, SessionID)
-    /// A node's session ended, by a later boot or by expiry; its memberships ended with it.
+    /// A node's session expired or was superseded by a later boot. Its room memberships ended too.
     case nodeSessionEnded(node: NodeID, SessionID)
-    /// Something happened in a service that its agent must know.
+    /// An event for a service's agent.
     case service(AnyServiceEvent)
 }
 
 extension StateEffect: Writable {
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .outcome(let session, let sequence, let outcome):

@@ -1,28 +1,28 @@
-/// Bounds that shape the replicated state; equal on all replicas of a cluster.
+/// Limits of the replicated state. They must be equal on all replicas.
 ///
-/// A cluster begins with these limits of histories; the command `setHistoryLimits` of chat changes them.
+/// The history limits are initial values; the chat command `setHistoryLimits` changes them.
 public struct StateLimits: Equatable, Sendable {
-    /// The most messages a room's history keeps.
+    /// The maximum number of messages in a room's history.
     public var historyCount = 10_000
-    /// The most bytes of messages a room's history keeps.
+    /// The maximum size of the messages in a room's history.
     public var historyBytes = 64 << 20
-    /// How long a room's history keeps a message; zero: for ever.
+    /// How long a room's history keeps a message; zero means forever.
     public var historyAge = Interval.zero
-    /// The bytes at which a history block is closed and a new one begun.
+    /// The size at which a history block is closed and a new one started.
     public var historyBlockBytes = 64 << 10
     /// How long a node's session lasts after its last command.
     public var nodeSessionLife = Interval.seconds(15)
     /// How long a client's session lasts after its last command.
     public var clientSessionLife = Interval.seconds(60)
-    /// How long a client's own message id is remembered.
+    /// How long a client message ID is remembered.
     public var messageKeyLife = Interval.seconds(600)
-    /// The most message ids remembered a room; the oldest go first. One takes about 200 bytes.
+    /// The maximum number of message IDs per room; the oldest are evicted. Each takes about 200
+    /// bytes.
     public var messageKeyCount = 100_000
-    /// The most outcomes a session keeps for requests that were not acknowledged.
+    /// The maximum number of unacknowledged outcomes per session.
     public var outcomesPerSession = 32_768
-    /// The most sessions of clients; opening one more ends the one idle longest.
+    /// The maximum number of client sessions. Opening another evicts the least recently used.
     public var clientSessions = 10_000
 
-    /// Makes the default limits.
     public init() {}
 }

@@ -1,9 +1,9 @@
-/// Whether a node wants tokens.
+/// Whether a node requires tokens.
 public enum AccessMode: UInt8, WireCase, CaseIterable {
     /// All callers may do everything.
     case open = 0
-    /// So it is, and the log says what `closed` would refuse. Running clusters change over in this way.
+    /// Like `open`, but logs what `closed` would refuse. Used to migrate a running cluster.
     case watch = 1
-    /// Only callers with a token that allows it.
+    /// Every request needs a token that allows it.
     case closed = 2
 }

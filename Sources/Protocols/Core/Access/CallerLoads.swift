@@ -14,7 +14,7 @@ struct CallerLoads: Equatable, Sendable {
 
     subscript(caller: TextKey) -> Load { table[caller] ?? Load() }
 
-    /// Adds to the load of a caller; requests without one are not counted.
+    /// Adjusts a caller's load. Requests without a caller are not counted.
     mutating func change(
         _ caller: TextKey?, pending: Int = 0, pendingBytes: Int = 0, waiting: Int = 0,
         waitingBytes: Int = 0

@@ -8,12 +8,14 @@ extension NodeCore {
         return refusal(of: [], by: access) != nil
     }
 
-    /// True if the client of a command is to get its outcome. One that may wait needs a token that still counts.
+    /// Whether the client may receive the command's outcome. A command that may wait still needs a
+    /// valid token.
     package mutating func mayAnswer(_ command: PendingCommand, _ connection: ConnectionID) -> Bool {
         clients.isOpen(connection) && (command.patience == .zero || !hasLostAccess(connection))
     }
 
-    /// Refuses what a connection waits for. It stays open: its next request may have another token.
+    /// Refuses a connection's waiting requests. It stays open, since its next request may have
+    /// another token.
     package mutating func endWaits(of connection: ConnectionID) {
         endWatch(of: connection)
         for ticket in requests.waiting.tickets(of: connection) {
@@ -23,7 +25,7 @@ extension NodeCore {
         }
     }
 
-    /// Why what needs these rights is refused to a caller; nil if it is not.
+    /// The error for a caller that lacks a valid token or one of these permissions; otherwise nil.
     package func refusal(of needs: [Need], by access: Access?) -> RequestError? {
         guard let access, !access.isOver(at: wallTime), !state.isRevoked(access) else {
             return .unauthenticated

@@ -1,7 +1,7 @@
 extension NodeCore {
     // MARK: The replicated state
 
-    /// About how much memory the state needs for a command besides its bytes.
+    /// The estimated memory that a command adds to the state, beyond its own bytes.
     package static let commandOverhead = 400
 
     /// True if the next entry must be recorded in the ledger.
@@ -19,7 +19,7 @@ extension NodeCore {
         for change in report.stateChanges { ledger.record(change, by: caller) }
     }
 
-    /// Why the replicated state may not grow by a request of the present caller; nil if it may.
+    /// Why the current caller's request may not grow the replicated state; nil if it may.
     package mutating func growthRefusal(_ facts: RequestFacts) -> RequestError? {
         guard facts.growth != .none else { return nil }
         let used = state.byteCount
@@ -41,7 +41,7 @@ extension NodeCore {
         guard used + facts.size * members + inFlight > start else { return nil }
         let holdings = ledger.holdings(of: caller)
         let held = facts.growth == .transient ? holdings.transientBytes : holdings.bytes
-        // What recovery needs must fit even if nothing of the reserve is left.
+        // Requests that drain the state must fit even when the reserve is used up.
         let allowance = facts.growth == .full ? 0 : max(64 << 10, budget / 512)
         let share = Reserve.share(used: used, limit: budget) + allowance
         // If all nodes admit a large request at once, half of the reserve must remain.
@@ -55,14 +55,14 @@ extension NodeCore {
         return .stateFull
     }
 
-    // MARK: Requests without an answer
+    // MARK: Pending requests
 
-    /// The requests that count against `Waiting.limit`.
+    /// The number of requests that count against `WaitingCommands.limit`.
     @inline(__always)
     public var waitCount: Int { requests.waiting.count + requests.endingWaits + watches.count }
 
-    /// True if the caller holds at least as much of a table of requests as is still free. So one caller gets
-    /// half of a table, and each of two a third.
+    /// True if the caller holds at least as much of a request table as is still free. So a single
+    /// caller gets half of a table, and two callers get a third each.
     @inline(__always)
     public func exceedsRequestShare(_ caller: TextKey, pendingCount: Int, waits: Bool) -> Bool {
         let limits = configuration.limits

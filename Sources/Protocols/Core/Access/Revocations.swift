@@ -1,28 +1,24 @@
-/// The callers whose tokens count no more: `web` for all of an issuer, `web/ann` for one user of it.
+/// The callers whose tokens are revoked: `web` for a whole issuer, `web/ann` for one of its users.
 ///
-/// Tokens are signed elsewhere and end by themselves. This is for those that must end sooner, because a
-/// key was lost or a user has to go. Each node reads its own copy.
+/// Tokens are signed elsewhere and expire on their own. A revocation invalidates them sooner, for
+/// example after a key has leaked or a user was banned. Each node checks its local copy.
 public struct Revocations: TableService {
-    /// When each was revoked.
+    /// Keyed by caller.
     public var table = EndingTable<Revocation>()
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 9
-    /// What people call them.
     public static let name = "revocation"
-    /// They belong to the administration of the cluster.
+    /// Revoking is part of cluster administration.
     public static let scope = Need.node
-    /// The ninth version of a cluster brought them.
     public static let since: UInt32 = 9
-    /// The first cluster version that can revoke by the time of issue.
+    /// The first cluster version that can revoke by issue time.
     static let issuedBeforeSince: UInt32 = 11
-    /// The most that are kept. A cluster that needs more should use tokens that expire sooner.
+    /// The maximum number of revocations. A cluster that needs more should use shorter-lived
+    /// tokens.
     static let limit = 100_000
 
-    /// Makes a state without revocations.
     public init() {}
 
-    /// The only query is for all of them.
     public static func isList(_ query: Nothing) -> Bool { true }
 
     /// An operator must be able to revoke the caller who has filled the state. `limit` bounds the growth.
@@ -31,18 +27,18 @@ public struct Revocations: TableService {
         return CommandTraits(adds: false, since: issuedBeforeSince)
     }
 
-    /// True if the tokens of a caller count no more.
     public func has(_ access: Access) -> Bool {
         guard count > 0 else { return false }
         func revokes(_ name: TextKey) -> Bool { table[name]?.covers(access) ?? false }
         if revokes(TextKey(access.issuer)) || revokes(access.callerKey) { return true }
-        // Operators write ann of `https://id.example.org/` with one slash.
+        // Operators write user ann of issuer `https://id.example.org/` with a single slash.
         guard access.issuer.utf8.last == UInt8(ascii: "/") else { return false }
         return revokes(TextKey(String(access.issuer.unicodeScalars.dropLast())))
             || revokes(TextKey(access.issuer + (access.user ?? "")))
     }
 
-    /// Revokes, or takes that back. A second revocation of a caller never covers less than the first.
+    /// Adds or removes a revocation. A second revocation of a caller never covers less than the
+    /// first.
     public mutating func apply(
         _ command: RevocationCommand, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<RevocationAnswer> {
@@ -64,7 +60,7 @@ public struct Revocations: TableService {
         return .done(.done)
     }
 
-    /// Names all of them.
+    /// Lists all revocations.
     public func answer(
         _ query: Nothing, of key: String, at time: ClusterTime
     ) -> RevocationAnswer {
@@ -73,33 +69,31 @@ public struct Revocations: TableService {
     }
 }
 
-/// One revocation.
+/// The revocation of one caller's tokens.
 public struct Revocation: EndingValue {
-    /// When it was made.
     public var at: ClusterTime
-    /// Tokens that were issued later are accepted; nil if none are.
+    /// Tokens issued after this time are accepted; nil if all are revoked.
     public var issuedBefore: WallTime?
-    /// It stays until somebody takes it back.
+    /// A revocation never expires.
     public var end: ClusterTime? { nil }
-    /// About what one takes.
     public var weight: Int { 100 }
 
-    /// Older snapshots hold only `at`, which is never negative. So this value announces `issuedBefore`.
+    /// Signals that `issuedBefore` follows. Older snapshots hold only `at`, which is never
+    /// negative.
     private static let marker = ClusterTime(nanoseconds: -1)
 
-    /// True if it applies to a token of its caller. A token that does not say when it was issued may be old.
+    /// Whether this revokes a token of its caller. A token without an issue time may be old, so it
+    /// is revoked.
     func covers(_ access: Access) -> Bool {
         guard let issuedBefore, let issued = access.issued else { return true }
         return issued <= issuedBefore
     }
 
-    /// Writes the times.
     public func write(to writer: inout ByteWriter) {
         if let issuedBefore { writer.write(fields: Self.marker, issuedBefore) }
         writer.write(fields: at)
     }
 
-    /// Reads a revocation.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         at = try reader.read()
         guard at == Self.marker else { return }
@@ -113,16 +107,15 @@ public struct Revocation: EndingValue {
     }
 }
 
-/// What operators do with the tokens of a caller.
+/// An operator's change to the validity of a caller's tokens.
 public enum RevocationCommand: Wire {
-    /// They count no more.
+    /// Revokes all of them.
     case revoke
-    /// They count again.
+    /// Removes the revocation.
     case allow
-    /// Those that were issued up to this time count no more, nor do those without `iat`.
+    /// Revokes those issued up to this time, and those without `iat`.
     case revokeIssued(before: WallTime)
 
-    /// Writes the kind, then the time.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .revoke: writer.write(byte: 0)
@@ -131,7 +124,6 @@ public enum RevocationCommand: Wire {
         }
     }
 
-    /// Reads a command.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .revoke
@@ -142,9 +134,8 @@ public enum RevocationCommand: Wire {
     }
 }
 
-/// What came of it.
+/// The answer to a `RevocationCommand`, or the list of revocations.
 public enum RevocationAnswer: Wire {
-    /// It is so.
     case done
     /// The caller was not revoked.
     case absent
@@ -153,7 +144,6 @@ public enum RevocationAnswer: Wire {
     /// All revoked callers, and for each its `Revocation.issuedBefore`.
     case names([String], issuedBefore: [WallTime?])
 
-    /// Writes the kind, then the names.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .done: writer.write(byte: 0)
@@ -165,7 +155,6 @@ public enum RevocationAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .done
@@ -181,7 +170,6 @@ public enum RevocationAnswer: Wire {
 }
 
 extension ReplicatedState {
-    /// True if an operator has said that the tokens of this caller count no more.
     package func isRevoked(_ access: Access) -> Bool {
         services.state(of: Revocations.self)?.has(access) ?? false
     }

@@ -1,15 +1,14 @@
-/// What each caller has added to the replicated state since that became nearly full.
+/// How much each caller has added to the replicated state since it became nearly full.
 ///
 /// ```
 /// ann sends 900 kB to the queue "a"     ann holds 900 kB, under the key "a"
 /// a worker acknowledges that message    ann holds nothing
 /// ```
 ///
-/// Each node keeps a ledger of its own from the entries that it applies, so a caller is counted once however
-/// many nodes it uses. Below four fifths of the limit the ledger is empty and costs nothing. It is not part of
-/// snapshots: after a restart, callers get a new share of what is left of the reserve.
+/// Each node builds its own ledger from the entries it applies, so a caller is counted once however
+/// many nodes it uses. Below four fifths of the limit the ledger is empty and costs nothing. It is
+/// not part of snapshots: after a restart, callers get a new share of the remaining reserve.
 package struct StateLedger: Equatable, Sendable {
-    /// What one caller holds.
     struct Holdings: Equatable, Sendable {
         var bytes = 0
         /// The part of `bytes` that is transient.
@@ -30,14 +29,13 @@ package struct StateLedger: Equatable, Sendable {
     /// How many callers of one key are compared when memory is freed.
     private static let creditWindow = 32
 
-    /// The size of the state from which the ledger is kept.
+    /// The state size at which the ledger starts recording.
     package static func start(limit: Int) -> Int { limit - limit / 5 }
 
     var isEmpty: Bool { accounts.isEmpty }
 
     func holdings(of caller: TextKey) -> Holdings { accounts[caller] ?? Holdings() }
 
-    /// The caller who holds the most.
     package var largestHolder: String? {
         accounts.max { $0.value.bytes < $1.value.bytes }?.key.text
     }
@@ -66,8 +64,9 @@ package struct StateLedger: Equatable, Sendable {
         }
     }
 
-    /// Whose bytes were freed under a shared key is not known. Small holders are credited first: otherwise a
-    /// caller whose data stays would pass its charge on to one whose data comes and goes.
+    /// It is unknown whose bytes were freed under a shared key. Small holders are credited first;
+    /// otherwise a caller with long-lived data would pass its charge on to one with short-lived
+    /// data.
     private mutating func credit(_ freed: inout Int, under hashes: ClosedRange<KeyHash>) {
         while freed > 0 {
             var holders: [(charge: Pair<KeyHash, TextKey>, bytes: Int)] = []

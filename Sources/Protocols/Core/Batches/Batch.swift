@@ -1,4 +1,4 @@
-/// Several commands that are done together or not at all.
+/// Several commands that are applied atomically.
 ///
 /// They are applied in order. If one is refused or fails, such as a write that expects another version,
 /// the services are restored to their state before the batch. A command in a batch cannot wait.
@@ -8,23 +8,19 @@ public struct Batch: Wire {
     /// The client's idempotency key: a retry with the same key gets the first answer and changes nothing.
     public var key: String?
 
-    /// The cluster version that brought batches and idempotency keys.
+    /// The first cluster version that supports batches and idempotency keys.
     package static let since = IdempotencyKeys.since
-    /// The most commands in one batch that give the client something, such as messages:
-    /// their answers may be large.
+    /// The maximum number of commands in a batch that grant something, such as queue messages.
+    /// Their answers may be large.
     package static let mostGiving = 8
-    /// The most commands in one batch.
     public static let maximumCount = CommandLimits.batchCount
 
-    /// Makes a batch.
     public init(_ commands: [ServiceMessage], key: String? = nil) {
         self.commands = commands
         self.key = key
     }
 
-    /// Writes the commands and the key.
     public func write(to writer: inout ByteWriter) { writer.write(fields: commands, key) }
-    /// Reads a batch.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         commands = try reader.read()
         key = try reader.read()
@@ -38,18 +34,17 @@ public struct Batch: Wire {
 
 /// The result of a batch.
 public enum BatchAnswer: Wire {
-    /// All commands were done: the answers, in the order of the commands.
+    /// All commands succeeded. The answers are in the order of the commands.
     case done([ServiceMessage])
-    /// Nothing was done, since the command at this position was refused.
+    /// Rolled back because the command at this index was refused.
     case refused(at: Int, Refusal)
-    /// Nothing was done, since the command at this position failed with this answer.
+    /// Rolled back because the command at this index failed with this answer.
     case stopped(at: Int, ServiceMessage)
-    /// Nothing was done, since the key was used for a request with other commands.
+    /// Not executed because the key was already used for different commands.
     case keyReused
-    /// Nothing was done, since too many keys are remembered.
+    /// Not executed because too many idempotency keys are stored.
     case tooManyKeys
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .done(let answers): writer.write(kind: 0, answers)
@@ -60,7 +55,6 @@ public enum BatchAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .done(try reader.read())
@@ -74,7 +68,6 @@ public enum BatchAnswer: Wire {
 }
 
 extension ServiceMessage {
-    /// Makes a message of a batch.
     public init(_ batch: Batch) { self.init(service: 0, key: "", body: batch) }
 
     /// The batch; nil if this is another message.

@@ -1,45 +1,41 @@
-/// The answers to requests with an idempotency key, so that a retry is not done again.
+/// Stores the answers to requests with an idempotency key, so that a retry is not executed again.
 ///
 /// ```
 /// POST /queue/jobs, key "order-17"  ──► done: message 8
-/// the answer gets lost; the client asks again, at another node
+/// the answer gets lost; the client retries at another node
 /// POST /queue/jobs, key "order-17"  ──► message 8, and there is still one message
 /// ```
 ///
 /// Only successful requests are remembered. One that changed nothing can be retried with the same key.
 ///
 /// ## Owners
-/// The node puts the caller in front of each key, as in `web/ann:order-17`. Callers cannot block each other or
-/// learn each other's answers, and the last tenth of the table is a `Reserve`.
+/// The node prefixes each key with the caller, as in `web/ann:order-17`. Callers cannot block each
+/// other or read each other's answers, and the last tenth of the table is a `Reserve`.
 ///
 /// ## Slots
-/// `parley-slot/k3f9/18` replaces `parley-slot/k3f9/17`: a client that sends one request at a time through a
-/// slot needs one key, at any rate. A delayed copy of request 17 is refused from then on, and not done again.
+/// `parley-slot/k3f9/18` replaces `parley-slot/k3f9/17`, so a client that sends one request at a
+/// time through a slot occupies one key, however fast it sends. A delayed copy of request 17 is
+/// then refused rather than executed again.
 public struct IdempotencyKeys: TableService {
-    /// The answers by key.
     public var table = EndingTable<RememberedAnswer>()
 
-    /// The number in snapshots.
     public static let number: UInt8 = 6
-    /// The name in metrics.
     public static let name = "idempotency_key"
-    /// Clients do not reach it by this way.
+    /// Clients never address this service directly.
     public static let scope = Need.everything
-    /// Idempotency keys came with cluster version 3.
     public static let since: UInt32 = 3
     /// How long an answer is remembered.
     static let life = Interval.seconds(600)
-    /// The most keys.
+    /// The maximum number of keys.
     static let limit = 100_000
-    /// The first cluster version that knows slots.
+    /// The first cluster version that supports slots.
     static let slotsSince: UInt32 = 11
 
-    /// Makes a state without keys.
     public init() {}
 
     /// There are no commands: only batches change this state.
     public static func isSound(_ command: Nothing, for key: String) -> Bool { false }
-    /// Never called, since no command is sound.
+    /// Never called, since no command is valid.
     public mutating func apply(
         _ command: Nothing, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<Nothing> { throw .malformed }
@@ -48,7 +44,8 @@ public struct IdempotencyKeys: TableService {
         Nothing()
     }
 
-    /// The key under which a caller's key is remembered. The first colon ends the caller.
+    /// Prefixes a key with its caller. The caller is percent-encoded, so that the first colon ends
+    /// it.
     package static func scope(_ key: String, to caller: String) -> String {
         var scoped: [UInt8] = []
         for byte in caller.utf8 {
@@ -61,8 +58,8 @@ public struct IdempotencyKeys: TableService {
         return String(decoding: scoped + ":".utf8 + key.utf8, as: UTF8.self)
     }
 
-    /// The first answer to these commands under this key. Nil if the key is new; an error
-    /// if it was used for other commands, or if there are too many keys.
+    /// The stored answer for this key. Nil if the key is new; an error if it was used for different
+    /// commands or the table is full.
     func answer(
         to commands: [ServiceMessage], named key: String, _ entry: borrowing Applied
     ) -> BatchAnswer? {
@@ -104,7 +101,8 @@ public struct IdempotencyKeys: TableService {
         entry.meter(byteCount - before, of: Self.number, keys: [key], isTransient: true)
     }
 
-    /// The remembered requests of a slot: one at the most, unless they came before the cluster knew slots.
+    /// The stored requests of a slot: at most one, unless they predate the cluster's support for
+    /// slots.
     private func requests(in slot: IdempotencySlot) -> [(key: TextKey, sequence: UInt64)] {
         keys(beginningWith: slot.prefix, limit: .max).compactMap { key in
             guard let other = IdempotencySlot(key.text, version: Self.slotsSince),
@@ -127,7 +125,7 @@ public struct IdempotencyKeys: TableService {
     fileprivate var largestHolder: String? {
         var largest: (owner: [UInt8], count: Int) = ([], 0)
         var current = largest
-        // The keys of one caller follow each other.
+        // The keys of one caller are adjacent.
         for (key, _) in table.values {
             let owner = key.text.utf8.prefix { $0 != UInt8(ascii: ":") }
             if !owner.elementsEqual(current.owner) { current = (Array(owner), 0) }
@@ -154,31 +152,26 @@ public struct IdempotencyKeys: TableService {
 
 /// The answer to a request with an idempotency key.
 public struct RememberedAnswer {
-    /// The fingerprint of the commands.
+    /// A hash of the commands.
     let request: UInt64
     let until: ClusterTime
     let answer: [UInt8]
 }
 
 extension RememberedAnswer: EndingValue {
-    /// When the answer is forgotten.
     public var end: ClusterTime? { until }
-    /// An estimate of the memory in use.
     public var weight: Int { 250 + answer.count }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: request, until, answer)
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(request: try reader.read(), until: try reader.read(), answer: try reader.read())
     }
 }
 
 extension ReplicatedState {
-    /// How full the table of idempotency keys is.
     package func idempotencyKeyUsage(hasOwners: Bool) -> PoolUsage {
         let keys = services.state(of: IdempotencyKeys.self)
         return PoolUsage(

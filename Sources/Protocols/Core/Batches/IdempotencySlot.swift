@@ -1,4 +1,5 @@
-/// An idempotency key of the form `parley-slot/<slot>/<sequence>`, with or without its caller in front.
+/// An idempotency key of the form `parley-slot/<slot>/<sequence>`, optionally prefixed with its
+/// caller.
 public struct IdempotencySlot {
     /// The key up to its sequence number.
     let prefix: String
@@ -6,14 +7,14 @@ public struct IdempotencySlot {
 
     private static let marker = "parley-slot"
 
-    /// True for a key that begins like a slot and is none. Nothing would replace such keys, and each request of
-    /// the slot would have to go through them.
+    /// True for a key that starts like a slot key but is not one. Such keys would never be
+    /// replaced, and every request of the slot would have to scan them.
     public static func isMalformed(_ key: String) -> Bool {
         key.utf8.split(separator: UInt8(ascii: ":")).contains { $0.starts(with: "\(marker)/".utf8) }
             && IdempotencySlot(key, version: IdempotencyKeys.slotsSince) == nil
     }
 
-    /// Nil for all other keys, and for all keys in a cluster that does not know slots.
+    /// Nil for other keys, and for all keys if the cluster version does not support slots.
     init?(_ key: String, version: UInt32) {
         guard version >= IdempotencyKeys.slotsSince else { return nil }
         let unscoped = key.utf8.split(

@@ -1,10 +1,10 @@
 extension ServiceTable {
-    /// The first cluster version whose members all know the services of the commands.
+    /// The first cluster version that supports all services used in the batch.
     package func since(_ batch: Batch) -> UInt32 {
         batch.commands.map { since($0.service) }.max() ?? 1
     }
 
-    /// The answer to one command or to a batch, completed by what is true now: see `Service.complete`.
+    /// Applies `Service.finalize` to the answer of a command, or to each answer of a batch.
     func told(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         guard case .done(let answers)? = answer.batchAnswer else {
             return complete(answer, at: time)
@@ -21,7 +21,8 @@ extension ServiceTable {
         return told == answers ? answer : answer.answered(BatchAnswer.done(told).encoded())
     }
 
-    /// Carries out all commands of a batch, or none. If the key is known, returns the first answer instead.
+    /// Applies all commands of a batch, or none. For a known idempotency key, returns the stored
+    /// answer instead.
     mutating func apply(_ batch: Batch, _ entry: inout Applied) -> BatchAnswer {
         let commands = batch.commands
         guard let key = batch.key else { return apply(commands, &entry) }
@@ -40,7 +41,7 @@ extension ServiceTable {
     private mutating func apply(
         _ commands: [ServiceMessage], _ entry: inout Applied
     ) -> BatchAnswer {
-        // The state is a value, so going back to this copy undoes everything.
+        // The state is a value, so restoring this copy rolls everything back.
         let before = areSure(commands) ? nil : self
         let effects = entry.effects.count
         let settled = entry.settled.count

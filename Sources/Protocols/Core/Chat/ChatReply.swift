@@ -1,44 +1,40 @@
-/// A message of chat to a client.
+/// A reply or notification from the chat service to a client.
 public enum ChatReply: Writable {
     /// The rooms this node administers.
     case roomsList([RoomSummary])
-    /// The same if more rooms follow: `next` is the `after` of the next page.
+    /// A page of that list when more rooms follow. `next` is the `after` of the next page.
     case roomsPage([RoomSummary], next: String)
     /// All rooms of the cluster and of those it is federated with.
     case globalRoomsList([RoomSummary], Reach = Reach())
-    /// The room was made.
     indirect case roomCreated(RoomSummary, createdAt: WallTime, members: [String])
-    /// The room was not made. `room` is the room that already has the name.
+    /// `room` is the room that already has the name, if that is the reason.
     case createFailed(RequestError, room: UniqueID? = nil)
     /// The client is a member; the history follows as `newMessage`s.
     indirect case joined(JoinReply)
-    /// The client is not a member. `away` names the cluster that cannot be reached, if that is the reason.
+    /// `away` names the unreachable cluster, if that is the reason.
     case joinFailed(room: UniqueID, RequestError, away: ClusterName? = nil)
-    /// The client is no longer a member.
     case left(room: UniqueID, user: String)
-    /// The client is still a member.
     case leaveFailed(room: UniqueID, RequestError)
     /// The message is durable on a majority.
     case messageSent(
         room: UniqueID, id: UniqueID, sequence: UInt64, at: WallTime, clientMessageID: String?)
-    /// The message was not sent, or the outcome is not known. `away` as for a join.
+    /// The message was not sent, or the outcome is unknown. `away` is as in `joinFailed`.
     case messageFailed(
         room: UniqueID, clientMessageID: String?, RequestError, away: ClusterName? = nil)
     /// A member sent a message.
     case newMessage(room: UniqueID, ChatMessage)
-    /// A user became a member.
     case memberJoined(room: UniqueID, user: String, memberCount: Int, at: WallTime)
-    /// A user is no longer a member.
     case memberLeft(
         room: UniqueID, user: String, memberCount: Int, reason: LeaveReason, at: WallTime)
-    /// The deletion has begun. The client that asked gets the transaction, the members get the initiator.
+    /// The deletion has started. The requester gets the transaction, the room's users the
+    /// initiator.
     case deletionBegun(room: UniqueID, transaction: UniqueID?, initiator: String?)
-    /// The room is deleted: to the client that asked.
+    /// To the requester: the room is deleted.
     case deletionDone(room: UniqueID, transaction: UniqueID)
-    /// The room is not deleted: to the client that asked. `reason` may say why.
+    /// To the requester: the room was not deleted.
     case deletionFailed(
         room: UniqueID, transaction: UniqueID?, RequestError, reason: String?)
-    /// The room is deleted: to its members.
+    /// To the room's users: the room is deleted.
     case roomDeleted(room: UniqueID, name: String)
     /// The answer to another cluster.
     indirect case answer(FederationAnswer)
@@ -79,7 +75,7 @@ public enum ChatReply: Writable {
 }
 
 extension ChatReply {
-    /// Tells members that a user joined or left.
+    /// The notification that a user joined or left.
     package init(_ event: MemberEvent, in room: UniqueID) {
         self =
             switch event.kind {
@@ -101,7 +97,6 @@ public enum RoomAdmin: Equatable, Sendable, CustomStringConvertible {
     /// The other cluster that hosts the room.
     case cluster(ClusterName)
 
-    /// The name for people.
     public var description: String {
         switch self {
         case .node(let node): node.description
@@ -110,44 +105,38 @@ public enum RoomAdmin: Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The other clusters whose rooms are in a list.
+/// Which federated clusters a room list covers, and how complete and current it is.
 public struct Reach: Equatable, Sendable {
     /// Those that answered, ascending.
     public var available: [ClusterName]
     /// Those that did not, ascending.
     public var unavailable: [ClusterName]
-    /// How many rooms there are, if the list does not have all of them.
+    /// The total number of rooms, if the list is truncated.
     public var total: Int?
-    /// The list may be old, because the node has no leader to ask.
+    /// The list may be stale, because the node has no leader.
     public var isOld = false
     /// The `after` of the next page, if more rooms follow.
     public var next: String?
 
-    /// Makes a reach; by default that of a cluster that is federated with none.
+    /// The defaults describe a cluster without federation.
     public init(available: [ClusterName] = [], unavailable: [ClusterName] = []) {
         self.available = available
         self.unavailable = unavailable
     }
 }
 
-/// A room as lists show it.
+/// A room as shown in lists.
 public struct RoomSummary: Writable {
-    /// The room's id.
     public var id: UniqueID
-    /// Its name.
     public var name: String
-    /// The description.
     public var description: String
-    /// The user who made it and may delete it; empty if the host does not say.
+    /// The user who created the room and may delete it; empty if the host does not report it.
     public var creator: String
-    /// How many users are members.
     public var memberCount: Int
-    /// The administrator.
     public var admin: RoomAdmin
     /// The host's XML-RPC address, for a room of another cluster.
     public var address: String?
 
-    /// Makes a summary.
     public init(
         id: UniqueID, name: String, description: String, creator: String = "", memberCount: Int,
         admin: RoomAdmin, address: String? = nil
@@ -169,16 +158,14 @@ public struct RoomSummary: Writable {
 
 /// The answer to a join.
 public struct JoinReply: Equatable, Sendable {
-    /// The room.
     public var room: RoomSummary
-    /// The users who are members, in order of name.
+    /// The users in the room, sorted by name.
     public var members: [String]
-    /// The number of the first message that follows as history, or would follow if there were one.
+    /// The sequence number of the first history message, or of the next message if there is none.
     public var historyFrom: UInt64
-    /// False if the history no longer has all messages that the client asked for.
+    /// False if the history no longer has all the requested messages.
     public var historyComplete: Bool
 
-    /// Makes a reply.
     public init(room: RoomSummary, members: [String], historyFrom: UInt64, historyComplete: Bool) {
         self.room = room
         self.members = members

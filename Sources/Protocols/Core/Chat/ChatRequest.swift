@@ -1,21 +1,18 @@
-/// A client's request to chat.
+/// A client's request to the chat service.
 public enum ChatRequest: Wire {
     /// The rooms that this node administers.
     case listRooms
     /// All rooms of the cluster.
     case discoverRooms
-    /// Make a room.
     case createRoom(name: String, creator: String, description: String)
-    /// Become a member. The history follows: all of it, or the messages after `since`, whose epoch may be
-    /// `History.presentEpoch`. Of these the newest `limit`.
+    /// Joins a room. The history follows: all of it, or the messages after `since`, whose epoch may
+    /// be `History.presentEpoch`. `limit` keeps only the newest of these.
     case joinRoom(room: UniqueID, user: String, since: UInt64?, limit: UInt64? = nil)
-    /// Stop being a member.
     case leaveRoom(room: UniqueID, user: String)
-    /// Delete a room; only its creator may.
+    /// Only the room's creator may delete it.
     case deleteRoom(room: UniqueID, user: String)
-    /// Send a message.
     case sendMessage(room: UniqueID, user: String, content: String, clientMessageID: String?)
-    /// A call of another cluster.
+    /// A call from another cluster.
     indirect case call(FederationCall, CallContext)
     /// A room by name, or a page of a list.
     indirect case findRooms(RoomQuery)
@@ -54,10 +51,10 @@ public enum ChatRequest: Wire {
 }
 
 extension ChatRequest {
-    /// What tokens call a room.
+    /// The name for rooms in tokens.
     package static let scope = "room"
 
-    /// The answer that says why nothing was done.
+    /// The reply that reports this error.
     func failure(_ error: RequestError) -> ServerMessage {
         switch self {
         case .createRoom: .chat(.createFailed(error))

@@ -1,5 +1,4 @@
 extension Operation {
-    /// A command to chat.
     public static func chat(_ command: ChatCommand) -> Operation {
         .service(ServiceMessage(Chat.self, "", command: command))
     }

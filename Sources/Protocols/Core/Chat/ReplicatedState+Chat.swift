@@ -1,7 +1,6 @@
 // Queries about rooms.
 
 extension ReplicatedState {
-    /// The rooms.
     public internal(set) var rooms: Rooms {
         _read { yield services.chat.rooms }
         _modify { yield &services.chat.rooms }
@@ -13,7 +12,6 @@ extension ReplicatedState {
         _modify { yield &services.chat.clusters }
     }
 
-    /// The limits of histories.
     public var historyLimits: HistoryLimits { services.chat.historyLimits ?? limits.history }
 
     // MARK: - Rooms
@@ -21,12 +19,11 @@ extension ReplicatedState {
     /// A room with its members and its history.
     public func room(_ id: UniqueID) -> Room? { rooms.table[id] }
 
-    /// A room as lists show it.
     public func summary(of room: UniqueID) -> RoomSummary? {
         rooms.table[room].map { summary($0, standIn: standIn) }
     }
 
-    /// The rooms hosted here, in the order in which they were made.
+    /// The rooms hosted here, in order of creation.
     public var hostedRooms: [UniqueID] { rooms.positions.map(\.key.second) }
 
     /// The oldest rooms hosted here, at most `limit`: those that `admin` administers, or all.
@@ -41,14 +38,14 @@ extension ReplicatedState {
         return found
     }
 
-    /// The node that administers the rooms of nodes that are gone: the lowest with a session.
+    /// The node that administers the rooms of absent nodes: the lowest ID with a session.
     package var standIn: NodeID? {
         for (node, record) in sessions.nodes where record.session != nil { return node }
         return nil
     }
 
     private func summary(_ room: Room, standIn: NodeID?) -> RoomSummary {
-        // The node that made it, or the stand-in while that node has no session.
+        // The node that created the room, or the fallback while that node has no session.
         let admin = sessions.session(of: room.admin) == nil ? standIn ?? room.admin : room.admin
         return RoomSummary(
             id: room.id, name: room.name, description: room.description, creator: room.creator,
@@ -56,15 +53,15 @@ extension ReplicatedState {
             admin: room.host.map { .cluster($0) } ?? .node(admin))
     }
 
-    /// The members of a room, in order of name; empty if there is no such room.
+    /// The users in a room, sorted by name; empty if there is no such room.
     public func members(of room: UniqueID) -> [String] {
         rooms.members(of: room)
     }
 
     // MARK: - History
 
-    /// A room's messages after a sequence number, at most `limit`, oldest first. Older ones than
-    /// `firstSequence(in:)` are gone.
+    /// Up to `limit` messages after a sequence number, oldest first. Messages before
+    /// `firstSequence(in:)` are no longer available.
     public func messages(in room: UniqueID, after sequence: UInt64, limit: Int) -> [ChatMessage] {
         guard sequence < .max else { return [] }
         return rooms.table.read(room) { $0.history.messages(from: sequence + 1, limit: limit) }
@@ -76,12 +73,13 @@ extension ReplicatedState {
         rooms.table.read(room) { $0.history.last(limit) } ?? []
     }
 
-    /// The number of the oldest message in a room's history; that of the next message if it is empty.
+    /// The sequence number of the oldest message in a room's history, or of the next one if it is
+    /// empty.
     public func firstSequence(in room: UniqueID) -> UInt64? {
         rooms.table.read(room) { $0.history.firstSequence }
     }
 
-    /// The number of a room's newest message; 0 before the first.
+    /// The sequence number of a room's newest message; 0 before the first.
     public func lastSequence(in room: UniqueID) -> UInt64? {
         rooms.table.read(room) { $0.history.lastSequence }
     }

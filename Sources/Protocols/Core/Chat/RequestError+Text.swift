@@ -1,6 +1,5 @@
-// The texts of errors in all protocols.
+// Error codes and messages, shared by all client protocols.
 extension RequestError {
-    /// The protocol's word for the error.
     public var code: StaticString {
         switch self {
         case .invalidRequest: "INVALID_REQUEST"
@@ -78,7 +77,7 @@ extension RequestError {
         }
     }
 
-    /// The explanation; for a cluster that is away it names the cluster.
+    /// The explanation, naming the unreachable cluster if there is one.
     public func explanation(away: ClusterName?) -> String {
         guard let away else { return "\(explanation)" }
         return "\(away) cannot be reached just now; nothing was done, try again later"

@@ -1,11 +1,11 @@
-/// A call from one cluster to another: a method of the guides' XML-RPC interface with its parameters.
+/// A call from one cluster to another: a method of the federation's XML-RPC interface, with its
+/// parameters.
 ///
-/// `from` and `coordinator` name the calling cluster. The receiver must accept a repeated call, because an answer may
-/// be lost.
+/// `from` and `coordinator` name the calling cluster. The receiver must tolerate duplicate calls,
+/// because an answer may be lost.
 public enum FederationCall: Equatable, Sendable {
-    /// Are you there?
     case heartbeat
-    /// Which rooms do you host?
+    /// Lists the rooms that the receiver hosts.
     case hostedRooms
     /// A user of the calling cluster joins a room.
     case joinRoom(room: UniqueID, user: String, from: ClusterName)
@@ -13,21 +13,20 @@ public enum FederationCall: Equatable, Sendable {
     case leaveRoom(room: UniqueID, user: String, from: ClusterName)
     /// A user of the calling cluster sends a message.
     case forwardMessage(room: UniqueID, user: String, content: String, from: ClusterName)
-    /// The host of a room passes a message on.
+    /// The host of a room relays a message.
     case messageBroadcast(room: UniqueID, ChatMessage)
     /// The host of a room reports that a member joined or left.
     case memberEventBroadcast(room: UniqueID, MemberEvent)
-    /// A user of the calling cluster is gone.
+    /// A user of the calling cluster has disconnected.
     case memberDisconnected(
         room: UniqueID, user: String, from: ClusterName, reason: LeaveReason)
-    /// May the room be deleted?
+    /// Requests a vote on deleting the room.
     case prepareDeletion(room: UniqueID, transaction: UniqueID, coordinator: ClusterName)
-    /// The room is deleted.
     case commitDeletion(room: UniqueID, transaction: UniqueID, name: String?)
-    /// The room is not deleted.
     case rollbackDeletion(room: UniqueID, transaction: UniqueID)
 
-    /// The method and its parameters in order: the one list from which the bytes and the XML-RPC form follow.
+    /// The method and its parameters in order. Both the binary and the XML-RPC encoding derive from
+    /// this.
     package var parts: (method: FederationMethod, parameters: [any CallParameter]) {
         switch self {
         case .heartbeat: (.heartbeat, [])
@@ -68,7 +67,7 @@ public enum FederationCall: Equatable, Sendable {
     }
 }
 
-/// Where the parameters of a call are read from: bytes, or the values of XML-RPC.
+/// A source of call parameters: bytes or XML-RPC values.
 protocol CallSource {
     associatedtype Failure: Error
     mutating func next<Parameter: CallParameter>() throws(Failure) -> Parameter
@@ -101,20 +100,20 @@ extension ByteReader: CallSource {
     }
 }
 
-/// What Parley's clusters add to a call: one struct after the documented parameters.
+/// Parley's extension to a call: one struct after the documented parameters.
 ///
-/// It is sent only to a peer whose heartbeat says that it understands contexts. All fields are optional.
+/// It is only sent to a peer whose heartbeat advertises support for it. All fields are optional.
 public struct CallContext: Wire {
     /// The calling cluster.
     public var caller: ClusterName?
-    /// The run of the caller's outbox that the call is from. A cluster that has lost its data begins another run.
+    /// Identifies the caller's outbox stream. A cluster that has lost its data starts a new stream.
     public var stream: UInt64?
-    /// The call's place in that run, from 1. A number below the last one taken is an echo and changes nothing. The
-    /// last one may come again and is done again.
+    /// The call's sequence number in that stream, from 1. A number below the last accepted one is a
+    /// duplicate and changes nothing. The last one may be repeated and is then executed again.
     public var number: UInt64?
     /// For a join: the last message of the room that the caller has.
     public var since: UInt64?
-    /// For a forwarded message: the name that its client gave it, which makes a retry harmless.
+    /// For a forwarded message: its client's ID for it, which makes retries idempotent.
     public var clientMessageID: String?
 
     package init(
@@ -128,7 +127,6 @@ public struct CallContext: Wire {
         self.clientMessageID = clientMessageID
     }
 
-    /// True when no field is set.
     public var isEmpty: Bool { self == CallContext() }
 }
 
@@ -143,7 +141,6 @@ extension CallContext {
 }
 
 extension FederationConfiguration {
-    /// How long to wait for the answer to a call.
     package func timeout(of call: FederationCall) -> Interval {
         switch call {
         case .heartbeat: heartbeatTimeout

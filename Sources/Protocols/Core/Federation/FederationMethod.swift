@@ -1,5 +1,5 @@
-/// The methods of the interface between clusters, by their names in XML-RPC. Recordings have the number of a method:
-/// its place in this list, from 1.
+/// The federation methods, with their XML-RPC names. Recordings store a method as its position in
+/// this list, from 1.
 package enum FederationMethod: String, CaseIterable {
     case heartbeat
     case hostedRooms = "get_hosted_rooms"
@@ -46,10 +46,9 @@ package enum FederationMethod: String, CaseIterable {
         }
     }
 
-    /// The names of the parameters.
     var parameters: [String] { declaration.parameters }
 
-    /// What it does, for `system.methodHelp`.
+    /// The text for `system.methodHelp`.
     package var help: String {
         "\(rawValue)(\(parameters.joined(separator: ", "))): \(declaration.purpose)"
     }

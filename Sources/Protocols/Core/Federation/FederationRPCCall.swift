@@ -1,14 +1,13 @@
-// Calls between clusters as calls of XML-RPC, and back: the documented parameters in their order, then the context
-// as one struct more, if it says anything.
+// Converts between federation calls and XML-RPC calls. The documented parameters come first,
+// followed by the context as an additional struct unless it is empty.
 
 extension RPCCall {
-    /// Makes the call of XML-RPC.
     public init(_ call: FederationCall, _ context: CallContext) {
         let (method, values) = call.parts
         var parameters: [RPCValue] = []
         for value in values { value.append(to: &parameters) }
         if !context.isEmpty {
-            // An optional parameter that is absent must not give its place to the context.
+            // Pad absent optional parameters, so that the context is not mistaken for one of them.
             while parameters.count < method.parameters.count { parameters.append(.null) }
             parameters.append(.context(context))
         }
@@ -17,7 +16,7 @@ extension RPCCall {
 }
 
 extension FederationCall {
-    /// Reads a call of XML-RPC.
+    /// Decodes an XML-RPC call.
     ///
     /// Throws the fault to answer with: -32601 for an unknown method, -32602 for parameters that the method does not
     /// take. Unknown members of structs are ignored.
@@ -33,7 +32,7 @@ extension FederationCall {
     }
 }
 
-/// The parameters of a call, taken one after the other.
+/// Reads the parameters of a call in order.
 package struct CallParameters: CallSource {
     private var names: ArraySlice<String>
     private var rest: ArraySlice<RPCValue>
@@ -55,7 +54,7 @@ package struct CallParameters: CallSource {
         return text
     }
 
-    /// A string; `nil` if it is absent or `<nil/>`. A struct in its place is the context.
+    /// A string; `nil` if it is absent or `<nil/>`. A struct at this position is the context.
     fileprivate mutating func optionalText() throws(RPCFault) -> String? {
         guard let value = rest.first, value.members == nil else { return nil }
         if !value.isNull { return try text() }
@@ -63,7 +62,7 @@ package struct CallParameters: CallSource {
         return nil
     }
 
-    /// A struct from which `read` makes a value.
+    /// Decodes a struct with `read`.
     fileprivate mutating func structure<Value>(
         _ members: String, _ read: (RPCValue) -> Value?
     ) throws(RPCFault) -> Value {
@@ -84,11 +83,11 @@ package struct CallParameters: CallSource {
     }
 }
 
-/// A value that a call passes: it has bytes and a form in XML-RPC.
+/// A call parameter, with both a binary and an XML-RPC encoding.
 package protocol CallParameter: Wire {
-    /// Appends the form in XML-RPC to the parameters before it. The first of them is the room.
+    /// Appends the XML-RPC encoding to the preceding parameters, the first of which is the room.
     func append(to parameters: inout [RPCValue])
-    /// Takes the value from the next parameters.
+    /// Consumes the value from the next parameters.
     init(taking parameters: inout CallParameters) throws(RPCFault)
 }
 

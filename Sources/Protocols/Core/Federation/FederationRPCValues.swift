@@ -1,4 +1,4 @@
-/// The parts of calls and answers as values of XML-RPC, and back.
+/// Converts the fields of federation calls and answers to and from XML-RPC values.
 ///
 /// Readers return `nil` if a required member is missing, and ignore unknown members.
 extension RPCValue {
@@ -6,7 +6,7 @@ extension RPCValue {
 
     package static func time(_ time: WallTime) -> RPCValue { .string(CivilTime(time).text) }
 
-    /// A struct of these members; one without a value is left out.
+    /// A struct of these members, omitting those that are nil.
     package static func record(_ members: KeyValuePairs<String, RPCValue?>) -> RPCValue {
         .structure(members.compactMap { name, value in value.map { RPCMember(name, $0) } })
     }
@@ -38,7 +38,7 @@ extension RPCValue {
         ])
     }
 
-    /// A room; `join_room` answers it with the names of its members.
+    /// A room. The answer to `join_room` includes the names of its users.
     package static func room(_ room: HostedRoom, members: [String]? = nil) -> RPCValue {
         .record([
             "room_id": .id(room.id), "room_name": .string(room.name),
@@ -56,7 +56,7 @@ extension RPCValue {
         switch self {
         case .string(let text): return CivilTime.parse(text)
         case .dateTime(let text):
-            // 20260102T03:04:05, the form of XML-RPC's own type, lacks the dashes.
+            // XML-RPC's own format, 20260102T03:04:05, has no dashes.
             let bytes = Array(text.utf8)
             guard bytes.count >= 8, !bytes.contains(0x2D) else { return CivilTime.parse(text) }
             let dash = [UInt8(ascii: "-")]
@@ -70,7 +70,8 @@ extension RPCValue {
 }
 
 extension UniqueID {
-    /// The id of this text. A text that is no UUID always gives the same id, which nothing here has.
+    /// Parses a UUID. Any other string is hashed to a stable ID that matches nothing in this
+    /// cluster.
     init(naming text: String) {
         guard let id = UniqueID(text) else {
             var (high, low) = (Digest(1), Digest(2))
@@ -84,7 +85,7 @@ extension UniqueID {
 }
 
 extension LeaveReason {
-    /// The reason's name between nodes; empty for a member that asked to leave.
+    /// The reason as sent between clusters; empty if the user left voluntarily.
     public var wireText: String {
         switch self {
         case .requested: ""
@@ -94,14 +95,14 @@ extension LeaveReason {
         }
     }
 
-    /// The reason of this name; `disconnected` for an unknown one.
+    /// Unknown strings become `disconnected`.
     public init(text: String) {
         self = Self.allCases.first { $0.wireText == text } ?? .disconnected
     }
 }
 
 extension CallContext {
-    /// Ignores members that are unknown or have another form.
+    /// Ignores members that are unknown or have the wrong type.
     init(_ value: RPCValue) {
         self.init(
             caller: value["caller"]?.text.map { ClusterName($0) }, stream: value["stream"]?.number,
@@ -111,7 +112,7 @@ extension CallContext {
 }
 
 extension ChatMessage {
-    /// The time is that of 1970 if it is missing or cannot be read.
+    /// A missing or invalid timestamp becomes the Unix epoch.
     package init?(_ value: RPCValue) {
         guard let id = value["message_id"]?.text, let user = value["username"]?.text,
             let content = value["content"]?.text,
@@ -124,7 +125,7 @@ extension ChatMessage {
 }
 
 extension MemberEvent {
-    /// The time is that of 1970 if it is missing or cannot be read.
+    /// A missing or invalid timestamp becomes the Unix epoch.
     init?(_ kind: Kind, _ value: RPCValue) {
         guard let user = value["username"]?.text, let count = value["member_count"]?.number,
             let count = Int(exactly: count)

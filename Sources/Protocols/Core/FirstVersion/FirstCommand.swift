@@ -1,10 +1,10 @@
 /// The commands of version 1.
 ///
 /// ```
-/// form (1) · session · sequence · acknowledgedBelow · kind of operation · its fields
+/// format (1) · session · sequence · acknowledgedBelow · kind of operation · its fields
 /// ```
 enum FirstCommand {
-    /// Reads a command and returns it in today's form. Throws on anything that the old program did not write.
+    /// Decodes a command into the current format. Throws on anything that version 1 did not write.
     static func read(_ payload: [UInt8]) throws(DecodeError) -> Command {
         var reader = ByteReader(payload)
         try reader.skip(1)
@@ -74,8 +74,8 @@ enum FirstCommand {
             : .abort(by: try reader.read(), reason: try reader.read())
     }
 
-    /// What other clusters' users did in rooms hosted here. Commands about mirrors are
-    /// skipped, since mirrors are not kept when version 1 ends.
+    /// Actions of other clusters' users in rooms hosted here. Commands for mirrors are skipped,
+    /// since mirrors are dropped when version 1 ends.
     private static func federation(
         _ reader: inout ByteReader
     ) throws(DecodeError) -> FederationOperation {
@@ -90,7 +90,8 @@ enum FirstCommand {
                     id: try reader.read(), content: try reader.read(),
                     clientMessageID: try reader.read(), at: try reader.read()))
         case 10:
-            // The numbers are those of the old outbox, which held more items. So this clears the outbox.
+            // The number refers to the old outbox, which held more items, so clear the whole
+            // outbox.
             let cluster: ClusterName = try reader.read()
             _ = try reader.number()
             return .delivered(cluster, through: .max)

@@ -1,7 +1,7 @@
-/// The snapshots of version 1. Their chunks are cut as today's are, and their stream is
+/// The snapshots of version 1. They are split into chunks like current ones, and their stream is:
 ///
 /// ```
-/// form (2) · length · head · nodes · sessions · clusters · rooms · seats · registers
+/// format (2) · length · head · nodes · sessions · clusters · rooms · memberships · registers
 /// ```
 struct FirstSnapshot {
     private static let form: UInt8 = 2
@@ -11,10 +11,10 @@ struct FirstSnapshot {
     /// The rooms that are kept: those hosted here.
     private var hosted = OrderedMap<UniqueID, Nothing>()
 
-    /// True for a snapshot that the old program took.
+    /// True for a snapshot in the format of version 1.
     static func isOne(_ chunks: [[UInt8]]) -> Bool { chunks.first?.first == form }
 
-    /// The same state in today's form, still as one of version 1.
+    /// Converts to the current format. The cluster version in the state stays 1.
     static func translate(_ chunks: [[UInt8]]) throws(DecodeError) -> [[UInt8]] {
         var chunks = chunks
         chunks[0][0] = SnapshotReader.form
@@ -29,7 +29,7 @@ struct FirstSnapshot {
 
     private init(reader: SnapshotReader) { self.reader = reader }
 
-    // MARK: - What is small
+    // MARK: - Header and sessions
 
     private var limits = HistoryLimits(count: 1, bytes: 1, age: .zero)
 
@@ -40,7 +40,7 @@ struct FirstSnapshot {
         guard version == FirstVersion.number else { throw .malformed }
         let founders: [Member] = try reader.stream.read()
         limits = try reader.stream.read()
-        // Digests of the old program do not match today's.
+        // Digests of version 1 are not comparable with current ones.
         _ = try reader.stream.fixed64()
         for _ in 0..<(try reader.count()) {
             _ = try reader.stream.number()
@@ -66,7 +66,7 @@ struct FirstSnapshot {
             let session: SessionID = try reader.stream.read()
             writer.item { $0.write(fields: node, incarnation, boot, session) }
         }
-        writer.item { $0.write(count: 0) }  // nobody waits
+        writer.item { $0.write(count: 0) }  // no waiting commands
         let sessions = try reader.count()
         writer.item { $0.write(count: sessions) }
         for _ in 0..<sessions {
@@ -81,7 +81,8 @@ struct FirstSnapshot {
             for _ in 0..<outcomes {
                 let sequence = try reader.stream.number()
                 try skipOutcome()
-                // No client is left to ask for this outcome. It is only needed to recognise a retry.
+                // No client can request this outcome anymore. It is only needed to recognize a
+                // retry.
                 writer.item { $0.write(fields: sequence, Outcome.done) }
             }
         }
@@ -184,7 +185,7 @@ struct FirstSnapshot {
             }
         } else {
             hosted[creation.id] = Nothing()
-            // The old snapshot does not say which entry created the room.
+            // The old snapshot does not record which entry created the room.
             writer.item {
                 $0.write(
                     fields: 2 as UInt8, creation, LogIndex.zero.rawValue, host, deletion, prepared)
@@ -193,7 +194,7 @@ struct FirstSnapshot {
         try translateMessages(isKept: host == nil)
     }
 
-    /// The history and the message ids of clients, which have the same form today.
+    /// Copies the history and the client message IDs, whose formats are unchanged.
     private mutating func translateMessages(isKept: Bool) throws(DecodeError) {
         func keep(_ body: (inout ByteWriter) -> Void) { if isKept { writer.item(body) } }
         let blocks = try reader.count()
@@ -238,12 +239,11 @@ struct FirstSnapshot {
     }
 }
 
-/// Puts registers into blocks whose bounds depend only on the registers. Members must have
+/// Packs registers into blocks whose boundaries depend only on the registers. Members must have
 /// equal snapshots, even if their blocks were split at different keys before.
 struct FirstRegisters {
     private var block = RegisterBlock()
 
-    /// Appends a register.
     mutating func add(
         _ value: [UInt8], _ version: UInt64, _ key: TextKey, to writer: inout SnapshotWriter
     ) {
@@ -251,7 +251,7 @@ struct FirstRegisters {
         if block.isFull { finish(&writer) }
     }
 
-    /// Writes the last block, which is not full.
+    /// Flushes the current block, if it is not empty.
     mutating func finish(_ writer: inout SnapshotWriter) {
         guard block.count > 0 else { return }
         writer.item { $0.write(byte: 1) }
@@ -259,7 +259,7 @@ struct FirstRegisters {
         block = RegisterBlock()
     }
 
-    /// The same registers in such blocks.
+    /// The same registers, packed into such blocks.
     static func inOrder(_ registers: Registers) -> Registers {
         do throws(DecodeError) {
             var writer = SnapshotWriter()

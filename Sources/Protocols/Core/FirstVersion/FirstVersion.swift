@@ -2,9 +2,10 @@
 /// folder knows their formats.
 ///
 /// ## Overview
-/// No file is rewritten. When a node starts, `open` translates its snapshot in memory; `translate` does
-/// the same for each entry when it is applied. The log stays as it is. So a crash cannot interrupt a
-/// migration, and all members have equal entries, as Raft demands, whichever of them was updated first.
+/// No file is rewritten. When a node starts, `open` translates its snapshot in memory; `translate`
+/// does the same for each entry when it is applied. The log is unchanged. So a crash cannot
+/// interrupt a migration, and all members have identical entries, as Raft requires, whichever was
+/// upgraded first.
 ///
 /// ## Function
 /// Members reach the end of version 1 in different ways, but must have the same state from then on:
@@ -12,21 +13,22 @@
 /// ```
 /// node 1   snapshot of 1 ... 800 │ 801 ... 950 │ 951 noop │ 952 openNodeSession
 /// node 2   1 ... 940                           │  from node 1
-///          └───────── version 1 ───────────────┘          └ the first that the old program cannot have written
+///          └───────── version 1 ───────────────┘          └ first entry of a later release
 /// ```
 ///
-/// A snapshot of version 1 lacks parts of today's state: which entry created a room, and
-/// the digest of all earlier entries. So at the first entry of a later program, `end`
-/// derives the state anew from what every member has. No client is served before that.
+/// A version 1 snapshot lacks parts of the current state: which entry created a room, and the
+/// digest of all earlier entries. So at the first entry written by a later release, `end` rebuilds
+/// the state from what every member has. No client is served before that.
 package enum FirstVersion {
     /// The cluster version in the first entry of such a cluster.
     package static let number: UInt32 = 1
     /// The first byte of its commands.
     private static let commandForm: UInt8 = 1
 
-    // MARK: - At the start
+    // MARK: - Startup
 
-    /// The state from the disk, with the snapshot in today's form. Throws if something cannot be translated.
+    /// The durable state with its snapshot in the current format. Throws if anything cannot be
+    /// translated.
     package static func open(_ durable: DurableState) throws(StartRefusal) -> DurableState {
         var durable = durable
         if let snapshot = durable.snapshot, FirstSnapshot.isOne(snapshot.chunks) {
@@ -39,8 +41,8 @@ package enum FirstVersion {
         var hasEnded = false
         for entry in durable.entries {
             if isCommand(entry) {
-                // A command of version 1 after entries of a later program: the old program
-                // has run here again, and did not understand those entries.
+                // A version 1 command after entries of a later release means that the node was
+                // downgraded and ran without understanding those entries.
                 guard !hasEnded, (try? FirstCommand.read(entry.payload)) != nil else {
                     throw .outdatedDirectory
                 }
@@ -57,8 +59,8 @@ package enum FirstVersion {
 
     // MARK: - Applying
 
-    /// Returns an entry of a version 1 cluster in today's form. The first entry of a later
-    /// program calls `end` before it is applied itself.
+    /// Converts an entry of a version 1 cluster to the current format. The first entry written by a
+    /// later release triggers `end` before it is applied.
     static func translate(_ entry: Entry, _ state: inout ReplicatedState) -> Entry {
         var kind = entry.kind
         var payload = entry.payload
@@ -67,7 +69,7 @@ package enum FirstVersion {
         case .noop:
             if let limits = limits(payload) { state.services.chat.historyLimits = limits }
         case .checkpoint:
-            // Digests of the old program do not match today's.
+            // Digests of version 1 are not comparable with current ones.
             kind = .noop
         case .command where isCommand(entry):
             if let command = try? FirstCommand.read(payload) { payload = command.encoded() }
@@ -81,12 +83,12 @@ package enum FirstVersion {
         payload.first == 1 ? try? HistoryLimits(decoding: Array(payload.dropFirst())) : nil
     }
 
-    // MARK: - The end
+    // MARK: - Ending version 1
 
     /// Ends version 1. Keeps the rooms hosted here, with their histories and message ids, and the registers.
     ///
-    /// Drops sessions, room memberships and mirrors of other clusters' rooms, since all
-    /// nodes have restarted. Other clusters see a new visit, and join their users again.
+    /// Drops sessions, room memberships and mirrors of other clusters' rooms, since all nodes have
+    /// restarted. Other clusters see a new visit and rejoin their users.
     package static func end(_ state: inout ReplicatedState) {
         var sessions = Sessions()
         for (node, record) in state.sessions.nodes {
@@ -96,8 +98,8 @@ package enum FirstVersion {
         }
         state.sessions = sessions
         state.rooms = rooms(of: state)
-        // A translated snapshot always states the limits, entries only if they were
-        // changed. All members must have nil for the default limits.
+        // A translated snapshot always sets the limits, while entries only set changed ones.
+        // Normalize the defaults to nil, so that all members agree.
         if state.historyLimits == state.limits.history { state.services.chat.historyLimits = nil }
         startNewVisits(&state.clusters, after: state.applied.index)
         state.services.change(Registers.self) { $0 = FirstRegisters.inOrder($0) }

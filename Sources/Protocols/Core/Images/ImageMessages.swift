@@ -1,18 +1,17 @@
 /// A message between the image agents of two members.
 public enum ImageMessage: Wire {
-    /// Picks the coordinator.
+    /// Coordinator election.
     case bully(BullyMessage)
-    /// Asks the receiver to put this piece on disk.
+    /// Asks the receiver to write this piece to disk.
     case store(StoredPiece)
-    /// In this turn, the sender has all bytes up to `through` on disk. If `isBehind`, it
-    /// could not take later pieces, and needs them again.
+    /// The sender has all bytes of this lease up to `through` on disk. If `isBehind`, it could not
+    /// accept later pieces and needs them again.
     case stored(id: String, turn: UInt64, through: UInt64, isBehind: Bool)
-    /// Asks for these bytes of a safe piece.
+    /// Requests a range of a safe piece.
     case ask(id: String, offset: UInt64, count: UInt64)
-    /// The bytes that were asked for; empty if the sender does not have them.
+    /// The requested bytes; empty if the sender does not have them.
     case fetched(id: String, offset: UInt64, bytes: [UInt8])
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .bully(let message): writer.write(kind: 0, message)
@@ -25,7 +24,6 @@ public enum ImageMessage: Wire {
         }
     }
 
-    /// Reads a message.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .bully(try reader.read())
@@ -45,11 +43,11 @@ public enum ImageMessage: Wire {
     }
 }
 
-/// A piece that a member is to put on disk.
+/// A piece of an image for a member to write to disk.
 public struct StoredPiece {
     package var id: String
-    /// The turn in which the client sent it, and the offset at which that turn began. Bytes
-    /// behind that offset from earlier turns are void.
+    /// The lease under which the client sent the piece, and the offset at which that lease started.
+    /// Bytes after that offset from earlier leases are invalid.
     package var turn: UInt64
     package var turnStart: UInt64
     package var offset: UInt64
@@ -65,12 +63,10 @@ public struct StoredPiece {
 }
 
 extension StoredPiece: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, turn, turnStart, offset, bytes)
     }
 
-    /// Reads a piece.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             id: try reader.read(), turn: try reader.read(), turnStart: try reader.read(),
@@ -78,22 +74,21 @@ extension StoredPiece: Wire {
     }
 }
 
-/// A client's request to send or read the content of an image. Everything else is an
+/// A client's request to upload or download the content of an image. Everything else is an
 /// `ImageCommand` or `ImageQuery`.
 public enum ImageRequest: Wire {
-    /// Begins to send pieces, the first one at this offset. If `isChecked`, none of them is
-    /// added before `finish`.
+    /// Starts a series of pieces at this offset. With `hasChecksum`, none of them is added to the
+    /// image before `finish`.
     case append(id: String, at: UInt64, isChecked: Bool)
     /// The next piece, with its SHA-256.
     case piece([UInt8], hash: [UInt8])
-    /// Ends this series of pieces. The image need not be whole.
+    /// Ends this series of pieces. The image need not be complete.
     case finish
-    /// Drops the pieces of this series, for example since their checksum is wrong.
+    /// Drops the pieces of this series, for example because their checksum is wrong.
     case discard
-    /// Reads a part of a whole image.
+    /// Reads a range of a complete image.
     case read(id: String, offset: UInt64, count: UInt64)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .append(let id, let offset, let isChecked):
@@ -105,8 +100,8 @@ public enum ImageRequest: Wire {
         }
     }
 
-    /// True for requests that the node expects, since it asked for the next piece, or that
-    /// end what it has begun. The limits for clients' requests do not apply to them.
+    /// True for requests that continue or end a transfer in progress. They are exempt from the
+    /// limits on client requests.
     package var isAwaited: Bool {
         switch self {
         case .append: false
@@ -114,7 +109,6 @@ public enum ImageRequest: Wire {
         }
     }
 
-    /// Reads a request.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0:
@@ -137,17 +131,15 @@ public enum ImageReply: Writable {
     case wantsPiece(Int)
     /// All pieces of this series are safe. The image has this many safe bytes now.
     case safe(UInt64, isWhole: Bool)
-    /// The client must continue at this offset instead: that many bytes are safe.
+    /// The client must continue at this offset instead, which is the number of safe bytes.
     case elsewhere(UInt64)
-    /// The bytes that were asked for; fewer if a piece ends before.
+    /// The requested bytes, or fewer if the piece ends sooner.
     case bytes([UInt8])
-    /// There is no such image.
     case absent
-    /// The bytes after the last safe piece may be lost. The client should ask how many are
-    /// safe, and continue there.
+    /// The bytes after the last safe piece may be lost. The client should query the offset and
+    /// resume there.
     case failed(RequestError)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .wantsPiece(let most): writer.write(kind: 0, UInt64(most))
@@ -164,16 +156,14 @@ public enum ImageReply: Writable {
 public enum ImageFileStep: Writable {
     /// Write these bytes at the offset and make them durable. Creates the file if necessary.
     case write(id: String, offset: UInt64, [UInt8])
-    /// Read this many bytes from the offset.
     case read(id: String, offset: UInt64, count: UInt64)
-    /// Give the file of a whole image its readable name, unless it has it.
+    /// Give the file of a complete image its readable name, unless it already has it.
     case keep(id: String, name: String)
     /// Remove the file, if there is one.
     case remove(id: String)
     /// List the ids of all images that have files.
     case list
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .write(let id, let offset, let bytes): writer.write(kind: 0, id, offset, bytes)
@@ -187,7 +177,6 @@ public enum ImageFileStep: Writable {
 
 /// The result of an `ImageFileStep`.
 public enum ImageFileResult: Wire {
-    /// It was done.
     case done
     /// The bytes that were read, and their SHA-256.
     case bytes([UInt8], hash: [UInt8])
@@ -197,7 +186,6 @@ public enum ImageFileResult: Wire {
     /// The disk is full, or reading or writing failed.
     case failed
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .done: writer.write(byte: 0)
@@ -207,7 +195,6 @@ public enum ImageFileResult: Wire {
         }
     }
 
-    /// Reads a result.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .done
@@ -219,7 +206,7 @@ public enum ImageFileResult: Wire {
     }
 }
 
-/// A message between members to pick the coordinator.
+/// A message of the bully algorithm, which elects the coordinator.
 public enum BullyMessage: UInt8, WireCase {
     /// Asks a member with a higher id whether it is alive.
     case election = 1
@@ -227,6 +214,6 @@ public enum BullyMessage: UInt8, WireCase {
     case ok = 2
     /// The sender is the coordinator now.
     case coordinator = 3
-    /// The sender still is the coordinator.
+    /// The sender is still the coordinator.
     case heartbeat = 4
 }

@@ -5,11 +5,12 @@ extension Images {
     public static let byIDScope = "image-by-id"
 }
 
-/// Decides which right a request about images needs: the general one, or a narrower one that the caller has.
+/// Decides which permission an image request requires: the general one, or a narrower one that the
+/// caller has.
 package struct ImageRights {
     let access: Access
     let images: Images
-    /// The node has applied all that was committed when the request came.
+    /// The node has applied everything that was committed when the request arrived.
     let isCurrent: Bool
     /// A decision depends on the owner of an image that this node may not know yet.
     package private(set) var hasUnknownImage = false
@@ -23,22 +24,22 @@ package struct ImageRights {
         self.isCurrent = isCurrent
     }
 
-    /// The right for a command or query to `Images`, for which `general` would suffice.
+    /// The permission for a command or query to `Images`. `general` is always sufficient.
     package mutating func need(for message: ServiceMessage, general: Need) -> Need {
         guard let id = general.name, !access.allows(general) else { return general }
         if message.isQuery, access.allows(Self.byID) { return Self.byID }
         guard access.allows(Self.own) else { return general }
         if message.command(to: Images.self)?.newImage != nil { return Self.own }
         guard let image = images[id] else {
-            // If there is no such image, the caller may hear that.
+            // The caller may learn that there is no such image.
             if !isCurrent { hasUnknownImage = true }
             return isCurrent ? Self.own : general
         }
         return image.isOwned(by: access.callerKey) ? Self.own : general
     }
 
-    /// The right to send bytes of an image. If the image is not known here yet, `ImageAgent.onTurn` checks its
-    /// owner: the bytes follow at once, so the request cannot wait.
+    /// The permission to upload bytes. If the image is not known here yet, `ImageAgent` checks its
+    /// owner when the lease is granted: the bytes follow immediately, so the request cannot wait.
     package func need(toAppendTo id: String) -> Need {
         let general = Need(Images.scope, id, isWrite: true)
         guard !access.allows(general), access.allows(Self.own) else { return general }
@@ -57,6 +58,6 @@ extension NodeCore {
 }
 
 extension ReplicatedState {
-    /// What all nodes know of images.
+    /// The replicated image metadata.
     public var images: Images { services.state(of: Images.self) ?? Images() }
 }

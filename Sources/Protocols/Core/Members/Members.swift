@@ -1,57 +1,49 @@
-/// The members of the cluster, and the changes that operators want.
+/// The desired membership of the cluster, as set by operators.
 ///
 /// ```
 /// node3's disk died; a node starts there with an empty one
-///   node3.2 asks to join        ──► waits for an operator's word
-///   add node3.2 for node3       ──► node3.2 learns; then node3 is out; then node3.2 votes
+///   node3.2 asks to join        ──► waits for an operator
+///   add node3.2 for node3       ──► node3.2 catches up, node3 is removed, node3.2 votes
 /// ```
 ///
-/// This is what is wanted. The leader brings it about, one member at a time, by `membership` entries,
-/// which alone say who votes (`Raft+Members`).
+/// This is only the desired state. The leader converges on it one member at a time with
+/// `membership` entries, which alone determine who votes (`Raft+Members`).
 public struct Members: TableService {
-    /// All that were ever heard of, by their names.
+    /// All known nodes, by name.
     public var table = EndingTable<MemberRow>()
 
-    /// The number in logs and snapshots.
     public static let number: UInt8 = 8
-    /// What people call them.
     public static let name = "member"
-    /// They are the cluster's nodes.
     public static let scope = Need.node
-    /// The fifth version of a cluster brought them.
     public static let since: UInt32 = 5
-    /// The most nodes that are kept in mind.
+    /// The maximum number of rows.
     static let limit = 1_000
 
-    /// Makes a state without members.
     public init() {}
 
-    /// What is known of a member.
     public subscript(id: NodeID) -> MemberRow? { table[TextKey(id.description)] }
 
-    /// All rows in order of the names.
+    /// All rows, sorted by name.
     public var rows: [MemberRow] { table.values.map(\.value) }
 
-    /// True for an id in the form in which `NodeID` writes it.
+    /// The key must be a node ID in its canonical form.
     public static func isSound(_ command: MemberCommand, for key: String) -> Bool {
         NodeID(name: key) != nil
     }
 
-    /// Refusals change nothing.
     public static func isDone(_ answer: MemberAnswer) -> Bool { answer == .accepted }
 
-    /// Members can be replaced also when there is no room.
+    /// Members must be replaceable even when the state is full.
     public static func traits(of command: MemberCommand) -> CommandTraits {
         CommandTraits(adds: false)
     }
 
-    /// Changes what is wanted.
     public mutating func apply(
         _ command: MemberCommand, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<MemberAnswer> {
         guard let id = NodeID(name: key) else { throw .malformed }
         let member = entry.members.first { $0.id == id }
-        // A founder may not have said anything yet.
+        // A founder may not have announced itself yet.
         let silent =
             entry.version >= 8 ? member.map { MemberRow(id: id, incarnation: $0.incarnation) } : nil
         let known = self[id] ?? silent
@@ -65,7 +57,7 @@ public struct Members: TableService {
             if !address.isEmpty { row.address = address }
             set(row)
         case .add(let replaced):
-            // A member that was to leave and is still there stays after all.
+            // Adding a member whose removal is still pending cancels the removal.
             let mayStay = entry.version >= 8 && member != nil
             guard var row = known, row.wish != .leaves || mayStay else { return .done(.unknown) }
             if let replaced {
@@ -78,14 +70,15 @@ public struct Members: TableService {
             leave(id)
         case .lead:
             guard var row = known else { return .done(.unknown) }
-            // The leader that applies this hands over.
+            // The leader transfers leadership after it has applied this entry.
             row.leadsFrom = entry.index.rawValue
             set(row)
         }
         return .done(.accepted)
     }
 
-    /// Makes room: forgets a new directory that has asked to join and was not added. It may ask again.
+    /// Frees a row by evicting a new incarnation that asked to join and was not added. It may ask
+    /// again.
     private mutating func forgetUnwanted() {
         let row = table.values.first {
             $0.value.wish == .none && $0.value.id.formerDirectory != nil
@@ -93,7 +86,8 @@ public struct Members: TableService {
         if let row { table.set(row.key, nil) }
     }
 
-    /// The node belongs to the cluster no more, or is not to. A founder may have died before it said anything.
+    /// Marks the node for removal. It may have no row: a founder can fail before it announces
+    /// itself.
     mutating func leave(_ id: NodeID) {
         var row = self[id] ?? MemberRow(id: id, incarnation: Incarnation(0))
         row.wish = .leaves
@@ -102,51 +96,44 @@ public struct Members: TableService {
 
     private mutating func set(_ row: MemberRow) { table.set(TextKey(row.id.description), row) }
 
-    /// The only question is for all of them.
     public static func isList(_ query: Nothing) -> Bool { true }
 
-    /// Names all that were heard of.
     public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> MemberAnswer {
         .rows(rows)
     }
 }
 
-/// What is known of a node that belongs to the cluster, did once, or asks to.
+/// A current, former or prospective member of the cluster.
 public struct MemberRow {
-    /// What an operator wants of it.
+    /// Whether an operator wants the node in the cluster.
     public enum Wish: UInt8, WireCase {
-        /// No operator has said anything: founders stay, others wait.
+        /// No operator has decided: founders stay, other nodes wait.
         case none = 0
-        /// It is to be a member.
+        /// The node should be a member.
         case stays = 1
-        /// It is to be none any more, and never again.
+        /// The node should be removed permanently.
         case leaves = 2
     }
 
-    /// Its id.
     public var id: NodeID
-    /// Its data directory.
+    /// Identifies its data directory.
     public var incarnation: Incarnation
-    /// Where other members reach it, as it said itself.
+    /// Its peer address, as announced by the node itself.
     public var address = ""
-    /// What is wanted of it.
     public internal(set) var wish = Wish.none
-    /// The entry by which an operator wanted it to lead; 0 for none.
+    /// The index of the entry that requested a leadership transfer to this node; 0 for none.
     public internal(set) var leadsFrom: UInt64 = 0
 }
 
 extension MemberRow: EndingValue {
-    /// It stays known.
+    /// Rows never expire.
     public var end: ClusterTime? { nil }
-    /// About what a row takes.
     public var weight: Int { 120 + address.utf8.count }
 
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: id, incarnation, address, wish, leadsFrom)
     }
 
-    /// Reads a row.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             id: try reader.read(), incarnation: try reader.read(), address: try reader.read(),
@@ -154,18 +141,17 @@ extension MemberRow: EndingValue {
     }
 }
 
-/// What nodes and operators say of a member.
+/// A membership command from a node or an operator.
 public enum MemberCommand: Wire {
-    /// It is there, with this directory; an empty address leaves the one that is known.
+    /// Reports the node's incarnation and address. An empty address keeps the known one.
     case announce(Incarnation, address: String)
-    /// It is to be a member, in place of another one or besides all others.
+    /// Adds the node, optionally as the replacement for another.
     case add(replacing: NodeID?)
-    /// It is to leave for good.
+    /// Removes the node permanently.
     case remove
-    /// It is to lead.
+    /// Transfers leadership to the node.
     case lead
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .announce(let incarnation, let address): writer.write(kind: 0, incarnation, address)
@@ -175,7 +161,6 @@ public enum MemberCommand: Wire {
         }
     }
 
-    /// Reads a command.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .announce(try reader.read(), address: try reader.read())
@@ -187,18 +172,17 @@ public enum MemberCommand: Wire {
     }
 }
 
-/// What came of it.
+/// The answer to a `MemberCommand`, or the list of known nodes.
 public enum MemberAnswer: Wire {
-    /// The leader sees to it.
+    /// The leader will carry out the change.
     case accepted
-    /// No node of this name was heard of, or it has left for good.
+    /// The node is unknown or was removed permanently.
     case unknown
-    /// The name belongs to another directory, or too many nodes wait.
+    /// The name belongs to another incarnation, the table is full, or a node would replace itself.
     case refused
-    /// All that were heard of.
+    /// All known nodes.
     case rows([MemberRow])
 
-    /// Writes the kind, then the rows.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .accepted: writer.write(byte: 0)
@@ -208,7 +192,6 @@ public enum MemberAnswer: Wire {
         }
     }
 
-    /// Reads an answer.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0: self = .accepted

@@ -1,22 +1,20 @@
-/// What a client asks of a node.
+/// A client's request to a node.
 ///
-/// A client has a connection: a WebSocket, an HTTP request, or a call of another cluster. All ask in this
-/// way, and each request is answered once.
+/// A client is a connection: a WebSocket, an HTTP request, or a call from another cluster. All of
+/// them send these requests, and each request is answered once.
 public enum ClientRequest: Wire {
     /// Open a session whose requests the client numbers itself.
     case openSession
-    /// Ask something of a service. A command with a session and a number happens once however often
-    /// it is asked for.
+    /// A command or query for a service. A command with a session and a sequence number is executed
+    /// once, however often it is sent.
     case service(ServiceMessage, request: RequestNumbering?)
-    /// Ask something of chat.
     case chat(ChatRequest)
-    /// Ask something of a service, and have the answer when its fingerprint is not the known one any
-    /// more, or after a while. A client waits for one change at a time.
+    /// A long poll: a query that is answered when the fingerprint of its answer differs from
+    /// `known`, or after `wait`. A client has at most one watch at a time.
     case watch(ServiceMessage, known: UInt64, wait: Interval)
-    /// Send the pieces of an image, or read one.
+    /// Uploads or downloads the content of an image.
     case images(ImageRequest)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .openSession: writer.write(kind: 1)
@@ -27,7 +25,6 @@ public enum ClientRequest: Wire {
         }
     }
 
-    /// Reads a request.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 1: self = .openSession
@@ -40,28 +37,24 @@ public enum ClientRequest: Wire {
     }
 }
 
-/// How a request is numbered in its session, so that it happens once.
+/// A request's position in its session, which makes it execute exactly once.
 public struct RequestNumbering: Wire {
-    /// The session.
     public var session: SessionID
-    /// The request's number, from 1.
+    /// Starts at 1.
     public var sequence: UInt64
     /// The client has the answers to all requests numbered below this.
     public var acknowledgedBelow: UInt64
 
-    /// Makes a numbering.
     public init(session: SessionID, sequence: UInt64, acknowledgedBelow: UInt64) {
         self.session = session
         self.sequence = sequence
         self.acknowledgedBelow = acknowledgedBelow
     }
 
-    /// Writes the numbers.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: session, sequence, acknowledgedBelow)
     }
 
-    /// Reads the numbers.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             session: try reader.read(), sequence: try reader.read(),
@@ -70,7 +63,7 @@ public struct RequestNumbering: Wire {
 }
 
 extension ClientRequest {
-    /// The answer that says why nothing was done.
+    /// The reply that reports this error.
     package func failure(_ error: RequestError) -> ServerMessage {
         switch self {
         case .openSession: .failed(error)
@@ -82,22 +75,20 @@ extension ClientRequest {
     }
 }
 
-/// What a node says to a client.
+/// A message from a node to a client.
 public enum ServerMessage: Writable {
-    /// A session is open.
     case sessionOpened(SessionID)
-    /// What a service answers.
+    /// A service's answer.
     case answered(ServiceMessage)
-    /// A service did not do what it was asked for, or the outcome is unknown.
+    /// A request to a service failed, or its outcome is unknown.
     case serviceFailed(service: UInt8, key: String, RequestError)
-    /// A session was not opened, or rooms were not listed.
+    /// Opening a session or listing rooms failed.
     case failed(RequestError)
-    /// What chat answers, and what happens in the client's rooms.
+    /// A chat reply, or an event in one of the client's rooms.
     case chat(ChatReply)
-    /// What becomes of an image that the client sends or reads.
+    /// The progress of an upload or download.
     case images(ImageReply)
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .sessionOpened(let session): writer.write(kind: 1, session)
@@ -112,7 +103,7 @@ public enum ServerMessage: Writable {
 }
 
 extension ServerMessage {
-    /// About how many bytes the message takes on the wire.
+    /// The approximate size on the wire, in bytes.
     public var estimatedSize: Int {
         switch self {
         case .chat(.newMessage(_, let message)): 160 + message.content.utf8.count
@@ -128,13 +119,11 @@ extension ServerMessage {
 
 /// Why a request failed, in terms a client can act on.
 public enum RequestError: UInt8, Error, CaseIterable, WireCase {
-    /// A field is missing or out of bounds, or a name has characters that none may have.
+    /// A field is missing or out of bounds, or a name contains forbidden characters.
     case invalidRequest
     /// The content is empty, blank, over 5,000 characters, or has control characters.
     case invalidContent
-    /// No room has this id.
     case roomNotFound
-    /// A room has this name already.
     case nameTaken
     /// The connection has not joined the room.
     case notMember
@@ -142,19 +131,19 @@ public enum RequestError: UInt8, Error, CaseIterable, WireCase {
     case unavailable
     /// The request may or may not have been done; safe to retry with the same idempotency key.
     case outcomeUnknown
-    /// The node has more unfinished requests than it takes; nothing was done.
+    /// The node has too many pending requests; nothing was done.
     case overloaded
     /// The replicated state has reached its budget; nothing was done.
     case stateFull
-    /// The session is over; whether the request was done is unknown.
+    /// The session has expired; it is unknown whether the request was executed.
     case sessionExpired
-    /// The number was used for another request before.
+    /// The sequence number was already used for another request.
     case alreadyAcknowledged
-    /// The connection asks more often than it may; nothing was done.
+    /// The rate limit is exceeded; nothing was done.
     case rateLimited
-    /// The cluster has as many rooms as it may have; nothing was done.
+    /// The cluster has reached its room limit; nothing was done.
     case roomLimit
-    /// The room has as many members as it may have; nothing was done.
+    /// The room has reached its member limit; nothing was done.
     case roomFull
     /// Only the creator of a room may delete it.
     case unauthorized
@@ -162,16 +151,16 @@ public enum RequestError: UInt8, Error, CaseIterable, WireCase {
     case invalidState
     /// A cluster that has members in the room voted against its deletion.
     case deletionFailed
-    /// Too few of the members that would remain can be reached; nothing was done.
+    /// Too few of the remaining members are reachable; nothing was done.
     case majorityAtRisk
-    /// The client has shown no valid token.
+    /// The client has presented no valid token.
     case unauthenticated
     /// The client's token does not allow this.
     case forbidden
 }
 
 extension RequestError {
-    /// What a refusal of the replicated state means to a client.
+    /// Maps a refusal by the replicated state to a client error.
     public init(_ refusal: Refusal) {
         self =
             switch refusal {

@@ -1,8 +1,7 @@
-/// The binary form of a node's configuration, version 7.
+/// The binary encoding of a node's configuration.
 extension NodeConfiguration {
-    /// The version of the form; a field more or less is a new one.
+    /// Adding or removing a field requires a new version.
     static let formVersion: UInt8 = 7
-    /// The most members a configuration may name.
     static let maximumMembers = 1_024
 
     package func write(to writer: inout ByteWriter) {
@@ -17,7 +16,7 @@ extension NodeConfiguration {
         writer.write(fields: versions.lowerBound, versions.upperBound, hasImages, access)
     }
 
-    /// Reads a configuration; one of which no node can be made is malformed.
+    /// Rejects a configuration from which no node could be created.
     package init(from reader: inout ByteReader) throws(DecodeError) {
         guard try reader.byte() == NodeConfiguration.formVersion else { throw .malformed }
         let id: NodeID = try reader.read()
@@ -45,9 +44,9 @@ extension NodeConfiguration {
     }
 }
 
-/// A part of the configuration that has a table of what is in its form.
+/// A part of the configuration that is encoded from a list of its fields.
 protocol FieldGroup {
-    /// Times, limits and the like, in the order of the form.
+    /// The fields in encoding order.
     static var fields: [PartialKeyPath<Self>] { get }
 }
 

@@ -1,17 +1,16 @@
-/// Fingerprints of what a node wants done, in which every field of every effect counts.
+/// Digests of a node's effects, covering every field.
 ///
-/// Two runs with equal rolling digests put out the same effects, bit for bit. One thing is left to
-/// another digest: the content of a snapshot to be saved (its point and the lengths of its chunks
-/// count), for it may be hundreds of megabytes and is the replicated state, which has its own.
+/// Two runs with equal rolling digests emitted the same effects, bit for bit. The exception is the
+/// content of a saved snapshot, of which only the point and the chunk lengths count. It may be
+/// hundreds of megabytes, and the replicated state has its own digest.
 ///
-/// SimNet's fingerprints are coarser on purpose: there a run's state is looked at after each step.
+/// SimNet's fingerprints are deliberately coarser, because it inspects the state after each step.
 extension NodeEffect {
-    /// Feeds the effect.
     public func digest(into digest: inout Digest) {
         switch self {
         case .send(let peer, .raft(let message)):
             guard case .append(let request) = message.body else { break }
-            // The bulk of all traffic: without its bytes being made once more.
+            // Appends are most of the traffic, so hash them without encoding them again.
             digest.combine(1 << 32 | UInt64(peer.rawValue))
             digest.combine(UInt64(message.group.rawValue))
             digest.combine(message.term.rawValue)
@@ -33,7 +32,6 @@ extension NodeEffect {
 }
 
 extension NodeEffect: Writable {
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .send(let peer, let message): writer.write(kind: 1, peer, message.encoded())
@@ -85,7 +83,6 @@ extension LogWrite {
 }
 
 extension Note: Writable {
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .waitingForMembers(let members): writer.write(kind: 1, members)
@@ -126,7 +123,6 @@ extension Note: Writable {
 }
 
 extension PeerRefusal: Writable {
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .foreignCluster(let cluster): writer.write(kind: 1, cluster)
@@ -140,7 +136,6 @@ extension PeerRefusal: Writable {
 }
 
 extension HaltReason: Writable {
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .diverged(let index): writer.write(kind: 1, index)

@@ -1,88 +1,85 @@
-/// What can happen to a node.
+/// An input to a node.
 public enum NodeEvent: Equatable, Sendable {
-    /// The node's deadline has come.
+    /// The node's deadline has been reached.
     case tick
-    /// A link to a member is open in both directions; what was sent on an earlier link and not
-    /// received is lost.
+    /// A link to a member is open in both directions. Messages still in flight on an earlier link
+    /// are lost.
     case peerUp(NodeID)
-    /// The link to a member is gone.
     case peerDown(NodeID)
-    /// A member sent a message.
+    /// A message from a member.
     case peer(NodeID, PeerMessage)
     /// Every log write up to this token is durable.
     case persisted(PersistToken)
     /// The snapshot of this token is durable.
     case snapshotSaved(PersistToken)
-    /// A client has opened a connection.
     case connected(ConnectionID)
-    /// What the client's token allows; nil if it has none. It counts for all later requests, until the next
-    /// such event. A connection that `lasts` ends with its token. Drivers say this only if the node wants tokens.
+    /// The permissions of the client's token; nil if it has none. They apply to all requests until
+    /// the next such event. A connection that `lasts` is closed when its token expires. Drivers
+    /// send this only if the node checks tokens.
     case access(ConnectionID, Access?, lasts: Bool)
-    /// A client asks for something.
     case request(ConnectionID, ClientRequest)
-    /// A client's connection is gone.
     case disconnected(ConnectionID)
-    /// So many bytes wait to be taken by a client after the driver tried to send.
+    /// The number of bytes still unsent to a client after the driver tried to write.
     case backlog(ConnectionID, bytes: Int)
-    /// What became of a step with a file of an image; they come in the order of the steps.
+    /// The result of an image file operation. Results arrive in the order of the operations.
     case imageFile(UInt64, ImageFileResult)
-    /// What became of a call to another cluster; ignored for one that was abandoned.
+    /// The result of a call to another cluster; ignored if the call was abandoned.
     indirect case called(CallID, CallResult)
-    /// What the wall clock shows; drivers send it with each batch of client events and once a
-    /// second at least.
+    /// The wall-clock time. Drivers send it with each batch of client events, and at least once a
+    /// second.
     case wallClock(WallTime)
-    /// The operator wants the node to hand over and stop.
+    /// The operator wants the node to transfer leadership, close its connections and stop.
     case drain
-    /// Leadership is to go to this member, or to the best one; a node that does not lead does nothing.
-    /// It is an attempt: what comes of it shows in the roles. Only simulated worlds say this; operators
-    /// ask the service of members.
+    /// Attempts to transfer leadership to this member, or to the best candidate; ignored unless the
+    /// node leads. The result shows as a role change. Only the simulator sends this; operators use
+    /// the `Members` service.
     case transfer(NodeID?)
-    /// The operator says that this node begins a new cluster, alone; ignored if it belongs to one.
+    /// The operator bootstraps a new cluster with only this node; ignored if it already has a
+    /// cluster.
     case found
 }
 
-/// What a node wants done.
+/// An action that a node asks its driver to perform.
 ///
-/// Order is a promise per peer (`send`), per connection (`reply`, `deliver`, `close`) and for
-/// persists; nothing else is ordered.
+/// Order is guaranteed per peer (`send`), per connection (`reply`, `deliver`, `close`) and among
+/// `persist` effects. Nothing else is ordered.
 public enum NodeEffect: Equatable, Sendable {
     /// Send to a member; may be lost.
     case send(NodeID, PeerMessage)
-    /// Make the write durable after all earlier ones, then bring `persisted`.
+    /// Make the write durable after all earlier ones, then deliver `persisted`.
     case persist(LogWrite, PersistToken)
-    /// Make the snapshot durable, then bring `snapshotSaved`.
+    /// Make the snapshot durable, then deliver `snapshotSaved`.
     case saveSnapshot(Snapshot, PersistToken)
-    /// The log up to here is in a durable snapshot; its files may go.
+    /// The log up to this index is in a durable snapshot, so its files may be deleted.
     case compactLog(through: LogIndex)
     /// Answer one client.
     case reply(ConnectionID, ServerMessage)
-    /// The same message to many clients.
+    /// Send the same message to many clients.
     case deliver([ConnectionID], ServerMessage)
-    /// End a client's connection after what was sent before.
+    /// Close a client's connection after the messages already sent.
     case close(ConnectionID, CloseReason)
-    /// Ask another cluster, then bring `called`. The node watches the time: until it abandons the
-    /// call, the driver waits for the answer.
+    /// Call another cluster, then deliver `called`. The node enforces the timeout: the driver waits
+    /// for the answer until the node abandons the call.
     indirect case call(CallID, ClusterName, FederationCall, CallContext)
-    /// Do something with a file of an image, then bring `imageFile`; one after the other.
+    /// Perform an image file operation, then deliver `imageFile`. Operations run in order.
     case imageFile(UInt64, ImageFileStep)
-    /// The node does not wait for a call's answer any more: free what it holds.
+    /// The node no longer waits for this call; release its resources.
     case abandonCall(CallID)
-    /// Tell the operator.
+    /// Log this for the operator.
     case note(Note)
-    /// The node must not go on: the driver stops the process.
+    /// The node must not continue; stop the process.
     case halt(HaltReason)
 }
 
 /// Why a node ends a client's connection; each has a WebSocket close code (RFC 6455 section 7.4).
 public enum CloseReason: Equatable, Sendable {
-    /// The node is being stopped, or its clients must join anew elsewhere: 1012.
+    /// The node is stopping, or the client must rejoin elsewhere: 1012.
     case serviceRestart
-    /// The client did not take what was sent to it: 1013.
+    /// The client did not read its messages in time: 1013.
     case tooSlow
-    /// Its token is over or was revoked, or it has shown none: 4401.
+    /// The client's token has expired or was revoked, or it presented none: 4401.
     case noAccess
 
-    /// The close code.
     public var code: UInt16 {
         switch self {
         case .serviceRestart: 1012
@@ -92,109 +89,104 @@ public enum CloseReason: Equatable, Sendable {
     }
 }
 
-/// Why a node must not go on.
+/// Why a node must stop.
 public enum HaltReason: Equatable, Sendable {
     /// Its state differs from the leader's at this index.
     case diverged(at: LogIndex)
-    /// The cluster knows this node with another data directory. It is too old to take a new one, or this
-    /// one has begun a cluster of its own.
+    /// The cluster knows this node under another incarnation. Either the cluster's version is too
+    /// old to accept a new one, or this node has bootstrapped a cluster of its own.
     case wiped(cluster: ClusterID)
-    /// The data directory is a new one of this node, and must bear this id from now on.
+    /// The node has a new data directory and must use this ID from now on.
     case renamed(NodeID)
     /// An operator has removed this node from the cluster.
     case removed
-    /// A new cluster is to begin, and there are images that it would remove.
+    /// Bootstrapping a new cluster would delete the images on this disk.
     case hasImages
-    /// The leader's snapshot is of a form that only a later version knows.
+    /// The leader's snapshot has a format that only a later version can read.
     case snapshotUnreadable(at: LogIndex)
-    /// The cluster speaks this version, which is newer than the program.
+    /// The cluster runs this version, which is newer than the program.
     case outdated(UInt32)
     /// The drain is complete.
     case drained
 }
 
-/// Something an operator wants to read in the log.
+/// An event for the operator's log.
 public enum Note: Equatable, Sendable {
-    /// The first start waits for members that were not reached yet.
+    /// Bootstrapping waits for these members, which have not been reached yet.
     case waitingForMembers([NodeID])
     /// The first membership is written.
     case bootstrapped(ClusterID)
-    /// The node's role or the leader it knows changed.
+    /// The node's role or its known leader changed.
     case roleChanged(Role, Term, leader: NodeID?)
-    /// A peer is refused.
     case peerRefused(NodeID, PeerRefusal)
-    /// A member sent what no correct one sends; nothing came of it.
+    /// A member sent a message that violates the protocol. It was ignored.
     case peerFaulty(NodeID, PeerFault)
-    /// The leader lacks an entry that is committed as this node knows: most members have lost data.
+    /// The leader lacks an entry that this node knows to be committed: a majority has lost data.
     case contradicted(by: NodeID, at: LogIndex)
     /// The disk has lost entries that this node had acknowledged; the leader sends them again.
     case entriesLost(after: LogIndex, through: LogIndex)
-    /// A snapshot was taken up to here.
     case snapshotTaken(SnapshotPoint, bytes: Int)
-    /// A snapshot of the leader's was installed.
+    /// A snapshot from the leader was installed.
     case snapshotInstalled(SnapshotPoint, bytes: Int)
-    /// A client has asked for what its token does not allow. `isRefused` is false in the mode `watch`.
+    /// A client's token does not allow its request. `isRefused` is false in `watch` mode.
     case accessRefused(ConnectionID, caller: String?, needs: String, isRefused: Bool)
-    /// A client changes the cluster: its members, or whose tokens count.
+    /// A client requested a change to the membership or to the revocations.
     case administered(ConnectionID, caller: String?, what: String)
     /// A client was dropped because it does not read.
     case slowClientDropped(ConnectionID, bytes: Int)
-    /// This node administers so many rooms of a member that is gone.
+    /// This node now administers `count` rooms of an absent member.
     case roomsTakenOver(from: NodeID, count: Int)
-    /// The disk does not complete writes: the node takes part in nothing until it does.
+    /// The disk does not complete writes. The node stops participating until it does.
     case diskStalled
-    /// The log, whose end was damaged, has everything again that this node acknowledged.
+    /// The log, whose tail was damaged, again has everything that this node acknowledged.
     case repaired
     /// The disk completes writes again.
     case diskRecovered
-    /// A cluster that this one is federated with did not answer two heartbeats: its users are out.
+    /// A federated cluster missed two heartbeats. Its users were removed from the rooms.
     case clusterAway(ClusterName)
-    /// It answers again.
+    /// A federated cluster is reachable again.
     case clusterBack(ClusterName)
-    /// Another cluster answers under the address of this one; the node does not federate with it.
+    /// A different cluster answers at this cluster's address. The node does not federate with it.
     case clusterMisnamed(ClusterName, ClusterName)
-    /// What became of a room's deletion; `without` did not vote in time.
+    /// The result of a room deletion. The clusters in `without` did not vote in time.
     case deletionDecided(room: UniqueID, isCommitted: Bool, without: [ClusterName])
-    /// All members speak this version now.
+    /// The cluster version was raised.
     case clusterVersion(UInt32)
-    /// As this node sees it, that member coordinates uploads now.
+    /// This node now considers that member the upload coordinator.
     case coordinatorPicked(NodeID)
-    /// These vote now, and these learn.
+    /// The new voters and learners.
     case membersChanged([NodeID], learners: [NodeID])
     /// A node asks to join; an operator has to add it.
     case asksToJoin(NodeID)
 }
 
-/// Why a peer is not listened to.
+/// Why a peer's messages are ignored.
 public enum PeerRefusal: Equatable, Sendable {
     /// It belongs to another cluster.
     case foreignCluster(ClusterID)
-    /// Its data directory is not the one the membership names.
+    /// Its incarnation differs from the one in the membership.
     case foreignIncarnation
-    /// It is no member.
     case notMember
-    /// It was removed from the cluster.
     case removed
     /// It was configured with other members.
     case membersDiffer
-    /// It speaks no version that this node speaks.
+    /// It has no cluster version in common with this node.
     case versions
 }
 
-/// The first message on every link: the sender, and what it knows of the cluster.
+/// The first message on every link. It describes the sender and its view of the cluster.
 public struct PeerHello: Equatable, Sendable {
-    /// The sender's data directory.
+    /// Identifies the sender's data directory.
     public var incarnation: Incarnation
-    /// The oldest version the sender speaks.
+    /// The oldest cluster version that the sender supports.
     public var oldestVersion: UInt32
-    /// The newest version the sender speaks.
+    /// The newest cluster version that the sender supports.
     public var newestVersion: UInt32
     /// The ids the sender was configured with, ascending.
     public var configured: [NodeID]
     /// The first membership, ascending by id; empty before the cluster is bootstrapped.
     public var founders: [Member]
 
-    /// Makes a hello.
     public init(
         incarnation: Incarnation, oldestVersion: UInt32, newestVersion: UInt32,
         configured: [NodeID], founders: [Member]
@@ -207,16 +199,14 @@ public struct PeerHello: Equatable, Sendable {
     }
 }
 
-/// What members say to each other.
+/// A message between members.
 public enum PeerMessage: Equatable, Sendable {
-    /// The sender; the first message on a link, and again when it changes.
+    /// The first message on a link; sent again when its content changes.
     case hello(PeerHello)
-    /// Consensus.
     case raft(RaftMessage)
-    /// The agents of images.
     case images(ImageMessage)
-    /// You have lost your directory, or never were here: take this id for the new one.
+    /// The receiver has a new data directory and must take this ID.
     case takeName(NodeID)
-    /// You were removed from the cluster.
+    /// The receiver was removed from the cluster.
     case removed
 }

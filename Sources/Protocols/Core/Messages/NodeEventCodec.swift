@@ -1,13 +1,12 @@
-/// The binary form of what a node can be told, version 1.
+/// The binary encoding of node events.
 ///
-/// One byte of kind, then the fields as `ByteWriter` forms. A member's message is in the form of
-/// `PeerMessage`, its length before it. Reading is strict: what is not exactly an event is an error.
-/// Texts are bounded by the bytes that are there; the caller bounds those.
+/// A kind byte is followed by the fields in `ByteWriter` encoding. A peer message is a
+/// length-prefixed `PeerMessage`. Decoding is strict: anything other than exactly one event is an
+/// error. Strings are bounded only by the input, which the caller must limit.
 extension NodeEvent: Wire {
-    /// The version of the form.
     public static let formVersion: UInt8 = 6
 
-    /// The bytes of the event alone, its version first.
+    /// Encodes a standalone event, prefixed with the format version.
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 64)
         writer.write(byte: NodeEvent.formVersion)
@@ -15,7 +14,7 @@ extension NodeEvent: Wire {
         return writer.bytes
     }
 
-    /// Reads an event with its version; everything that is not exactly one is an error.
+    /// Decodes the output of `encoded()`.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
         var reader = ByteReader(bytes)
         guard try reader.byte() == NodeEvent.formVersion else { throw .malformed }
@@ -23,7 +22,7 @@ extension NodeEvent: Wire {
         try reader.finish()
     }
 
-    /// Writes the event without its version, for forms that state it once.
+    /// Omits the format version, for containers that state it once.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .tick: writer.write(kind: 1)
@@ -47,7 +46,6 @@ extension NodeEvent: Wire {
         }
     }
 
-    /// Reads what `write(to:)` wrote and leaves the reader behind it.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 1: self = .tick

@@ -1,16 +1,14 @@
-/// The binary form of what members say to each other, version 1.
+/// The binary encoding of messages between members.
 ///
-/// A message is one byte of version, one of kind, then its fields as `ByteWriter` forms. Indexes of
-/// appended entries are not sent: they follow from the entry before, so that they cannot disagree.
-/// Bounds: a snapshot part is at most `Snapshot.maximumChunk` bytes; the frame around a message
-/// bounds everything else.
+/// A version byte and a kind byte are followed by the fields in `ByteWriter` encoding. The indexes
+/// of appended entries are derived from the previous entry rather than sent, so they cannot
+/// disagree. A snapshot chunk is at most `Snapshot.maximumChunk` bytes; the enclosing frame bounds
+/// everything else.
 extension PeerMessage {
     private typealias Kind = PeerMessageKind
 
-    /// The version of the form.
     static let version: UInt8 = 1
 
-    /// The bytes of the message.
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 64)
         writer.write(byte: PeerMessage.version)
@@ -24,7 +22,7 @@ extension PeerMessage {
         return writer.bytes
     }
 
-    /// Reads a message; everything that is not exactly one is an error.
+    /// Throws unless the bytes are exactly one message.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
         var reader = ByteReader(bytes)
         guard try reader.byte() == PeerMessage.version, let kind = Kind(rawValue: try reader.byte())
@@ -41,12 +39,10 @@ extension PeerMessage {
 }
 
 extension PeerHello: Wire {
-    /// Writes all fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: incarnation, oldestVersion, newestVersion, configured, founders)
     }
 
-    /// Reads a hello whose versions are a range.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             incarnation: try reader.read(), oldestVersion: try reader.read(),

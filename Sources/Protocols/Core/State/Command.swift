@@ -1,20 +1,19 @@
-/// What a replica applies: one operation of one session, numbered so that it happens once.
+/// The payload of a command entry: one operation, numbered within its session so that it executes
+/// once.
 public struct Command: Equatable, Sendable {
-    /// Whose request it is; zero only for `openNodeSession`, which is idempotent by itself.
+    /// Zero for operations that need no session, such as the idempotent `openNodeSession`.
     public var session: SessionID
     /// The request's number in its session, from 1.
     public var sequence: UInt64
-    /// The origin holds the outcome of every request numbered below this: forget those.
+    /// The sender has the outcomes of all requests below this number, so they can be discarded.
     public var acknowledgedBelow: UInt64
-    /// What to do.
     public var operation: Operation
-    /// Whose token asked for it, as in `Access.caller`; nil without a token, and for a node's own commands.
+    /// See `Access.caller`. Nil without a token, and for a node's own commands.
     public var caller: String?
 
-    /// The first cluster version whose commands name their caller.
+    /// The first cluster version whose commands include their caller.
     public static let callerSince = CommandLimits.callerSince
 
-    /// Makes a command.
     public init(
         session: SessionID, sequence: UInt64, acknowledgedBelow: UInt64, operation: Operation,
         caller: String? = nil
@@ -31,23 +30,23 @@ public struct Command: Equatable, Sendable {
 ///
 /// Wall times are for display and come from the node where the request arrived.
 public enum Operation: Equatable, Sendable {
-    /// A node's start: opens its session, ends the session of its earlier boot.
+    /// Opens the session of a node that has started, and ends the session of its previous boot.
     case openNodeSession(node: NodeID, incarnation: Incarnation, boot: Boot, at: WallTime)
     /// Opens a session for a client that numbers its own requests.
     case openClientSession
     /// Renews the command's session and does nothing else.
     case keepAlive
-    /// Ends every session whose time is over at the entry's stamp, and what ends by itself in the
-    /// services; proposed by the leader.
+    /// Expires the sessions and service items that are due at the entry's stamp. The leader
+    /// proposes it.
     case expireSessions(at: WallTime)
     /// Changes the state of a service.
     case service(ServiceMessage)
-    /// The client does not wait any more for the answer to an earlier command of this session to a service.
+    /// Cancels an earlier service command of this session, because its client has stopped waiting.
     case cancel(sequence: UInt64, service: UInt8, key: String)
     /// The leader suspects that the node of this session is down: its commands stop waiting, so that locks and
     /// messages go to other clients. Needs no session of its own.
     case withdrawWaits(of: SessionID)
 
-    /// The first cluster version that knows `withdrawWaits`.
+    /// The first cluster version that supports `withdrawWaits`.
     public static let withdrawSince: UInt32 = 11
 }

@@ -1,18 +1,16 @@
-/// The binary form of commands, as they stand in the log.
+/// The binary encoding of commands in the log.
 ///
-/// A leading byte names the form, so that a later version can read logs of this one. The form is
-/// strict: every command has exactly one encoding.
+/// The first byte is the format version, so that later releases can read existing logs. Every
+/// command has exactly one encoding.
 ///
 /// ```
-/// form (2) · session · sequence · acknowledgedBelow · [6 · caller] · kind of operation · its fields
+/// format (2) · session · sequence · acknowledgedBelow · [6 · caller] · kind of operation · its fields
 /// ```
 extension Command {
-    /// The form that this version writes.
     public static let form: UInt8 = 2
     /// Precedes the caller; no operation has this kind.
     private static let callerTag: UInt8 = 6
 
-    /// The command's binary form.
     public func encoded() -> [UInt8] {
         var writer = ByteWriter(capacity: 24 + operation.weight)
         writer.write(byte: Command.form)
@@ -32,7 +30,7 @@ extension Command {
         return try reader.string()
     }
 
-    /// Reads the binary form; throws on anything that `encoded` does not write.
+    /// Throws on anything that `encoded` does not write.
     public init(decoding bytes: [UInt8]) throws(DecodeError) {
         var reader = ByteReader(bytes)
         let header = try RequestNumbering(ofCommand: &reader)
@@ -46,7 +44,7 @@ extension Command {
 }
 
 extension RequestNumbering {
-    /// Reads the part of a command that says whose request it is; readable even if the operation is not.
+    /// Reads the header of a command, which is readable even if the operation is not.
     init(ofCommand reader: inout ByteReader) throws(DecodeError) {
         guard try reader.byte() == Command.form else { throw .malformed }
         self = try reader.read()
@@ -54,7 +52,7 @@ extension RequestNumbering {
 }
 
 extension Operation: Wire {
-    /// About how many bytes the operation takes, in the log and while it waits.
+    /// The approximate size in bytes, both in the log and while pending.
     var weight: Int {
         switch self {
         case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits: 64
@@ -63,7 +61,6 @@ extension Operation: Wire {
         }
     }
 
-    /// Writes the kind, then the fields.
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .openNodeSession(let node, let incarnation, let boot, let at):
@@ -78,7 +75,6 @@ extension Operation: Wire {
         }
     }
 
-    /// Reads an operation.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         switch try reader.byte() {
         case 0:

@@ -1,21 +1,19 @@
-/// The content of a `clusterVersion` entry.
+/// The payload of a `clusterVersion` entry.
 public struct ClusterVersionPayload {
-    /// The version that all members speak.
+    /// A version that all members support.
     public var clusterVersion: UInt32
 }
 
 extension ClusterVersionPayload: Wire {
-    /// Writes the form and the version.
     public func write(to writer: inout ByteWriter) { writer.write(kind: 1, clusterVersion) }
 
-    /// Reads a content.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         guard try reader.byte() == 1 else { throw .malformed }
         self.init(clusterVersion: try reader.read())
     }
 }
 
-/// The content of a `checkpoint` entry: what the leader's state was at an earlier entry.
+/// The payload of a `checkpoint` entry: the digest of the leader's state at an earlier entry.
 public struct CheckpointPayload {
     /// The earlier entry.
     public var index: LogIndex
@@ -24,13 +22,11 @@ public struct CheckpointPayload {
 }
 
 extension CheckpointPayload: Wire {
-    /// Writes the form and both fields.
     public func write(to writer: inout ByteWriter) {
         writer.write(kind: 1, index)
         writer.write(fixed64: digest)
     }
 
-    /// Reads a content.
     public init(from reader: inout ByteReader) throws(DecodeError) {
         guard try reader.byte() == 1 else { throw .malformed }
         self.init(index: LogIndex(try reader.number()), digest: try reader.fixed64())

@@ -1,7 +1,7 @@
 /// The outcomes of one session's recent requests, by number.
 ///
-/// Numbers mostly arrive ascending and leave from the front, so that a sorted array whose front
-/// is let go lazily serves better than a tree.
+/// Numbers mostly arrive in ascending order and are removed from the front, so a sorted array with
+/// lazy removal is faster than a tree.
 public struct OutcomeWindow: Equatable, Sendable {
     struct Item: Equatable, Sendable {
         let sequence: UInt64
@@ -9,7 +9,7 @@ public struct OutcomeWindow: Equatable, Sendable {
     }
 
     private var items: [Item] = []
-    /// Items before this one are gone already.
+    /// The index of the first live item.
     private var head = 0
     /// An estimate of the memory in use.
     private(set) var byteCount = 0
@@ -18,12 +18,10 @@ public struct OutcomeWindow: Equatable, Sendable {
 
     init() {}
 
-    /// The number of outcomes.
     public var count: Int { items.count - head }
     /// The lowest number that has an outcome.
     public var lowest: UInt64? { head < items.count ? items[head].sequence : nil }
 
-    /// The outcome of a request.
     public subscript(sequence: UInt64) -> Outcome? {
         guard let last = items.last, sequence <= last.sequence else { return nil }
         let place = lowerBound(of: sequence)
@@ -45,8 +43,7 @@ public struct OutcomeWindow: Equatable, Sendable {
         return bytes
     }
 
-    /// Takes another outcome in the place of an earlier one, if that is still here; returns by how
-    /// many bytes it is larger.
+    /// Replaces an outcome, if it is still stored. Returns the change in size, in bytes.
     mutating func replace(at sequence: UInt64, by outcome: Outcome) -> Int {
         let place = lowerBound(of: sequence)
         guard place < items.count, items[place].sequence == sequence else { return 0 }
@@ -84,7 +81,6 @@ public struct OutcomeWindow: Equatable, Sendable {
         return low
     }
 
-    /// True when both hold the same outcomes.
     public static func == (a: OutcomeWindow, b: OutcomeWindow) -> Bool { a.live == b.live }
 }
 

@@ -1,71 +1,70 @@
-/// What applying an entry tells besides its effects.
+/// The results of applying an entry, other than its effects.
 public struct ApplyReport: Equatable, Sendable {
-    /// The earlier entry after which this replica's state was not the leader's: halt.
+    /// The earlier index at which this replica's state differed from the leader's. The node must
+    /// halt.
     public var mismatch: LogIndex?
     /// The rare paths that were taken.
     public var marks = MarkSet()
-    /// What the entry may have changed for users, besides chat.
+    /// The service keys that the entry may have changed.
     public var changed: [ServiceKey] = []
-    /// Whose command it was, and by how much the state changed; only for a metered entry.
+    /// The caller and the changes in size; set only for a metered entry.
     var caller: String?
     var stateChanges: [StateChange] = []
 
-    /// Makes a report of nothing.
     public init() {}
 }
 
-/// What the log's entries apply to; equal on all replicas that applied the same entries.
+/// The state machine that log entries are applied to. Replicas that applied the same entries are
+/// equal.
 ///
 /// ## Overview
-/// `apply` follows from the state and the entry alone. Time is the entry's stamp, which never goes
-/// back; wall times in commands are only passed on. Any payload is safe to apply: what cannot be
-/// read changes nothing but the digest.
+/// `apply` depends only on the state and the entry. Time is the entry's stamp, which never goes
+/// back; wall-clock times in commands are only passed through. Any payload is safe to apply: one
+/// that cannot be decoded changes nothing but the digest.
 ///
 /// ## Function
-/// The effects of a command begin with its `outcome`, and the facts it caused follow. A node's
-/// opened session has no number, so that `nodeSessionOpened`, after the end of its earlier
-/// session, stands in place of the outcome; a refusal comes as an outcome of session 0.
+/// A command's first effect is its `outcome`, followed by the events that it caused. Opening a
+/// node's session has no sequence number, so `nodeSessionOpened` replaces the outcome and follows
+/// the end of the previous session. A refusal is reported as an outcome of session 0.
 ///
-/// A rolling digest takes in each entry's effects and the state's size. Replicas that once decide
-/// differently differ in it from then on; `checkpoint` entries carry the leader's.
+/// A rolling digest covers each entry's effects and the size of the state. Once replicas diverge,
+/// their digests differ from then on; `checkpoint` entries carry the leader's digest.
 public struct ReplicatedState: Equatable, Sendable {
     /// The stamp of the last applied entry.
     public internal(set) var stamp = ClusterTime.zero
     /// The last applied entry.
     public internal(set) var applied = SnapshotPoint.zero
-    /// The version that all members speak; 0 before the first membership.
+    /// The version that all members support; 0 before the first membership.
     public package(set) var clusterVersion: UInt32 = 0
     /// The first membership, ascending by id; empty before it is applied.
     public package(set) var founders: [Member] = []
     /// The voting members, ascending by id.
     public package(set) var members: [Member] = []
-    /// The members that get the log without a vote.
+    /// The members that receive the log but do not vote.
     public package(set) var learners: [Member] = []
-    /// How often the cluster was founded anew from a backup: numbers of one epoch are above all of
-    /// those before.
+    /// How many times the cluster has been recreated from a backup. Counters of one epoch are above
+    /// those of all earlier epochs.
     public package(set) var epoch: UInt64 = 0
-    /// Exactly-once.
     public package(set) var sessions = Sessions()
-    /// What is done for users.
     public package(set) var services: ServiceTable
-    /// What the replicas must agree on.
+    /// A digest of all entries' effects, on which replicas must agree.
     public internal(set) var rollingDigest: UInt64 = 0
     /// The rolling digest after recent entries at multiples of `checkpointEntries`.
     public internal(set) var checkpoints: [CheckpointPayload] = []
-    /// Bounds; equal on all replicas.
+    /// Must be equal on all replicas.
     public let limits: StateLimits
-    /// How many entries lie between two checkpoints; equal on all replicas.
+    /// The number of entries between two checkpoints. Must be equal on all replicas.
     public let checkpointEntries: UInt64
-    /// The newest version of a cluster that this program knows.
+    /// The newest cluster version that this program supports.
     public let newestVersion: UInt32
 
-    /// Scratch space for `roll`, empty between entries; kept for its storage.
+    /// Scratch space for `updateRollingDigest`, empty between entries; kept for its storage.
     private var written = ByteWriter()
 
     /// How many checkpoints are remembered.
     public static let checkpointLimit = 64
 
-    /// Makes the state before the first entry.
+    /// Creates the state before the first entry.
     package init(
         services: ServiceTable, limits: StateLimits, checkpointEntries: UInt64,
         newestVersion: UInt32
@@ -77,13 +76,13 @@ public struct ReplicatedState: Equatable, Sendable {
         self.newestVersion = newestVersion
     }
 
-    /// No session has a greater number yet, but for those of other clusters' users.
+    /// An upper bound on the session IDs issued so far, except those of other clusters' users.
     var lastSession: SessionID { SessionID(epoch << 40 + applied.index.rawValue) }
 
     /// An estimate of the memory in use, for the budget of the whole state.
     public var byteCount: Int { sessions.byteCount + services.byteCount }
 
-    /// The version that members may speak in the log.
+    /// The cluster version, clamped to what this program supports. Entries may use its features.
     public var spokenVersion: UInt32 {
         min(max(clusterVersion, NodeConfiguration.oldestVersion), newestVersion)
     }
@@ -103,7 +102,7 @@ public struct ReplicatedState: Equatable, Sendable {
         apply(logged, into: &effects, isMetered: false)
     }
 
-    /// The same; the report of a metered entry says what a `StateLedger` needs.
+    /// With `isMetered`, the report includes what a `StateLedger` needs.
     package mutating func apply(
         _ logged: Entry, into effects: inout [StateEffect], isMetered: Bool
     ) -> ApplyReport {
@@ -143,14 +142,14 @@ public struct ReplicatedState: Equatable, Sendable {
     private mutating func applyMembership(_ payload: [UInt8], _ entry: inout Applied) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
         if spokenVersion >= 8 {
-            // It was to stay again when this was under way already.
+            // Keep the row consistent if the removal was canceled while this entry was in flight.
             for member in members where !membership.members.contains(member) {
                 services.change(Members.self) { $0.leave(member.id) }
             }
         }
         members = membership.members
         learners = membership.learners
-        // The first one names the cluster.
+        // The first membership defines the cluster's identity.
         guard founders.isEmpty else { return }
         founders = members
         clusterVersion = max(clusterVersion, membership.clusterVersion)
@@ -213,14 +212,14 @@ public struct ReplicatedState: Equatable, Sendable {
         let sessionBytes = sessions.byteCount
         let outcome = decide(header, operation, &entry)
         if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
-        // It goes before the facts that the command caused, of which there are seldom many.
+        // Move the outcome ahead of the events that the command caused. There are rarely many.
         entry.effects.append(.outcome(session: header.session, sequence: header.sequence, outcome))
         for place in (entry.firstEffect..<entry.effects.count - 1).reversed() {
             entry.effects.swapAt(place, place + 1)
         }
     }
 
-    /// A client's session, and the outcomes that it keeps, count for the caller who uses it.
+    /// A client session and its stored outcomes are charged to the caller who uses it.
     private func meterSession(
         _ session: SessionID, _ outcome: Outcome, since bytes: Int, _ entry: inout Applied
     ) {
@@ -234,7 +233,7 @@ public struct ReplicatedState: Equatable, Sendable {
         _ header: RequestNumbering, _ operation: Operation?, _ entry: inout Applied
     ) -> Outcome {
         if header.session.rawValue == 0, case .expireSessions(let at) = operation {
-            // Harmless however often it is done, and needed when no session is left.
+            // This is idempotent, and must work when no session is left.
             expire(at: at, &entry)
             return .done
         }
@@ -262,7 +261,7 @@ public struct ReplicatedState: Equatable, Sendable {
         case .keepAlive:
             return .done
         case .withdrawWaits:
-            // The cluster version does not know it yet.
+            // The cluster version does not support it yet.
             return .refused(.malformed)
         case .expireSessions(let at):
             expire(at: at, &entry)
@@ -270,7 +269,7 @@ public struct ReplicatedState: Equatable, Sendable {
         case .service(let command):
             let batch = command.batch
             let since = batch.map { services.since($0) } ?? services.since(command.service)
-            // All members decide alike, also those that do not know the service yet.
+            // All members must decide alike, including those that do not know the service yet.
             guard since <= spokenVersion else { return .refused(.malformed) }
             if let batch {
                 let answer = services.apply(batch, &entry)
@@ -301,14 +300,14 @@ public struct ReplicatedState: Equatable, Sendable {
         }
     }
 
-    /// Each is named once, however many commands were about it.
+    /// Records each key once, however many commands touch it.
     @inline(__always)  // A call would copy the state.
     private func noteChange(by command: ServiceMessage, _ entry: inout Applied) {
         let key = ServiceKey(command.service, TextKey(command.key))
         if !entry.changed.contains(key) { entry.changed.append(key) }
     }
 
-    /// Hands out the answers that came for commands which have waited.
+    /// Emits the outcomes of waiting commands that this entry answered.
     private mutating func settle(_ entry: inout Applied) {
         for late in entry.settled {
             guard sessions.settle(late.ticket, late.answer, at: stamp, version: entry.version)
@@ -365,7 +364,7 @@ public struct ReplicatedState: Equatable, Sendable {
         }
     }
 
-    /// Ends what the services keep for a session that is over.
+    /// Releases what the services hold for a session that has ended.
     private mutating func end(
         _ session: SessionID, _ why: SessionEnd, _ entry: inout Applied
     ) {
@@ -379,7 +378,7 @@ public struct ReplicatedState: Equatable, Sendable {
         entry.meter(-Int.max, of: 0, keys: [TextKey("\(session.rawValue)")])
     }
 
-    /// Takes the commands of a session out of the lines in which they wait. The session itself goes on.
+    /// Removes a session's commands from their wait queues. The session stays open.
     private mutating func withdrawWaits(of session: SessionID, _ entry: inout Applied) {
         let outcome = Outcome.refused(.hostUnavailable)
         for (ticket, held) in sessions.withdrawWaits(of: session, as: outcome) {
@@ -396,14 +395,14 @@ public struct ReplicatedState: Equatable, Sendable {
         entry.changed.append(ServiceKey(service, TextKey(key)))
     }
 
-    /// Feeds the whole state: equal states have equal snapshots.
+    /// Hashes the whole state, relying on equal states having equal snapshots.
     public func digest(into digest: inout Digest) {
         for chunk in snapshotChunks() { digest.combine(chunk) }
     }
 }
 
 extension Operation {
-    /// True for what may be done any number of times, so that it needs no number.
+    /// True for idempotent operations, which need no sequence number.
     fileprivate var isRepeatable: Bool {
         switch self {
         case .keepAlive, .expireSessions: true

@@ -1,15 +1,15 @@
-/// The states of all services. A call goes to the service whose number it bears.
+/// Holds the states of all services and dispatches calls by service number.
 ///
-/// The core names chat, so chat is a field, and comes first. The other services are only known as
-/// `any Service`: a change to one of them does not recompile the core.
+/// The core refers to chat by name, so chat is a field and comes first. The other services are
+/// stored as `any Service`, so that changing one of them does not recompile the core.
 public struct ServiceTable: Sendable {
     public package(set) var chat = Chat()
     private var others: [any Service]
-    /// One for each of `others`, so that an entry does not have to ask every service.
+    /// Cached values for each of `others`, so that applying an entry does not poll every service.
     private var summaries: [Summary]
-    /// The memory of all services but chat.
+    /// The memory of all services except chat.
     public private(set) var otherByteCount = 0
-    /// When something ends by itself in one of the services.
+    /// The earliest expiry in any of `others`.
     public private(set) var nextExpiry: ClusterTime?
 
     private struct Summary {
@@ -19,7 +19,8 @@ public struct ServiceTable: Sendable {
         var nextExpiry: ClusterTime?
     }
 
-    /// Makes the state before the first command. Entries and snapshots go through the services in this order.
+    /// Creates the state before the first command. Entries and snapshots visit the services in this
+    /// order.
     public init(_ types: [any Service.Type]) {
         others = types.map { $0.init() }
         summaries = types.map { Summary(number: $0.number, type: $0) }
@@ -42,15 +43,13 @@ public struct ServiceTable: Sendable {
         summaries.firstIndex { $0.number == number }
     }
 
-    /// The service of this number; nil if there is none.
     public func type(of number: UInt8) -> (any Service.Type)? {
         number == Chat.number ? Chat.self : index(of: number).map { summaries[$0].type }
     }
 
-    /// The first cluster version whose nodes all know the service of this number.
+    /// The first cluster version that supports the service; `.max` for an unknown one.
     public func since(_ service: UInt8) -> UInt32 { type(of: service)?.since ?? .max }
 
-    /// What the node has to know of a command or a query.
     public func traits(of request: ServiceMessage) -> CommandTraits {
         type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isSound: false)
     }
@@ -68,24 +67,24 @@ public struct ServiceTable: Sendable {
         return read(others[index])
     }
 
-    /// Nil if no service knows the query.
+    /// Nil if no service can decode the query.
     public func answer(_ query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
         if query.service == Chat.number { return chat.answer(encoded: query, at: time) }
         return index(of: query.service).flatMap { others[$0].answer(encoded: query, at: time) }
     }
 
-    /// The answer as it is true now; see `Service.complete`.
+    /// See `Service.finalize`.
     func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         index(of: answer.service).map { others[$0].complete(answer, at: time) } ?? answer
     }
 
-    /// True if a command of a batch will be done; see `Service.isSure`.
+    /// See `Service.cannotFail`.
     func isSure(_ command: ServiceMessage, isFirst: Bool) -> Bool {
         guard let index = index(of: command.service) else { return false }
         return others[index].isSure(encoded: command, isFirst: isFirst)
     }
 
-    /// What one of the services still needs of a member that is to leave.
+    /// See `Service.obstacle(toLeaving:others:)`.
     func obstacle(toLeaving member: NodeID, others rest: [NodeID]) -> MemberObstacle? {
         for service in others {
             if let obstacle = service.obstacle(toLeaving: member, others: rest) { return obstacle }
@@ -119,7 +118,6 @@ public struct ServiceTable: Sendable {
         return change(&others[index])
     }
 
-    /// The client of this ticket does not wait any more.
     mutating func cancel(
         _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout Applied
     ) {
@@ -127,7 +125,6 @@ public struct ServiceTable: Sendable {
         metering(index, &entry, key: key) { $0.cancel(ticket, of: key, &$1) }
     }
 
-    /// Ends what ends by itself up to the entry's time.
     mutating func expire(_ entry: inout Applied) {
         for index in others.indices { metering(index, &entry) { $0.expire(&$1) } }
     }
@@ -150,7 +147,8 @@ public struct ServiceTable: Sendable {
         summarize(index)
     }
 
-    /// Changes a service, and notes the memory that it frees under the key, or under those that it names.
+    /// Modifies a service and meters the change in size under `key`, or else under the keys that
+    /// the service reports as changed.
     private mutating func metering(
         _ index: Int, _ entry: inout Applied, key: String? = nil,
         _ change: (inout any Service, inout Applied) -> Void
@@ -193,7 +191,8 @@ extension ServiceTable: Equatable {
 }
 
 extension ServiceTable {
-    /// What is left of a snapshot. For each service it has its number, its parts, and a 0.
+    /// The remaining parts of a snapshot. Each service is written as its number, its parts, and a
+    /// 0.
     struct Parts: SnapshotParts {
         /// The last one is written next.
         fileprivate var services: [(number: UInt8, parts: any SnapshotParts)]
@@ -212,18 +211,17 @@ extension ServiceTable {
         }
     }
 
-    /// The states of the services that this version of the cluster knows.
+    /// Includes only the services that this cluster version supports.
     func makeParts(version: UInt32) -> Parts {
         let known = all.filter { Swift.type(of: $0).since <= version }
         return Parts(services: known.reversed().map { (Swift.type(of: $0).number, $0.makeParts()) })
     }
 }
 
-/// How much there is of one service.
+/// The size of one service.
 public struct ServiceSize: Equatable, Sendable {
-    /// What people call the service.
     public let name: String
-    /// How many rooms, locks or the like there are.
+    /// The number of items, such as rooms or locks.
     public let count: Int
     /// An estimate of the memory in use.
     public let bytes: Int

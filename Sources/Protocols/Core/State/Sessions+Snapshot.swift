@@ -23,7 +23,7 @@ extension Sessions {
         tickets = try Tickets(reading: &reader)
     }
 
-    /// Reads the next session; those of nodes must be known by `readNodes`.
+    /// Reads the next session. `readNodes` must have run first.
     mutating func read(
         from reader: inout SnapshotReader, stamp: ClusterTime
     ) throws(DecodeError) {
@@ -32,7 +32,7 @@ extension Sessions {
         insert(try readSession(id, from: &reader, stamp: stamp), as: id)
     }
 
-    /// Throws when the session of a node's last start is missing.
+    /// Throws if a node's record refers to a session that is missing.
     func checkNodes() throws(DecodeError) {
         for (node, record) in nodes {
             guard let id = record.session else { continue }

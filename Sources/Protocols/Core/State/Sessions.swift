@@ -1,6 +1,6 @@
-/// One session: its owner, since when it is idle, and what became of its requests.
+/// A session: its owner, its last activity, and the outcomes of its requests.
 public struct Session: Equatable, Sendable {
-    /// The node of whose start it is; nil for that of a client, which numbers its own requests.
+    /// The node that owns it; nil for the session of a client, which numbers its own requests.
     public let node: NodeID?
     /// When its last command was applied.
     public internal(set) var lastActive: ClusterTime
@@ -10,13 +10,12 @@ public struct Session: Equatable, Sendable {
     public internal(set) var outcomes = OutcomeWindow()
 }
 
-/// The last word on a node's starts; outlives its sessions, so that an old start stays refused.
+/// A node's latest boot. It outlives the node's sessions, so that older boots are still refused.
 public struct NodeRecord: Equatable, Sendable {
-    /// The data directory.
     public internal(set) var incarnation: Incarnation
-    /// The latest start that opened a session.
+    /// The latest boot that opened a session.
     public internal(set) var boot: Boot
-    /// The session of that start, if it is open.
+    /// The session of that boot, if it is still open.
     public internal(set) var session: SessionID?
 }
 
@@ -34,56 +33,53 @@ public enum Admission: Equatable, Sendable {
 ///
 /// ## Overview
 /// A session keeps the outcomes of requests that its owner has not acknowledged. Requests may
-/// arrive in any order, for proposals are forwarded and retried. What is neither remembered nor
-/// at or above the watermark is refused: it may have been executed, so it never is again. A
-/// session that is unknown or over refuses everything for the same reason.
+/// arrive in any order, because proposals are forwarded and retried. A request below the watermark
+/// is refused, since it may have been executed already. For the same reason, all requests of an
+/// unknown or expired session are refused.
 ///
-/// Time is the entry's stamp alone.
+/// The only source of time is the entry's stamp.
 public struct Sessions: Equatable, Sendable {
     /// The open sessions by id.
     public private(set) var table = OrderedMap<SessionID, Session>()
-    /// What is known of each node's starts.
+    /// The latest boot of each node.
     public private(set) var nodes = SortedMap<NodeID, NodeRecord>()
     /// Commands that wait.
     package var tickets = Tickets()
     /// An estimate of the memory that sessions and outcomes take.
     private var ownBytes = 0
 
-    /// The clients' sessions by when they were used last; follows from `table`.
+    /// Client sessions by last use; derived from `table`.
     private var idleClients = TimerHeap<ClusterTime, SessionID>()
 
     static let sessionBytes = 320
     static let nodeBytes = 48
 
-    /// Makes an empty table.
     public init() {}
 
-    // MARK: - Questions
+    // MARK: - Queries
 
     /// An estimate of the memory in use.
     public var byteCount: Int { ownBytes + tickets.byteCount }
 
-    /// What became of a request, as far as it is remembered.
+    /// The outcome of a request, if it is still stored.
     package func outcome(of ticket: Ticket) -> Outcome? {
         tickets.outcome(of: ticket)
             ?? table.read(ticket.session) { $0.outcomes[ticket.sequence] } ?? nil
     }
 
-    /// The number of open sessions of clients.
     public var clientCount: Int { idleClients.count }
 
-    /// The open session of a node.
     public func session(of node: NodeID) -> SessionID? { nodes[node]?.session }
 
-    /// The earliest cluster time at which a session's time is over.
+    /// When the next session expires.
     public func nextExpiry(_ limits: StateLimits) -> ClusterTime? {
         earliest(
             idlestNode.map { $0.since + limits.nodeSessionLife },
             idleClients.next.map { $0 + limits.clientSessionLife })
     }
 
-    /// The node's session that was not used for longest. Nodes are few and use theirs with each command, so
-    /// looking at all costs less than keeping them in order.
+    /// The least recently used node session. There are few nodes and each command touches a
+    /// session, so a linear scan is cheaper than keeping them sorted.
     private var idlestNode: (since: ClusterTime, id: SessionID)? {
         var idlest: (since: ClusterTime, id: SessionID)?
         for node in nodes.values {
@@ -101,7 +97,7 @@ public struct Sessions: Equatable, Sendable {
     /// Decides whether a request is executed, renews its session and forgets what the owner
     /// acknowledged.
     ///
-    /// Number 0 is no request's; `isRepeatable` operations may use it and are not recorded.
+    /// Sequence number 0 is reserved for `isRepeatable` operations, which are not recorded.
     mutating func admit(
         _ header: RequestNumbering, isRepeatable: Bool, at stamp: ClusterTime
     ) -> Admission {
@@ -129,8 +125,8 @@ public struct Sessions: Equatable, Sendable {
 
     /// Remembers the outcome of an executed request.
     ///
-    /// Over the limit the outcome of the lowest number goes and the watermark rises past it: the
-    /// session then refuses that number, and unknown lower ones, instead of executing them.
+    /// Above the limit, the oldest outcome is evicted and the watermark moves past it. The session
+    /// then refuses that number and all lower ones instead of executing them.
     mutating func record(_ outcome: Outcome, of header: RequestNumbering, limit: Int) {
         guard header.sequence > 0 else { return }
         var change = 0
@@ -144,7 +140,7 @@ public struct Sessions: Equatable, Sendable {
         ownBytes += change
     }
 
-    /// A command that was not done yet is not done later either.
+    /// Prevents a command from executing later, unless it has executed already.
     mutating func refuse(_ ticket: Ticket) {
         var change = 0
         table.update(ticket.session) { session in
@@ -157,7 +153,7 @@ public struct Sessions: Equatable, Sendable {
         ownBytes += change
     }
 
-    /// A command that waited has its answer; false if no client waits for it.
+    /// Records the answer to a waiting command. Returns false if the command is not waiting.
     mutating func settle(
         _ ticket: Ticket, _ answer: [UInt8], at stamp: ClusterTime, version: UInt32
     ) -> Bool {
@@ -187,15 +183,14 @@ public struct Sessions: Equatable, Sendable {
 
     // MARK: - Opening and ending
 
-    /// What became of a node's wish for a session.
+    /// The result of opening a node's session.
     enum NodeOpening: Equatable {
-        /// It has this session; `superseded` is that of its earlier start, to be ended first.
+        /// `superseded` is the session of the previous boot, which the caller must end first.
         case open(SessionID, superseded: SessionID?)
-        /// It gets none.
         case refused(Refusal)
     }
 
-    /// Opens a node's session under `id`, or finds the one that the same start has already.
+    /// Opens a node's session under `id`, or returns the one that the same boot already has.
     mutating func openNode(
         _ node: NodeID, incarnation: Incarnation, boot: Boot, members: [Member], id: SessionID,
         at stamp: ClusterTime
@@ -208,7 +203,7 @@ public struct Sessions: Equatable, Sendable {
             guard known.incarnation == incarnation || known.incarnation == Incarnation(0) else {
                 return .refused(.foreignIncarnation)
             }
-            // A late copy of an old start's proposal must not end what a later start has.
+            // A delayed proposal from an old boot must not end the session of a later one.
             guard boot >= known.boot else { return .refused(.sessionExpired) }
             if boot == known.boot, let session = known.session {
                 touch(session, at: stamp)
@@ -224,7 +219,8 @@ public struct Sessions: Equatable, Sendable {
         return .open(id, superseded: superseded)
     }
 
-    /// Other directories come under the ids of these nodes.
+    /// Allows new data directories to use the IDs of all known nodes, after a restore from a
+    /// backup.
     package mutating func forgetDirectories() {
         for node in nodes.map(\.key) {
             nodes.update(node) {
@@ -234,7 +230,7 @@ public struct Sessions: Equatable, Sendable {
         }
     }
 
-    /// Opens a client's session; returns those that were ended for it.
+    /// Opens a client session. Returns the sessions evicted to make room for it.
     mutating func openClient(
         id: SessionID, limit: Int, at stamp: ClusterTime
     ) -> [SessionID] {
@@ -247,11 +243,11 @@ public struct Sessions: Equatable, Sendable {
         return ended
     }
 
-    /// Ends every session whose time is over at `stamp`; returns them, nodes first, those idle
-    /// longest first.
+    /// Ends and returns the sessions that have expired at `stamp`: nodes before clients, and the
+    /// longest idle first.
     ///
-    /// A client that waits for a service is there, however long that takes; clusters before version 5
-    /// did not know that (`keepsWaiting`).
+    /// With `keepsWaiting`, a client session does not expire while it has a waiting command.
+    /// Cluster versions before 5 lack this rule.
     mutating func expire(
         at stamp: ClusterTime, limits: StateLimits, keepsWaiting: Bool
     ) -> [(id: SessionID, node: NodeID?)] {
@@ -269,14 +265,14 @@ public struct Sessions: Equatable, Sendable {
         return ended
     }
 
-    /// Adds an open session; for the snapshot's decoder, too.
+    /// Adds an open session. The snapshot decoder uses this, too.
     mutating func insert(_ session: Session, as id: SessionID) {
         if session.node == nil { idleClients.schedule(id, at: session.lastActive) }
         ownBytes += Sessions.sessionBytes + session.outcomes.byteCount
         table[id] = session
     }
 
-    /// Adds what is known of a node's starts; for the snapshot's decoder.
+    /// For the snapshot decoder.
     mutating func insert(_ record: NodeRecord, for node: NodeID) {
         nodes[node] = record
         ownBytes += Sessions.nodeBytes
@@ -302,7 +298,7 @@ public struct Sessions: Equatable, Sendable {
         if isNode == false { idleClients.schedule(id, at: stamp) }
     }
 
-    /// True when both tables hold the same; what follows from them is not compared.
+    /// Derived fields are not compared.
     public static func == (a: Sessions, b: Sessions) -> Bool {
         a.nodes == b.nodes && a.table == b.table && a.tickets == b.tickets
     }

@@ -1,16 +1,14 @@
-// What a node asks of the state it has applied; nothing here changes it.
+// Read-only queries on the applied state.
 
 extension ReplicatedState {
-    /// The open session of a node.
     public func nodeSession(of node: NodeID) -> SessionID? { sessions.session(of: node) }
 
-    /// The open session that this start of a node has.
+    /// The open session of this boot of a node.
     public func openSession(of node: NodeID, boot: Boot) -> SessionID? {
         guard let record = sessions.nodes[node], record.boot == boot else { return nil }
         return record.session
     }
 
-    /// An open session.
     public func session(_ id: SessionID) -> Session? { sessions.table[id] }
 
     /// The commands that wait for the answer of a service.
@@ -20,8 +18,7 @@ extension ReplicatedState {
             .map { ($0.key, $0.value.service, $0.value.key) }
     }
 
-    /// The cluster time at which a session's time is over, or something in a service ends by itself;
-    /// the leader then proposes `expireSessions`.
+    /// When the next session or service item expires. The leader then proposes `expireSessions`.
     public var nextExpiry: ClusterTime? {
         earliest(sessions.nextExpiry(limits), services.nextExpiry)
     }

@@ -1,9 +1,9 @@
-/// Encodes a copy of a state, a part at a time, while the state itself goes on.
+/// Encodes a copy of the state incrementally, while the live state continues to change.
 ///
 /// The copy shares all blocks with the live state, so that holding it costs little: the first write
 /// to a block copies that one block.
 package struct StateEncoder: Sendable {
-    /// Up to where the state was applied.
+    /// The last entry that the snapshot includes.
     let point: SnapshotPoint
     private var writer = SnapshotWriter()
     // What is still to be written.
@@ -20,14 +20,14 @@ package struct StateEncoder: Sendable {
     /// About how much is written so far, in bytes.
     package var work: Int { writer.work }
 
-    /// Goes on for about so much work, in bytes; true when everything is written.
+    /// Encodes about `work` bytes. Returns true when everything is written.
     mutating func encode(for work: Int) -> Bool {
         let end = work < .max - writer.work ? writer.work + work : .max
         while writer.work < end {
             if let (id, session) = sessions.next() {
                 session.encode(id, into: &writer)
             } else if !services.writeNext(to: &writer) {
-                // No service has this number.
+                // Service number 0 marks the end.
                 writer.item { $0.write(byte: 0) }
                 return true
             }
@@ -39,15 +39,15 @@ package struct StateEncoder: Sendable {
     consuming func finish() -> [[UInt8]] { writer.finish() }
 }
 
-/// Restores the state of a snapshot, a part at a time; throws on anything that `StateEncoder` does
+/// Restores the state from a snapshot incrementally. Throws on anything that `StateEncoder` does
 /// not write.
 package struct StateDecoder: Sendable {
     /// What was restored so far.
     package private(set) var state: ReplicatedState
     private var reader: SnapshotReader
-    /// How many are still to be read.
+    /// The number of sessions left to read.
     private var sessions: Int
-    /// The service whose parts are being read; 0 between two.
+    /// The service whose parts are being read; 0 between services.
     private var service: UInt8 = 0
 
     package init(_ chunks: [[UInt8]], into empty: ReplicatedState) throws(DecodeError) {
@@ -60,7 +60,7 @@ package struct StateDecoder: Sendable {
     /// About how much is read so far, in bytes.
     package var work: Int { reader.work }
 
-    /// Goes on for about so much work, in bytes; true when everything is read.
+    /// Decodes about `work` bytes. Returns true when everything is read.
     package mutating func decode(for work: Int) throws(DecodeError) -> Bool {
         let end = work < .max - reader.work ? reader.work + work : .max
         while reader.work < end {
@@ -88,14 +88,13 @@ package struct StateDecoder: Sendable {
 }
 
 extension StateEncoder: Equatable {
-    /// True when both are as far with the same state, which follows from its point.
+    /// The point determines the state, so comparing point and progress is enough.
     package static func == (a: StateEncoder, b: StateEncoder) -> Bool {
         a.point == b.point && a.work == b.work
     }
 }
 
 extension StateDecoder: Equatable {
-    /// True when both are as far with the same state.
     package static func == (a: StateDecoder, b: StateDecoder) -> Bool {
         a.state.applied == b.state.applied && a.work == b.work
     }
@@ -104,15 +103,15 @@ extension StateDecoder: Equatable {
 extension ReplicatedState {
     /// The whole state in chunks of at most `Snapshot.maximumChunk` bytes.
     ///
-    /// Equal states give equal bytes. Large blocks of histories and services are chunks by
-    /// themselves and shared with the state; all else is copied, first.
+    /// Equal states give equal bytes. Large blocks of histories and services are separate chunks
+    /// that share memory with the state. Everything else is copied, and comes first.
     public func snapshotChunks() -> [[UInt8]] {
         var encoder = StateEncoder(self)
         _ = encoder.encode(for: .max)
         return encoder.finish()
     }
 
-    /// All that is small, and how many there are of all else.
+    /// Writes the small fields and the number of sessions.
     fileprivate func encodeHead(into writer: inout SnapshotWriter) {
         writer.item { stream in
             stream.write(byte: SnapshotReader.form)

@@ -1,7 +1,8 @@
-/// Commands that wait for the answer of a service, and answers that came late and may not be heard yet.
+/// Commands that wait for a service's answer, and late answers that may not have been delivered
+/// yet.
 ///
-/// They are apart from the other outcomes of a session, so that a client that waits for a minute does
-/// not keep the session from forgetting later outcomes.
+/// They are stored apart from a session's other outcomes, so that a client that waits for a minute
+/// does not prevent the session from discarding later outcomes.
 package struct Tickets: Equatable, Sendable {
     struct Held: Equatable, Sendable {
         let service: UInt8
@@ -15,23 +16,22 @@ package struct Tickets: Equatable, Sendable {
     private(set) var table = OrderedMap<Ticket, Held>()
     /// An estimate of the memory in use.
     private(set) var byteCount = 0
-    /// The part of it that commands with an answer take.
+    /// The part of `byteCount` used by answered commands.
     private var answeredBytes = 0
     /// When answers are forgotten.
     private var ends = TimerHeap<ClusterTime, Ticket>()
 
-    /// How long an answer is kept for a node that takes over a snapshot meanwhile; longer than the
-    /// session of a node that says nothing.
+    /// How long an answer is kept for a node that installs a snapshot in the meantime. This is
+    /// longer than the session of a silent node lasts.
     static let answerLife = Interval.seconds(20)
     private static let longestAnswer = 16 << 10
     private static let ticketBytes = 112
-    /// The most memory for answers, from cluster version 11 on. No caller is charged for them.
+    /// The maximum memory for answers, from cluster version 11 on. No caller is charged for them.
     private static let answeredLimit = 1 << 20
 
-    /// How many commands wait.
     package var waitingCount: Int { table.count - ends.count }
 
-    /// What became of a command that waits, or has waited until lately; nil for all others.
+    /// The outcome of a command that is waiting or was answered recently; nil for all others.
     package func outcome(of ticket: Ticket) -> Outcome? {
         guard let held = table[ticket] else { return nil }
         return held.answer.map { .answered($0) } ?? .waiting
@@ -46,18 +46,18 @@ package struct Tickets: Equatable, Sendable {
         return false
     }
 
-    /// The command waits from now on.
     mutating func wait(_ ticket: Ticket, for command: ServiceMessage) {
         table[ticket] = Held(service: command.service, key: command.key)
         byteCount += Tickets.ticketBytes + command.key.utf8.count
     }
 
-    /// The command has its answer; false if no client waits for it.
+    /// Records the answer to a waiting command. Returns false if the command is not waiting.
     mutating func settle(
         _ ticket: Ticket, _ answer: [UInt8], at stamp: ClusterTime, version: UInt32
     ) -> Bool {
         guard let held = table[ticket], held.answer == nil else { return false }
-        // Large answers would take too much memory. In the rare case a client learns that nobody knows the outcome.
+        // Large answers would take too much memory. In the rare case that one is needed, the client
+        // gets `outcomeUnknown`.
         guard answer.count <= Tickets.longestAnswer,
             answeredBytes < Tickets.answeredLimit || version < Command.callerSince
         else {
@@ -80,7 +80,7 @@ package struct Tickets: Equatable, Sendable {
         return held
     }
 
-    /// Removes all of a session; returns those that wait.
+    /// Removes all tickets of a session and returns those that were waiting.
     mutating func removeAll(of session: SessionID) -> [(Ticket, Held)] {
         let waiting = removeWaiting(of: session)
         for (ticket, _) in held(by: session) { remove(ticket) }
@@ -103,8 +103,8 @@ package struct Tickets: Equatable, Sendable {
         return found
     }
 
-    /// Forgets up to two answers whose time is over. Called for each entry: if one brought more, the rest go with
-    /// later ones.
+    /// Removes up to two expired answers. It runs for every entry, so later entries remove the
+    /// rest.
     mutating func sweep(at stamp: ClusterTime) {
         if let (ticket, _) = ends.popFirst(through: stamp) { remove(ticket) }
         if let (ticket, _) = ends.popFirst(through: stamp) { remove(ticket) }
@@ -112,7 +112,7 @@ package struct Tickets: Equatable, Sendable {
 
     package static func == (a: Tickets, b: Tickets) -> Bool { a.table == b.table }
 
-    // MARK: Binary form
+    // MARK: Encoding
 
     func encode(into writer: inout SnapshotWriter) {
         writer.item { $0.write(count: table.count) }

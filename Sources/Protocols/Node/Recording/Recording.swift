@@ -1,29 +1,26 @@
-/// The form of a flight recording, version 1: what one boot of a node was started with and told.
+/// The format of a flight recording: the initial state and all events of one boot of a node.
 ///
 /// ## Overview
-/// A recording is a row of *parts* (files), a part a row of *blocks*, a block a row of *records*.
+/// A recording is a sequence of *parts* (files), which contain *blocks*, which contain *records*.
 ///
 ///     part    magic "PRLYREC" 1 · recording id · part number · CRC-32C of these
 ///     block   payload length · CRC-32C of block number and payload · block number · payload
-///     record  a kind, then fields as `ByteWriter` forms
+///     record  a kind, then fields in `ByteWriter` encoding
 ///
-/// First come the configuration, the durable state and the time at which the node was made; then
-/// every event with the time that its step was given. Before each event stand 16 bits of the rolling
-/// digest of all effects so far, so that a replay knows at which step it parts from the recording;
-/// checks hold whole digests.
+/// The configuration, the durable state and the start time come first, then every event with the
+/// time of its step. Each event carries 16 bits of the rolling digest of all earlier effects, so
+/// that a replay can tell at which step it diverges. Check records hold full digests.
 ///
 /// ## Function
-/// Blocks are numbered through all parts: a lost or foreign part is found. A part that ends inside a
-/// block was cut by a crash and counts up to there; a block that is whole but does not verify is
-/// damage.
+/// Blocks are numbered across all parts, which reveals a missing or foreign part. A part that ends
+/// inside a block was truncated by a crash and is valid up to there. A complete block that fails
+/// verification is corruption.
 public enum Recording {
-    /// The version of the form; configuration and events have theirs beside it.
+    /// The format version. The configuration and the events have separate versions.
     public static let version: UInt8 = 1
-    /// The bytes before the first block of a part.
     public static let partHeaderLength = 24
-    /// The bytes before a block's payload.
     public static let blockHeaderLength = 16
-    /// The longest payload of a block, in bytes.
+    /// The maximum payload of a block, in bytes.
     public static let maximumPayload = 64 << 20
 
     static let magic: [UInt8] = [0x50, 0x52, 0x4C, 0x59, 0x52, 0x45, 0x43, version]
@@ -35,7 +32,7 @@ public enum Recording {
         case check, fullCheck, end
     }
 
-    /// Names the recording of one boot: equal for all of its parts, in practice for no other.
+    /// Identifies the recording of one boot. It is the same in all parts, and unique in practice.
     public static func id(of configuration: NodeConfiguration) -> UInt64 {
         var digest = Digest()
         digest.combine(UInt64(configuration.id.rawValue))
@@ -45,7 +42,7 @@ public enum Recording {
         return digest.value
     }
 
-    /// The beginning of a part; parts are numbered from 1.
+    /// Parts are numbered from 1.
     public static func partHeader(recording id: UInt64, number: UInt32) -> [UInt8] {
         var writer = ByteWriter(capacity: partHeaderLength)
         writer.bytes += magic
@@ -55,8 +52,8 @@ public enum Recording {
         return writer.bytes
     }
 
-    /// Puts the checksum into a block from a `RecordingWriter`; apart, so that another thread may
-    /// spend the time.
+    /// Writes the checksum of a block from a `RecordingWriter`. This is a separate step so that
+    /// another thread can do it.
     public static func seal(_ block: inout [UInt8]) {
         let crc = CRC32C.extend(0, block, in: 8..<block.count)
         for place in 0..<4 {
@@ -64,7 +61,7 @@ public enum Recording {
         }
     }
 
-    /// The sealed block that ends a recording in place of the one with this number.
+    /// A sealed block that ends the recording, to be written instead of the block with this number.
     public static func lastBlock(number: UInt64, _ reason: RecordingEnd) -> [UInt8] {
         var block = ByteWriter(capacity: 32)
         block.write(fixed32: 2)
@@ -76,21 +73,21 @@ public enum Recording {
     }
 }
 
-/// Why a recording ends before its node does, or with it.
+/// Why a recording ended.
 public enum RecordingEnd: UInt8, WireCase {
-    /// The node was stopped as asked.
+    /// The node was stopped normally.
     case stopped = 1
-    /// The recording has reached its limit.
+    /// The recording reached its size limit.
     case full = 2
 }
 
-/// Makes the blocks of one recording; the driver writes them to parts in order.
+/// Encodes the blocks of one recording. The driver writes them to parts in order.
 public struct RecordingWriter: Sendable {
-    /// How many steps at most lie between two checks.
+    /// The maximum number of steps between two checks.
     public static let checkPeriod: UInt64 = 256
-    /// A block is taken when its payload has so many bytes, or when the driver thinks fit.
+    /// The payload size at which a block is full. The driver may also take it sooner.
     public static let usualBlock = 64 << 10
-    /// The bytes of log and state up to which a full check costs little.
+    /// The size of log and state up to which a full check is cheap.
     public static let cheapState = 4 << 20
 
     /// How many events were recorded.
@@ -102,22 +99,20 @@ public struct RecordingWriter: Sendable {
     private var last: Instant
     private var checkedAt: UInt64 = 0
 
-    /// Begins a recording of a node that is made at `now`.
+    /// Starts a recording of a node that is created at `now`.
     public init(startingAt now: Instant) {
         last = now
         beginBlock()
     }
 
-    /// True when the block holds a record.
     public var hasRecords: Bool { block.bytes.count > Recording.blockHeaderLength }
-    /// True when the block has its usual size.
     public var isBlockFull: Bool { block.bytes.count >= RecordingWriter.usualBlock }
 
     private mutating func beginBlock() {
         block.bytes.append(contentsOf: repeatElement(0, count: Recording.blockHeaderLength))
     }
 
-    /// Ends the block and begins the next; the result wants `Recording.seal`.
+    /// Returns the current block and starts the next. The result needs `Recording.seal`.
     public mutating func takeBlock() -> [UInt8] {
         let length = block.bytes.count - Recording.blockHeaderLength
         precondition(length <= Recording.maximumPayload, "a record of \(length) bytes")
@@ -136,7 +131,8 @@ public struct RecordingWriter: Sendable {
 
     // MARK: Start
 
-    /// Writes what the node starts from, block by block: a state of any size takes little room.
+    /// Writes the node's initial state block by block, so that a large state needs little extra
+    /// memory.
     public mutating func writeStart(
         _ configuration: NodeConfiguration, _ durable: DurableState,
         emit: ([UInt8]) -> Void
@@ -160,7 +156,7 @@ public struct RecordingWriter: Sendable {
         }
     }
 
-    /// Writes that the node was made, and its digest.
+    /// Records that the node was created, with its digest.
     public mutating func writeStarted(_ node: Node) {
         block.write(byte: Recording.Kind.started.rawValue)
         block.write(fixed64: node.wholeDigest)
@@ -168,7 +164,7 @@ public struct RecordingWriter: Sendable {
 
     // MARK: Steps
 
-    /// Writes an event; before its step, so that a step that traps is in the recording.
+    /// Call this before the step, so that an event that traps is in the recording.
     public mutating func write(_ event: NodeEvent, at now: Instant) {
         steps += 1
         block.write(byte: Recording.Kind.event.rawValue)
@@ -179,15 +175,15 @@ public struct RecordingWriter: Sendable {
         last = now
     }
 
-    /// Takes in what the step put out.
+    /// Adds a step's effects to the rolling digest.
     public mutating func take(_ step: [NodeEffect]) {
         for effect in step { effect.digest(into: &effects) }
     }
 
-    /// True when the last check is long ago; call `check` after that step.
+    /// True if `check` should be called after the current step.
     public var isCheckDue: Bool { steps - checkedAt >= RecordingWriter.checkPeriod }
 
-    /// Writes a check: the digest of all effects so far and of what decides the next step.
+    /// Writes the digest of all effects so far, and the node's control digest.
     public mutating func check(_ node: Node) {
         guard checkedAt < steps else { return }
         checkedAt = steps
@@ -198,27 +194,25 @@ public struct RecordingWriter: Sendable {
         block.write(fixed64: effects.value)
     }
 
-    /// Writes a check of the node's whole content as well, which takes time with its size.
+    /// Also writes the digest of the whole node, which takes time linear in its size.
     public mutating func checkWhole(_ node: Node) {
         check(node)
         block.write(fields: Recording.Kind.fullCheck, steps)
         block.write(fixed64: node.wholeDigest)
     }
 
-    /// Writes the end.
     public mutating func end(_ reason: RecordingEnd) {
         block.write(fields: Recording.Kind.end, reason)
     }
 }
 
 extension Node {
-    /// The digest of the whole node.
     public var wholeDigest: UInt64 {
         var digest = Digest()
         self.digest(into: &digest)
         return digest.value
     }
 
-    /// The bytes that `wholeDigest` goes through, about.
+    /// The approximate size of the log and the state, which `fullDigest` hashes.
     public var contentBytes: Int { raft.log.byteCount + state.byteCount }
 }

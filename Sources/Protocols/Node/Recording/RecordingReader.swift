@@ -1,39 +1,39 @@
 /// One record of a recording.
 public enum RecordedItem: Equatable, Sendable {
-    /// What the node was told at its start, and when it was made; the first record.
+    /// The first record: the node's configuration and start time.
     case configuration(NodeConfiguration, now: Instant)
-    /// What its disk held; so many chunks and entries follow.
+    /// The durable state. This many chunks and entries follow.
     case durable(
         HardState, mayLackTail: Bool, snapshot: SnapshotPoint?, chunks: Int, entries: Int)
     /// The next chunk of the snapshot.
     case snapshotChunk([UInt8])
     /// The next entry.
     case entry(Entry)
-    /// The node was made and had this digest.
+    /// The node was created and had this digest.
     case started(digest: UInt64)
-    /// An event, the time its step was given, and 16 bits of the digest of all effects before it.
+    /// An event, the time of its step, and 16 bits of the digest of all earlier effects.
     case event(NodeEvent, at: Instant, effects: UInt16)
-    /// After so many events: the digests of what decides the next step and of all effects.
+    /// The control digest and the digest of all effects after `steps` events.
     case check(steps: UInt64, control: UInt64, effects: UInt64)
-    /// After so many events: the digest of the whole node.
+    /// The digest of the whole node after `steps` events.
     case fullCheck(steps: UInt64, digest: UInt64)
-    /// The recording ends here of its own accord.
+    /// The recording ended cleanly.
     case end(RecordingEnd)
 }
 
-/// Why a recording cannot be read on.
+/// Why reading a recording failed.
 public enum RecordingError: Error, Equatable, Sendable {
-    /// The file is no part of a recording, or its first bytes are damaged.
+    /// The file is not part of a recording, or its header is damaged.
     case notARecording
-    /// The part is of a form that this version does not know.
+    /// The part has an unsupported format version.
     case otherVersion(UInt8)
     /// The part belongs to another recording.
     case otherRecording
     /// The part that should come here is missing.
     case partMissing(UInt32)
-    /// The block at this byte of the part does not verify, or does not follow on the one before.
+    /// The block at this offset has a wrong checksum or is out of sequence.
     case damaged(part: UInt32, offset: Int)
-    /// The block verifies, but this byte of the part begins no record that can stand here.
+    /// The block's checksum is right, but the record at this offset is invalid.
     case malformed(part: UInt32, offset: Int)
 }
 
@@ -41,9 +41,9 @@ public enum RecordingError: Error, Equatable, Sendable {
 public struct RecordingReader: Sendable {
     /// The number of the part being read; 0 before the first.
     public private(set) var part: UInt32 = 0
-    /// The bytes at the end of the part that are no whole block; a crash cut it there.
+    /// The size of the incomplete block that a crash left at the end of the part.
     public private(set) var tornBytes = 0
-    /// Names the recording, once a part is open.
+    /// Identifies the recording, once a part is open.
     public private(set) var id: UInt64 = 0
     private var bytes: [UInt8] = []
     private var nextBlock = 0
@@ -51,10 +51,9 @@ public struct RecordingReader: Sendable {
     private var records = ByteReader([])
     private var last = Instant.zero
 
-    /// Makes a reader before its first part.
     public init() {}
 
-    /// Takes the next part as a whole; the first must be part 1.
+    /// Opens the next part. The first must be part 1.
     public mutating func open(part bytes: [UInt8]) throws(RecordingError) {
         let magic = Recording.magic
         guard bytes.count >= Recording.partHeaderLength,
@@ -70,7 +69,7 @@ public struct RecordingReader: Sendable {
         else { throw .notARecording }
         guard part == 0 || id == self.id else { throw .otherRecording }
         guard number == part + 1 else { throw .partMissing(part + 1) }
-        // Only the last part may be cut.
+        // Only the last part may be truncated.
         guard tornBytes == 0 else {
             throw .damaged(part: part, offset: self.bytes.count - tornBytes)
         }

@@ -1,11 +1,11 @@
 /// Why a replay stops.
 public enum ReplayError: Error, Equatable, Sendable {
-    /// The node cannot be made of what the recording says it was made of.
+    /// The node cannot be created from the recorded initial state.
     case cannotStart(StartRefusal)
-    /// The records come in no order that a node's life can have; the number of events so far.
+    /// The records are in an impossible order. `after` is the number of events so far.
     case outOfOrder(after: UInt64)
-    /// The replayed node parts from the recorded one: the event after which it was seen, what
-    /// differs, and both digests (of an event's effects only the lowest 16 bits are recorded).
+    /// The replay differs from the recording after this many events. For the effects of a single
+    /// event, only the lowest 16 bits of the digest are recorded.
     case diverged(after: UInt64, ReplayDifference, recorded: UInt64, replayed: UInt64)
 }
 
@@ -13,33 +13,33 @@ public enum ReplayError: Error, Equatable, Sendable {
 public enum ReplayDifference: String, Equatable, Sendable {
     /// The effects of all steps so far.
     case effects
-    /// What decides the next step.
+    /// The state that determines the next step.
     case control
     /// The whole node, its log and state.
     case state
 }
 
-/// Feeds a recording to the same node again and compares; a value, so that a copy of it is a branch.
+/// Feeds a recording to a new node and compares the digests. Copying the value branches the replay.
 public struct Replay: Sendable {
     private enum Phase: Sendable {
         case configuration, durable
-        /// So many chunks and entries are still to come.
+        /// This many chunks and entries remain.
         case content(chunks: Int, entries: Int)
         case running
         case ended(RecordingEnd)
     }
 
-    /// The node, once it is made.
+    /// The node, once it is created.
     public private(set) var node: Node?
-    /// How many events it has taken.
+    /// The number of events replayed.
     public private(set) var steps: UInt64 = 0
-    /// How many effects it has put out.
+    /// The number of effects emitted.
     public private(set) var effects: UInt64 = 0
-    /// How many digests were compared, those of single events left out.
+    /// The number of digests compared, excluding the 16-bit ones of single events.
     public private(set) var checks: UInt64 = 0
-    /// After how many events the last of them stood.
+    /// The value of `steps` at the last comparison.
     public private(set) var checkedAt: UInt64 = 0
-    /// When the node was made and when it took its last event.
+    /// When the node was created.
     public private(set) var began = Instant.zero
     /// The time of the last event.
     public private(set) var now = Instant.zero
@@ -47,22 +47,21 @@ public struct Replay: Sendable {
     public private(set) var effectsDigest = Digest()
     private var out = Outbox<NodeEffect>()
     private var phase = Phase.configuration
-    /// What the node starts from, as far as it was read; empty once the node is made.
+    /// The initial state read so far; cleared once the node is created.
     private var configuration: NodeConfiguration?
     private var durable = DurableState()
 
-    /// Makes a replay before the first record.
     public init() {}
 
     /// The effects of the last event.
     public var lastEffects: [NodeEffect] { out.effects }
 
-    /// How the recording says that it ends; `nil` while it does not.
+    /// Why the recording ended; `nil` until its end record is applied.
     public var end: RecordingEnd? {
         if case .ended(let reason) = phase { reason } else { nil }
     }
 
-    /// Takes the next record; the records must come in the order of the recording.
+    /// Records must be applied in the order of the recording.
     public mutating func take(_ item: RecordedItem) throws(ReplayError) {
         switch (phase, item) {
         case (.running, .event(let event, let time, let low)): try step(event, time, low)
