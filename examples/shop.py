@@ -44,10 +44,10 @@ class Shop:
         entry = self.cache.entry(key)
         if entry and entry.data != "loading":
             return None if entry.data is None else int(entry.data)
-        mark = entry.version if entry else self.cache.set(key, "loading", ttl=60)
+        marker_version = entry.version if entry else self.cache.set(key, "loading", ttl=60)
         cents = self.stored_price(item)
         with suppress(Conflict):
-            self.cache.set(key, cents, ttl=3600, version=mark)
+            self.cache.set(key, cents, ttl=3600, version=marker_version)
         return cents
 
     def stored_price(self, item: str) -> int | None:

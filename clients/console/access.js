@@ -103,7 +103,7 @@ export const statusOf = (error) => (error instanceof ParleyError ? error.status 
  * @param {unknown} error
  * @param {string} token The one that was sent. A late refusal of an earlier token does not count.
  */
-export function noteFailure(error, token = access.token) {
+export function checkUnauthorized(error, token = access.token) {
   if (!(error instanceof ParleyError) || error.status !== 401 || token !== access.token) return;
   access.refusal = error.detail;
   access.dispatchEvent(new Event("refusal"));

@@ -4,7 +4,7 @@ import { statusOf } from "./access.js";
 import { h } from "./dom.js";
 import { bytes, duration } from "./format.js";
 import { parley, read } from "./nodes.js";
-import { action, confirmed, link, typed } from "./page.js";
+import { action, confirmed, link, formValue } from "./page.js";
 import {
   card, empty, field, listCard, longText, nodeOption, readPage, table, tiles,
 } from "./parts.js";
@@ -100,7 +100,7 @@ function oneValue(key) {
 
 /** @param {string} [key] */
 const writeForm = (key) =>
-  h("form.row", { onsubmit: action((form) => write(key ?? typed(form, "key"), form)) },
+  h("form.row", { onsubmit: action((form) => write(key ?? formValue(form, "key"), form)) },
     !key && field("Key", { name: "key", required: true, autocapitalize: "off" }),
     field("Value, as JSON or text", { name: "value", class: "code", required: true }),
     field("Seconds to live", {
@@ -116,8 +116,8 @@ async function write(key, form) {
   const old = await listed(key);
   if (old && !await confirmed(`Replace ${key}?`, "Its present value is lost.", "Replace")) return;
   await parley.call("cache.set", key, {
-    body: new TextEncoder().encode(`{"data":${asJSON(typed(form, "value"))}}`),
-    ttl: typed(form, "ttl") || undefined,
+    body: new TextEncoder().encode(`{"data":${asJSON(formValue(form, "value"))}}`),
+    ttl: formValue(form, "ttl") || undefined,
     // The write fails if somebody else has written since.
     ...(old ? { ifMatch: `"${old.version}"` } : { ifNoneMatch: "*" }),
   });

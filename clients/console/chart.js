@@ -9,11 +9,11 @@ import { timeline, WINDOW } from "./metrics.js";
  * @param {string} label
  * @param {Series[]} series
  * @param {(value: number) => string} format
- * @param {number} least The scale reaches at least so far.
+ * @param {number} minScale The scale reaches at least so far.
  */
-export function chart(label, series, format, least) {
+export function chart(label, series, format, minScale) {
   const values = series.flatMap((value) => timeline.map((rates) => value(rates) ?? 0));
-  const top = roundUp(Math.max(least, ...values));
+  const top = roundUp(Math.max(minScale, ...values));
   // The lines stretch with the card. The labels are outside of the SVG, so that they do not.
   const frame = { viewBox: "0 0 600 100", preserveAspectRatio: "none" };
   return h("div.chart", { role: "img", "aria-label": `${label}, over the last minute` },

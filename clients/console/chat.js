@@ -5,7 +5,7 @@ import { Conversation } from "./conversation.js";
 import { element, h } from "./dom.js";
 import { number } from "./format.js";
 import { discountRequest, parley } from "./nodes.js";
-import { action, link, reason, typed } from "./page.js";
+import { action, link, errorMessage, formValue } from "./page.js";
 import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.js";
 
 /**
@@ -14,9 +14,9 @@ import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.
  * @typedef {import("../javascript/index.js").Message} Message
  */
 
-const ROOMS_A_PAGE = 50;
+const ROOMS_PER_PAGE = 50;
 /** Seconds between two loads of the list, for each so many rooms. */
-const [LIST_INTERVAL, ROOMS_AN_INTERVAL] = [5, 2000];
+const [LIST_INTERVAL, ROOMS_PER_INTERVAL] = [5, 2000];
 const MEMBERS_SHOWN = 100;
 
 let chosenName = stored("user");
@@ -31,8 +31,8 @@ export const chatView = (route) => (route.name ? oneRoom(route) : allRooms(route
 /** @param {string} [room] Missing if the form asks for it. */
 function joinForm(room) {
   const onsubmit = action((form) => {
-    if (!tokenUser()) store("user", chosenName = typed(form, "user").trim());
-    if (!room) location.hash = link("chat", roomToCreate = typed(form, "room").trim());
+    if (!tokenUser()) store("user", chosenName = formValue(form, "user").trim());
+    if (!room) location.hash = link("chat", roomToCreate = formValue(form, "room").trim());
   });
   const name = { required: true, maxlength: 100, pattern: String.raw`.*\S.*` };
   return h("form.row", { onsubmit },
@@ -66,11 +66,11 @@ function allRooms(route) {
       await confirmUser(parley.node);
       discountRequest();
       const all = await parley.rooms({ stale: true });
-      this.interval = LIST_INTERVAL * (1 + Math.floor(all.length / ROOMS_AN_INTERVAL));
+      this.interval = LIST_INTERVAL * (1 + Math.floor(all.length / ROOMS_PER_INTERVAL));
       const rooms = all
         .filter(({ name }) => name.startsWith(prefix) && name >= from)
         .sort((a, b) => (a.name < b.name ? -1 : 1));
-      return { items: rooms.slice(0, ROOMS_A_PAGE), next: rooms[ROOMS_A_PAGE]?.name ?? "" };
+      return { items: rooms.slice(0, ROOMS_PER_PAGE), next: rooms[ROOMS_PER_PAGE]?.name ?? "" };
     },
     draw: (page) => [
       card("Join a room", "It is created if it does not exist", joinForm()),
@@ -88,54 +88,55 @@ function allRooms(route) {
  */
 function oneRoom({ name }) {
   /** @type {Conversation | null} */
-  let talk = null;
+  let conversation = null;
   return {
     title: name,
     async load(signal) {
       await confirmUser(parley.node);
-      if (signal.aborted) return talk;
-      if (userName() && talk?.user !== userName()) {
-        talk?.leave();
-        talk = new Conversation(name, userName());
-        talk.join(roomToCreate === name);
+      if (signal.aborted) return conversation;
+      if (userName() && conversation?.user !== userName()) {
+        conversation?.leave();
+        conversation = new Conversation(name, userName());
+        conversation.join(roomToCreate === name);
         roomToCreate = "";
       }
-      talk?.resume();
-      return talk;
+      conversation?.resume();
+      return conversation;
     },
-    draw: (talk) => (talk ? room(talk) : card("Join this room", null, joinForm(name))),
-    close: () => talk?.leave(),
+    draw: (conversation) =>
+      conversation ? room(conversation) : card("Join this room", null, joinForm(name)),
+    close: () => conversation?.leave(),
   };
 }
 
-/** @param {Conversation} talk */
-function room(talk) {
-  const { state, error } = talk.room ?? {};
-  const members = talk.room?.members ?? [];
-  if (statusOf(error) === 404 && talk.messages.length === 0) {
+/** @param {Conversation} conversation */
+function room(conversation) {
+  const { state, error } = conversation.room ?? {};
+  const members = conversation.room?.members ?? [];
+  if (statusOf(error) === 404 && conversation.messages.length === 0) {
     return card("Join this room",
-      h("button.solid", { onclick: () => talk.join(true) }, "Create the room"),
+      h("button.solid", { onclick: () => conversation.join(true) }, "Create the room"),
       empty("There is no such room", "You can create it."));
   }
-  const isOver = state === "deleted" || (state === "closed" && statusOf(error) !== 401);
-  const standing = state === "joined"
-    ? badge(`joined as ${talk.user}`, "good")
+  const hasEnded = state === "deleted" || (state === "closed" && statusOf(error) !== 401);
+  const stateBadge = state === "joined"
+    ? badge(`joined as ${conversation.user}`, "good")
     : badge(state ?? "", state === "connecting" ? "warn" : "bad");
   const onsubmit = action((form) => {
-    if (typed(form, "text").trim()) talk.say(typed(form, "text"));
+    if (formValue(form, "text").trim()) conversation.submit(formValue(form, "text"));
     form.reset();
     element("log").scrollTop = 0;
   });
   return h("div.room", {},
-    card("Messages", h("span", { role: "status" }, standing),
-      log(talk),
-      isOver
-        ? h("p.problem", { role: "alert" }, error ? reason(error) : "The room was deleted.")
+    card("Messages", h("span", { role: "status" }, stateBadge),
+      log(conversation),
+      hasEnded
+        ? h("p.problem", { role: "alert" }, error ? errorMessage(error) : "The room was deleted.")
         : h("form.row", { onsubmit },
           h("input", {
             name: "text",
             "aria-label": "Message",
-            placeholder: `Write to ${talk.name}`,
+            placeholder: `Write to ${conversation.name}`,
             maxlength: 5000,
             autocomplete: "off",
           }),
@@ -149,18 +150,19 @@ function room(talk) {
 
 /**
  * The style sheet keeps the log at its end, unless the user has scrolled up.
- * @param {Conversation} talk
+ * @param {Conversation} conversation
  */
-function log(talk) {
-  const { messages } = talk;
-  const isNew = messages.length + talk.unsent.length === 0 && talk.room?.state === "joined";
+function log(conversation) {
+  const { messages } = conversation;
+  const isNew = messages.length + conversation.unsent.length === 0 &&
+    conversation.room?.state === "joined";
   return h("div.log", { id: "log", role: "log", "aria-label": "Messages", tabindex: 0 },
     h("div", {},
-      talk.canGoBack &&
-        h("button.earlier", { onclick: () => talk.goBack() }, "Show earlier messages"),
+      conversation.canLoadEarlier &&
+        h("button.earlier", { onclick: () => conversation.loadEarlier() }, "Show earlier messages"),
       isNew && empty("No messages yet", "Write the first one."),
       messages.map(describeOnce),
-      talk.unsent.map((line) => unsentLine(talk, line))));
+      conversation.unsent.map((line) => unsentLine(conversation, line))));
 }
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "short" });
@@ -184,31 +186,33 @@ function describe({ id, username, content, timestamp, gap }) {
   const format = time.toDateString() === new Date().toDateString() ? clock : calendar;
   return h("div", { key: id },
     gap && h("p.gap", {}, "Messages before this one are no longer kept."),
-    said(username,
+    messageView(username,
       // Another cluster may send any text as the time.
       h("time", {}, Number.isNaN(time.getTime()) ? timestamp : format.format(time)),
       content));
 }
 
 /**
- * @param {Conversation} talk
+ * @param {Conversation} conversation
  * @param {import("./conversation.js").Line} line
  */
-const unsentLine = (talk, line) =>
+const unsentLine = (conversation, line) =>
   h("div.unsent", { key: line.key },
-    said(talk.user, h("span.note", {}, line.error ? "not confirmed" : "sending …"), line.text),
+    messageView(conversation.user,
+      h("span.note", {}, line.error ? "not confirmed" : "sending …"),
+      line.text),
     line.error && h("div.buttons", {},
       h("span.problem", {}, line.error),
-      talk.room?.state === "joined" &&
-        h("button.small", { onclick: () => void talk.send(line) }, "Send again"),
-      h("button.small", { onclick: () => talk.discard(line) }, "Discard")));
+      conversation.room?.state === "joined" &&
+        h("button.small", { onclick: () => void conversation.send(line) }, "Send again"),
+      h("button.small", { onclick: () => conversation.discard(line) }, "Discard")));
 
 /**
  * @param {string} name
  * @param {import("./dom.js").Content} note
  * @param {string} text
  */
-const said = (name, note, text) =>
+const messageView = (name, note, text) =>
   h("div.message", {},
     avatar(name),
     h("div", {}, h("b", {}, h("bdi", {}, name)), " ", note, h("p", { dir: "auto" }, text)));

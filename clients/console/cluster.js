@@ -3,12 +3,12 @@
 import { ParleyError } from "../javascript/index.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
-import { bytes, counted, duration, number } from "./format.js";
+import { bytes, pluralize, duration, number } from "./format.js";
 import { latency, recent } from "./metrics.js";
 import { addresses, answering } from "./nodes.js";
 import { link } from "./page.js";
 import { badge, card, empty, longText, table, tiles } from "./parts.js";
-import { picture, readTopology } from "./topology.js";
+import { drawTopology, readTopology } from "./topology.js";
 
 /** @typedef {import("./topology.js").Topology} Topology */
 /** @typedef {import("./metrics.js").Rates} Rates */
@@ -38,11 +38,11 @@ function overview(topology) {
   const now = recent();
   const leader = topology.members.find((member) => member.isLeader);
   const summary = leader ? `${leader.name} leads in term ${topology.term}` : "No known leader";
-  const obstacle = leader?.status?.change_waits;
+  const blocker = leader?.status?.change_waits;
   return [
-    obstacle && h("p.notice.warn", {}, h("b", {}, "A change of members waits: "), obstacle, "."),
+    blocker && h("p.notice.warn", {}, h("b", {}, "A change of members waits: "), blocker, "."),
     h("div.overview", {},
-      card("Members", summary, picture(topology, (now?.entries ?? 0) >= 1)),
+      card("Members", summary, drawTopology(topology, (now?.entries ?? 0) >= 1)),
       throughput(now),
       latencies(now)),
     totals(now),
@@ -71,7 +71,7 @@ const latencies = (now) =>
 /** @param {Rates | undefined} now */
 function totals(now) {
   /** @param {string} name */
-  const all = (name) => answering().flatMap(({ meter }) => meter.figures.get(name) ?? []);
+  const all = (name) => answering().flatMap(({ meter }) => meter.samples.get(name) ?? []);
   const [limit] = all("state_limit_bytes");
   return tiles([
     ["Log entries", number(now?.entries), "a second"],
@@ -85,21 +85,21 @@ function totals(now) {
 const nodeTable = ({ members }) =>
   table(
     ["Node", "State", "Address", "#Lag", "#Applied", "#Requests/s", "#Memory"],
-    members.map(({ name, state, mood, lag, status, address, missingImages }) => {
+    members.map(({ name, state, tone, lag, status, address, missingImages }) => {
       const meter = status && address?.meter;
       return {
         key: name,
         cells: [
           h("a", { href: link("cluster", name) }, name),
           [
-            badge(state, mood),
-            missingImages > 0 && badge(`lacks ${counted(missingImages, "image")}`, "warn"),
+            badge(state, tone),
+            missingImages > 0 && badge(`lacks ${pluralize(missingImages, "image")}`, "warn"),
           ],
           address ? h("a.quiet", { href: address.url }, new URL(address.url).host) : "–",
           number(lag),
           number(status?.applied_index),
           number(meter?.rates?.requests),
-          bytes(meter?.figures.get("memory_bytes")),
+          bytes(meter?.samples.get("memory_bytes")),
         ],
       };
     }),

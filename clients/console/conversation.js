@@ -1,8 +1,8 @@
 // One user's stay in a room: the messages that are shown, and the lines on their way.
 
-import { access, noteFailure, statusOf } from "./access.js";
+import { access, checkUnauthorized, statusOf } from "./access.js";
 import { parley } from "./nodes.js";
-import { reason, redraw } from "./page.js";
+import { errorMessage, redraw } from "./page.js";
 
 /**
  * @typedef {import("../javascript/index.js").Message} Message
@@ -10,11 +10,11 @@ import { reason, redraw } from "./page.js";
  */
 
 /** The nodes recognise a repeated line for ten minutes. */
-const PATIENCE = 540;
+const RETRY_TIMEOUT = 540;
 
 /** How many messages come first, and with each step back. */
-const STEP = 100;
-const MOST_MESSAGES = 2000;
+const PAGE_SIZE = 100;
+const MAX_MESSAGES = 2000;
 
 let unsentCount = 0;
 
@@ -31,7 +31,7 @@ export class Conversation {
   room;
   #lineCount = 0;
   #token = "";
-  #isLeft = false;
+  #hasLeft = false;
 
   /**
    * @param {string} name
@@ -45,32 +45,34 @@ export class Conversation {
   /** Joins, after the last message that is shown. The library reconnects by itself. */
   join(create = false) {
     const last = this.messages.at(-1);
-    this.#listen(last ? { since: last.sequence, epoch: last.epoch } : { history: STEP, create });
+    this.#listen(
+      last ? { since: last.sequence, epoch: last.epoch } : { history: PAGE_SIZE, create },
+    );
   }
 
   /** Going back joins anew, which would lose the lines on their way. */
-  get canGoBack() {
+  get canLoadEarlier() {
     const [first] = this.messages;
-    const fits = this.messages.length + STEP <= MOST_MESSAGES;
+    const fits = this.messages.length + PAGE_SIZE <= MAX_MESSAGES;
     return first?.sequence > 1 && !first.gap && fits && this.unsent.length === 0;
   }
 
-  goBack() {
+  loadEarlier() {
     const [{ sequence, epoch }] = this.messages;
-    this.#listen({ since: Math.max(0, sequence - 1 - STEP), epoch });
+    this.#listen({ since: Math.max(0, sequence - 1 - PAGE_SIZE), epoch });
   }
 
   /** @param {Partial<import("../javascript/index.js").RoomOptions>} start */
   async #listen(start) {
     this.room?.close();
     const token = this.#token = access.token;
-    const options = { user: this.user, create: false, timeout: PATIENCE, onChange: redraw };
+    const options = { user: this.user, create: false, timeout: RETRY_TIMEOUT, onChange: redraw };
     const room = this.room = parley.room(this.name, { ...options, ...start });
     for (const line of this.unsent) if (line.isRefused) this.send(line);
     try {
       for await (const message of room) this.#add(message);
     } catch (error) {
-      noteFailure(error, token);
+      checkUnauthorized(error, token);
     }
     redraw();
   }
@@ -80,10 +82,10 @@ export class Conversation {
     // After a restore the room sends all its messages again, with a new epoch.
     if (message.epoch !== this.messages[0]?.epoch) this.messages = [];
     const { messages } = this;
-    let place = messages.length;
-    while (place > 0 && messages[place - 1].sequence >= message.sequence) place -= 1;
-    messages.splice(place, messages[place]?.sequence === message.sequence ? 1 : 0, message);
-    messages.splice(0, messages.length - MOST_MESSAGES);
+    let index = messages.length;
+    while (index > 0 && messages[index - 1].sequence >= message.sequence) index -= 1;
+    messages.splice(index, messages[index]?.sequence === message.sequence ? 1 : 0, message);
+    messages.splice(0, messages.length - MAX_MESSAGES);
     redraw();
   }
 
@@ -93,7 +95,7 @@ export class Conversation {
   }
 
   /** @param {string} text */
-  say(text) {
+  submit(text) {
     const line = { key: this.#lineCount++, text };
     this.unsent.push(line);
     this.send(line);
@@ -105,15 +107,15 @@ export class Conversation {
     unsentCount += 1;
     redraw();
     try {
-      await this.room?.send(line.text, { timeout: PATIENCE });
+      await this.room?.send(line.text, { timeout: RETRY_TIMEOUT });
       this.discard(line);
     } catch (error) {
-      line.error = reason(error);
+      line.error = errorMessage(error);
       // Nothing was done, so the line can go out with the next token.
       line.isRefused = statusOf(error) === 401;
     }
     unsentCount -= 1;
-    if (this.#isLeft) this.leave();
+    if (this.#hasLeft) this.leave();
     redraw();
   }
 
@@ -125,7 +127,7 @@ export class Conversation {
 
   /** Lines on their way are still sent, unless the token was forgotten. */
   leave() {
-    this.#isLeft = true;
+    this.#hasLeft = true;
     const isForgotten = this.#token !== "" && access.token === "";
     if (isForgotten || this.unsent.every((line) => line.error)) this.room?.close();
   }

@@ -8,7 +8,7 @@
  * @typedef {Record<string, any>} Properties
  * @typedef {{tag: string, properties: Properties, children: Content[]}} Description
  * @typedef {Description | string | number | false | null | undefined | Contents} Content
- * @typedef {{[place: number]: Content, length: number}} Contents
+ * @typedef {{[index: number]: Content, length: number}} Contents
  * @typedef {{key: string, description?: Description}} Drawn
  */
 
@@ -38,17 +38,17 @@ export const element = (id) => /** @type {HTMLElement} */ (document.getElementBy
  * @param {Content} content
  */
 export function render(parent, content) {
-  const wanted = new Map(flatten(content, ""));
+  const desired = new Map(flatten(content, ""));
   /** @type {Map<string, ChildNode>} */
   const kept = new Map();
   // Remove first. Then the others need not move, which would cost them the focus.
   for (const child of [...parent.childNodes]) {
     const key = drawn.get(child)?.key;
-    if (key !== undefined && wanted.has(key)) kept.set(key, child);
+    if (key !== undefined && desired.has(key)) kept.set(key, child);
     else child.remove();
   }
   let next = parent.firstChild;
-  for (const [key, item] of wanted) {
+  for (const [key, item] of desired) {
     const node = kept.get(key) ?? create(parent, item);
     if (node === next) next = node.nextSibling;
     else parent.insertBefore(node, next);
@@ -65,17 +65,17 @@ export function render(parent, content) {
 /**
  * An item without a key is known by its place. Absent items count, so they shift nothing.
  * @param {Content} content
- * @param {string} place
+ * @param {string} path
  * @returns {[string, Description | string][]}
  */
-function flatten(content, place) {
+function flatten(content, path) {
   if (content === false || content === null || content === undefined || content === "") return [];
-  if (typeof content !== "object") return [[place, String(content)]];
+  if (typeof content !== "object") return [[path, String(content)]];
   if (!("tag" in content)) {
-    return Array.from(content).flatMap((item, index) => flatten(item, `${place}.${index}`));
+    return Array.from(content).flatMap((item, index) => flatten(item, `${path}.${index}`));
   }
   const { key } = content.properties;
-  return [[content.tag + (key === undefined ? place : `#${key}`), content]];
+  return [[content.tag + (key === undefined ? path : `#${key}`), content]];
 }
 
 /**

@@ -12,7 +12,7 @@ export const number = (value) => (typeof value === "number" ? short(value) : "â€
  * @param {number} count
  * @param {string} one
  */
-export const counted = (count, one, many = `${one}s`) =>
+export const pluralize = (count, one, many = `${one}s`) =>
   `${number(count)} ${count === 1 ? one : many}`;
 
 /** @param {Value} count */
@@ -37,5 +37,5 @@ export function duration(seconds) {
  * A name as one word of a shell command.
  * @param {string} text
  */
-export const shellWord = (text) =>
+export const shellQuote = (text) =>
   /^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

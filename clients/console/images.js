@@ -1,10 +1,10 @@
 // Images: a gallery with uploads, and one image.
 
-import { noteFailure } from "./access.js";
+import { checkUnauthorized } from "./access.js";
 import { element, h } from "./dom.js";
-import { bytes, shellWord } from "./format.js";
+import { bytes, shellQuote } from "./format.js";
 import { parley, read } from "./nodes.js";
-import { action, confirmed, link, reason, redraw, refresh } from "./page.js";
+import { action, confirmed, link, errorMessage, redraw, refresh } from "./page.js";
 import { badge, card, empty, nodeOption, pager, readPage } from "./parts.js";
 import { Previews } from "./previews.js";
 
@@ -15,7 +15,7 @@ import { Previews } from "./previews.js";
  */
 
 /** A download passes through the memory of the page. */
-const LARGEST_DOWNLOAD = 256 << 20;
+const MAX_DOWNLOAD_SIZE = 256 << 20;
 
 /**
  * Uploads go on while you look at other views.
@@ -26,10 +26,10 @@ let uploadCount = 0;
 let lastUpload = Promise.resolve();
 
 /** @param {Upload} upload */
-const isOver = (upload) => upload.id !== undefined || upload.error !== undefined;
+const isFinished = (upload) => upload.id !== undefined || upload.error !== undefined;
 
 addEventListener("beforeunload", (event) => {
-  if (!uploads.every(isOver)) event.preventDefault();
+  if (!uploads.every(isFinished)) event.preventDefault();
 });
 
 /** @param {Route} route */
@@ -70,9 +70,9 @@ function gallery(route) {
 let isDragging = false;
 
 function dropZone() {
-  /** @param {boolean} is */
-  const hover = (is) => {
-    isDragging = is;
+  /** @param {boolean} isOver */
+  const hover = (isOver) => {
+    isDragging = isOver;
     redraw();
   };
   /** @param {DragEvent} event */
@@ -116,19 +116,19 @@ async function transfer(entry) {
   try {
     entry.id = await parley.upload(entry.file, { progress, timeout: 60 });
   } catch (error) {
-    noteFailure(error);
-    entry.error = reason(error);
+    checkUnauthorized(error);
+    entry.error = errorMessage(error);
   }
   refresh();
 }
 
 function uploadList() {
   const clear = () => {
-    uploads = uploads.filter((each) => !isOver(each));
+    uploads = uploads.filter((each) => !isFinished(each));
     redraw();
   };
   return card("Uploads",
-    uploads.some(isOver) && h("button", { onclick: clear }, "Clear the list"),
+    uploads.some(isFinished) && h("button", { onclick: clear }, "Clear the list"),
     h("ul.uploads", { "aria-live": "polite" }, uploads.map(({ key, file, done, id, error }) =>
       h("li", { key },
         h("span.name", {}, id ? h("a", { href: link("images", id) }, file.name) : file.name),
@@ -159,10 +159,10 @@ function oneImage(id) {
         return card("Preview", null,
           empty("There is no such image", "It was deleted, or its upload is not complete."));
       }
-      const file = shellWord(picture.name.replace(/^.*\//, "") || id);
+      const file = shellQuote(picture.name.replace(/^.*\//, "") || id);
       return card("Preview",
         h("div.buttons", {},
-          picture.length <= LARGEST_DOWNLOAD &&
+          picture.length <= MAX_DOWNLOAD_SIZE &&
             h("button", { onclick: action(() => download(picture)) }, "Download"),
           h("button.danger", { onclick: action(() => remove(picture)) }, "Delete the image")),
         h("div.large", {}, previews.frame(picture, `Preview of ${picture.name || id}`)),

@@ -1,7 +1,7 @@
 // Locks, with their holders and waiters.
 
 import { h } from "./dom.js";
-import { duration, number, shellWord } from "./format.js";
+import { duration, number, shellQuote } from "./format.js";
 import { parley, read } from "./nodes.js";
 import { action, confirmed, link } from "./page.js";
 import { badge, card, empty, listCard, nodeOption, readPage, table, tiles } from "./parts.js";
@@ -23,7 +23,7 @@ import { badge, card, empty, listCard, nodeOption, readPage, table, tiles } from
 export const locksView = (route) => (route.name ? oneLock(route.name) : allLocks(route));
 
 /** @param {string} name */
-const command = (name) => `parley lock run ${shellWord(name)} ${nodeOption()} -- sleep 60`;
+const command = (name) => `parley lock run ${shellQuote(name)} ${nodeOption()} -- sleep 60`;
 
 /**
  * @param {Route} route
@@ -37,8 +37,8 @@ function allLocks(route) {
     cells: [
       h("a", { href: link("locks", lock.lock_name) }, lock.lock_name),
       lock.type,
-      some(lock.owners, lock.owner_count, "good"),
-      some(lock.waiters, lock.waiter_count, "warn"),
+      nameBadges(lock.owners, lock.owner_count, "good"),
+      nameBadges(lock.waiters, lock.waiter_count, "warn"),
       lock.fence,
       duration(lock.expires_in),
     ],
@@ -56,12 +56,12 @@ function allLocks(route) {
 /**
  * @param {string[]} names
  * @param {number} count
- * @param {"good" | "warn"} mood
+ * @param {"good" | "warn"} tone
  */
-function some(names, count, mood) {
+function nameBadges(names, count, tone) {
   const shown = names.slice(0, 3);
   return count === 0 ? "–" : [
-    shown.map((name) => badge(name, mood)),
+    shown.map((name) => badge(name, tone)),
     count > shown.length && badge(`${number(count - shown.length)} more`),
   ];
 }
@@ -88,10 +88,10 @@ function oneLock(name) {
         ]),
         h("div.halves", {},
           card("Holders", h("button.danger", { onclick: action(() => release(lock)) }, label),
-            line(lock.owners, lock.owner_count)),
+            nameList(lock.owners, lock.owner_count)),
           card("Waiters", "In the order in which they are served",
             lock.waiter_count > 0
-              ? line(lock.waiters, lock.waiter_count)
+              ? nameList(lock.waiters, lock.waiter_count)
               : h("p.note", {}, "Nobody waits."))),
       ];
     },
@@ -102,7 +102,7 @@ function oneLock(name) {
  * @param {string[]} names
  * @param {number} count
  */
-const line = (names, count) => [
+const nameList = (names, count) => [
   h("ol.line", {}, names.map((name) => h("li", {}, name))),
   count > names.length && h("p.note", {}, `and ${number(count - names.length)} more`),
 ];

@@ -2,7 +2,7 @@
 // All modules are imported here at the start, because the page's own node may die later.
 
 import {
-  access, noteFailure, statusOf, takeTokenFromAddress, tokenUser, useToken,
+  access, checkUnauthorized, statusOf, takeTokenFromAddress, tokenUser, useToken,
 } from "./access.js";
 import { cacheView } from "./cache.js";
 import { chatView } from "./chat.js";
@@ -11,8 +11,8 @@ import { element, h, render } from "./dom.js";
 import { imagesView } from "./images.js";
 import { locksView } from "./locks.js";
 import { record, timeline } from "./metrics.js";
-import { addresses, addressInUse, answering, survey } from "./nodes.js";
-import { action, currentRoute, link, page, reason, typed } from "./page.js";
+import { addresses, addressInUse, answering, pollNodes } from "./nodes.js";
+import { action, currentRoute, link, page, errorMessage, formValue } from "./page.js";
 import { card, empty, field } from "./parts.js";
 import { queuesView } from "./queues.js";
 
@@ -61,7 +61,7 @@ class Screen {
 
   async load() {
     // Wait for the first status, so that a closed cluster refuses one request and not several.
-    if (access.refusal !== undefined || this.isForbidden || addresses[0].state === "unasked") {
+    if (access.refusal !== undefined || this.isForbidden || addresses[0].state === "connecting") {
       return;
     }
     this.#loading?.abort();
@@ -76,7 +76,7 @@ class Screen {
     if (signal.aborted) return;
     this.#loading = undefined;
     Object.assign(this, outcome);
-    noteFailure(outcome.error, token);
+    checkUnauthorized(outcome.error, token);
     redraw();
   }
 
@@ -110,22 +110,22 @@ function redraw() {
 function draw() {
   const { route, view, data } = screen;
   const focused = document.activeElement;
-  const wantsToken = access.refusal !== undefined;
-  const isLockedOut = wantsToken && data === undefined;
+  const needsToken = access.refusal !== undefined;
+  const isLockedOut = needsToken && data === undefined;
   const title = isLockedOut ? "This cluster is closed" : view.title;
   const parent = route.name && !isLockedOut && views.get(route.view)?.label;
   document.title = `${title} · Parley`;
   render(element("views"), [...views].map(([name, { label }]) =>
     h("a", { href: link(name), "aria-current": name === route.view && "page" }, label)));
-  render(element("standing"), standing());
+  render(element("connection"), connectionStatus());
   render(element("main"), [
     h("div.heading", {},
       parent && h("a", { href: link(route.view) }, parent),
       h("h1", { id: "title", tabindex: -1 }, title)),
-    h("div.notices", { role: "status" }, !wantsToken && notice()),
-    (wantsToken || screen.isForbidden) && tokenForm(),
+    h("div.notices", { role: "status" }, !needsToken && notice()),
+    (needsToken || screen.isForbidden) && tokenForm(),
     data === undefined
-      ? !wantsToken && !screen.error && h("p.loading", {}, "Loading …")
+      ? !needsToken && !screen.error && h("p.loading", {}, "Loading …")
       : h("div.view", { key: location.hash }, view.draw(data)),
   ]);
   // The element with the focus may be gone, such as the button of a deleted item.
@@ -134,17 +134,17 @@ function draw() {
 
 const focusTitle = () => element("title").focus({ preventScroll: true });
 
-function standing() {
+function connectionStatus() {
   const address = addressInUse();
   const name = address?.name || location.host;
-  const [mood, text] = access.refusal !== undefined ? ["warn", "Needs a token"] : {
-    "unasked": ["plain", "Connecting"],
+  const [tone, text] = access.refusal !== undefined ? ["warn", "Needs a token"] : {
+    "connecting": ["plain", "Connecting"],
     "serves": ["good", `Connected to ${name}`],
     "not ready": ["warn", `${name} is not ready`],
     "silent": ["bad", "No node answers"],
-  }[address?.state ?? "unasked"];
+  }[address?.state ?? "connecting"];
   return [
-    h("span.state", { role: "status", class: mood }, text),
+    h("span.state", { role: "status", class: tone }, text),
     access.token && h("button.small", { onclick: () => useToken(""), title: tokenUser() },
       "Forget the token"),
   ];
@@ -166,13 +166,14 @@ function notice() {
     return h("p.notice.warn", {}, h("b", {}, why), what, "Changes need a majority of the members.");
   }
   return Boolean(screen.error) && !screen.isForbidden &&
-    h("p.notice.bad", {}, h("b", {}, "This view could not be loaded. "), reason(screen.error));
+    h("p.notice.bad", {}, h("b", {}, "This view could not be loaded. "),
+      errorMessage(screen.error));
 }
 
 function tokenForm() {
   const isRefused = access.refusal !== undefined;
   // Without a token the node explains a header field, which is of no use here.
-  const why = isRefused ? access.token && access.refusal : reason(screen.error);
+  const why = isRefused ? access.token && access.refusal : errorMessage(screen.error);
   return h("div.gate", {}, card(
     isRefused ? "Enter a token" : "Your token does not allow this view",
     null,
@@ -196,13 +197,13 @@ function tokenForm() {
 
 /** @param {HTMLFormElement} form */
 function submitToken(form) {
-  useToken(typed(form, "token").match(PASTED_TOKEN)?.[1] ?? "");
+  useToken(formValue(form, "token").match(PASTED_TOKEN)?.[1] ?? "");
   form.reset();
 }
 
 async function tick() {
   if (document.hidden || access.refusal !== undefined) return;
-  await survey();
+  await pollNodes();
   record(answering().map((address) => address.meter));
   screen.loadIfDue();
   redraw();
@@ -214,7 +215,7 @@ access.addEventListener("token", () => {
     // The next person at this screen must not see what the token allowed.
     timeline.length = 0;
     for (const address of addresses) address.status = undefined;
-    addresses[0].state = "unasked";
+    addresses[0].state = "connecting";
     open();
   }
   redraw();

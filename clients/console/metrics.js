@@ -18,47 +18,47 @@ export const WINDOW = 60_000;
 export class Meter {
   text = "";
   /** @type {Map<string, number>} */
-  figures = new Map();
+  samples = new Map();
   /** @type {Rates | undefined} */
   rates;
   #time = 0;
   /** When the console sent requests that no reading has shown yet. */
-  #own = /** @type {number[]} */ ([]);
+  #ownRequests = /** @type {number[]} */ ([]);
 
   discount() {
     // With a token that may not read the metrics, no reading ever empties the list.
-    this.#own = [...this.#own.slice(-99), performance.now()];
+    this.#ownRequests = [...this.#ownRequests.slice(-99), performance.now()];
   }
 
   /** @param {string} text In the format of Prometheus. */
   add(text) {
-    const [before, then] = [this.figures, this.#time];
+    const [before, then] = [this.samples, this.#time];
     const lines = [...text.matchAll(/^parley_(\S+) (\S+)$/gm)];
-    this.figures = new Map(lines.map(([, name, value]) => [name, Number(value)]));
+    this.samples = new Map(lines.map(([, name, value]) => [name, Number(value)]));
     this.text = text;
     this.#time = performance.now();
     /** @param {string} name */
-    const growth = (name) => (this.figures.get(name) ?? 0) - (before.get(name) ?? NaN);
-    const requests = growth("client_requests_total");
-    const own = this.#own.splice(0, Math.max(0, requests)).length;
+    const delta = (name) => (this.samples.get(name) ?? 0) - (before.get(name) ?? NaN);
+    const requests = delta("client_requests_total");
+    const ownCount = this.#ownRequests.splice(0, Math.max(0, requests)).length;
     // A request that two readings have not shown never arrived.
-    this.#own = this.#own.filter((time) => time > then);
+    this.#ownRequests = this.#ownRequests.filter((time) => time > then);
     const seconds = (this.#time - then) / 1000;
     // After a restart the counters begin anew. After a long silence the difference is no "now".
-    if (!(requests >= 0 && growth("steps_total") >= 0) || seconds > 5) {
+    if (!(requests >= 0 && delta("steps_total") >= 0) || seconds > 5) {
       this.rates = undefined;
       return;
     }
     const buckets = new Map();
-    for (const name of this.figures.keys()) {
+    for (const name of this.samples.keys()) {
       const bound = name.match(/^request_seconds_bucket\{le="(.+)"/)?.[1];
-      if (bound) buckets.set(bound === "+Inf" ? Infinity : Number(bound), growth(name) / seconds);
+      if (bound) buckets.set(bound === "+Inf" ? Infinity : Number(bound), delta(name) / seconds);
     }
     this.rates = {
       time: this.#time,
-      requests: (requests - own) / seconds,
-      entries: growth("raft_commit_index") / seconds,
-      deliveries: growth("deliveries_total") / seconds,
+      requests: (requests - ownCount) / seconds,
+      entries: delta("raft_commit_index") / seconds,
+      deliveries: delta("deliveries_total") / seconds,
       buckets,
     };
   }
@@ -109,10 +109,10 @@ function sum(all, weight = 1) {
  * The seconds within which this share of the requests was answered; undefined without requests.
  * Within a bucket it assumes an even spread.
  * @param {Rates} rates
- * @param {number} share
+ * @param {number} quantile
  */
-export function latency({ buckets }, share) {
-  const rank = (buckets.get(Infinity) ?? 0) * share;
+export function latency({ buckets }, quantile) {
+  const rank = (buckets.get(Infinity) ?? 0) * quantile;
   if (rank === 0) return undefined;
   let [lower, below] = [0, 0];
   for (const [upper, count] of buckets) {

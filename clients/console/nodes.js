@@ -1,7 +1,7 @@
 // Asks every node for its status, and keeps the client on a node that serves.
 
 import { Parley } from "../javascript/index.js";
-import { access, noteFailure, statusOf } from "./access.js";
+import { access, checkUnauthorized, statusOf } from "./access.js";
 import { Meter } from "./metrics.js";
 
 /**
@@ -33,13 +33,13 @@ export class Address {
   status;
   /** The node that answered here last. */
   name = "";
-  /** @type {"unasked" | "serves" | "not ready" | "silent"} */
-  state = "unasked";
+  /** @type {"connecting" | "serves" | "not ready" | "silent"} */
+  state = "connecting";
   /** The token may not read the status. */
   isForbidden = false;
   meter = new Meter();
-  #isAsking = false;
-  #quietUntil = 0;
+  #isPolling = false;
+  #backoffUntil = 0;
 
   /** @param {string} url */
   constructor(url) {
@@ -51,25 +51,25 @@ export class Address {
     return this.state === "serves" || this.state === "not ready";
   }
 
-  async ask() {
-    if (this.#isAsking || performance.now() < this.#quietUntil) return;
-    this.#isAsking = true;
-    const sent = access.token;
+  async poll() {
+    if (this.#isPolling || performance.now() < this.#backoffUntil) return;
+    this.#isPolling = true;
+    const sentToken = access.token;
     try {
-      await (this.isForbidden ? this.#askReady() : this.#askStatus(sent));
+      await (this.isForbidden ? this.#pollReady() : this.#pollStatus(sentToken));
     } catch (error) {
-      noteFailure(error, sent);
-      this.#fail(statusOf(error), sent);
+      checkUnauthorized(error, sentToken);
+      this.#fail(statusOf(error), sentToken);
     } finally {
-      this.#isAsking = false;
+      this.#isPolling = false;
     }
   }
 
-  /** @param {string} sent */
-  async #askStatus(sent) {
+  /** @param {string} sentToken */
+  async #pollStatus(sentToken) {
     /** @type {Status} */
     const status = await this.client.call("cluster.get");
-    if (sent !== access.token) return;
+    if (sentToken !== access.token) return;
     this.status = status;
     this.name = status.node;
     this.state = status.ready ? "serves" : "not ready";
@@ -79,24 +79,24 @@ export class Address {
   }
 
   /** `/ready` needs no right. */
-  async #askReady() {
+  async #pollReady() {
     await this.client.call("node.ready");
     this.state = "serves";
   }
 
   /**
    * @param {number | undefined} status
-   * @param {string} sent
+   * @param {string} sentToken
    */
-  #fail(status, sent) {
-    if (status === 401 || sent !== access.token) return;
+  #fail(status, sentToken) {
+    if (status === 401 || sentToken !== access.token) return;
     this.status = undefined;
     if (status === 403) {
       this.isForbidden = true;
       this.state = "serves";
     } else {
       this.state = status === 503 ? "not ready" : "silent";
-      this.#quietUntil = performance.now() + 2000;
+      this.#backoffUntil = performance.now() + 2000;
     }
   }
 }
@@ -116,9 +116,9 @@ export const statuses = () => answering().flatMap((each) => each.status ?? []);
 export const addressInUse = () => addresses.find((each) => each.url === parley.node);
 
 /** Asks all nodes. A node that hangs does not hold up the others. */
-export async function survey() {
-  const patience = new Promise((resolve) => setTimeout(resolve, 800));
-  await Promise.race([Promise.all(addresses.map((each) => each.ask())), patience]);
+export async function pollNodes() {
+  const timeout = new Promise((resolve) => setTimeout(resolve, 800));
+  await Promise.race([Promise.all(addresses.map((each) => each.poll())), timeout]);
   learnAddresses();
   const serving = answering().filter((each) => each.state === "serves");
   const best = [serving, answering(), addresses].find((list) => list.length > 0) ?? addresses;

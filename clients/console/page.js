@@ -1,7 +1,7 @@
 // What views need from the page around them: addresses, redrawing, questions and messages.
 
 import { ParleyError } from "../javascript/index.js";
-import { noteFailure } from "./access.js";
+import { checkUnauthorized } from "./access.js";
 import { element, h, render } from "./dom.js";
 
 /**
@@ -52,7 +52,7 @@ export const redraw = () => void page.dispatchEvent(new Event("redraw"));
 export const refresh = () => void page.dispatchEvent(new Event("refresh"));
 
 /** @param {unknown} error */
-export function reason(error) {
+export function errorMessage(error) {
   if (error instanceof ParleyError) return error.detail;
   return error instanceof Error ? error.message : String(error);
 }
@@ -111,8 +111,8 @@ export const action = (work) => async (event) => {
     const result = await work(target);
     if (result) toast(result);
   } catch (error) {
-    noteFailure(error);
-    toast(reason(error), true);
+    checkUnauthorized(error);
+    toast(errorMessage(error), true);
   } finally {
     target.removeAttribute("aria-busy");
     refresh();
@@ -123,4 +123,4 @@ export const action = (work) => async (event) => {
  * @param {HTMLFormElement} form
  * @param {string} name
  */
-export const typed = (form, name) => String(new FormData(form).get(name) ?? "");
+export const formValue = (form, name) => String(new FormData(form).get(name) ?? "");

@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { number } from "./format.js";
 import { parley, read } from "./nodes.js";
-import { action, link, typed } from "./page.js";
+import { action, link, formValue } from "./page.js";
 
 /** @typedef {import("./dom.js").Content} Content */
 /** @typedef {import("./page.js").Route} Route */
@@ -18,18 +18,18 @@ export const card = (title, note, ...content) =>
     h("div.card-head", {}, h("h2", {}, title), h("div.note", {}, note)),
     content);
 
-/** @param {[label: string, value: Content, note?: Content][]} facts */
-export const tiles = (facts) =>
-  h("dl.tiles", {}, facts.map(([label, value, note]) =>
+/** @param {[label: string, value: Content, note?: Content][]} items */
+export const tiles = (items) =>
+  h("dl.tiles", {}, items.map(([label, value, note]) =>
     h("div.card", {},
       h("dt", {}, label),
       h("dd", {}, h("span.figure", {}, value), " ", h("span.note", {}, note)))));
 
 /**
  * @param {string} text
- * @param {"good" | "warn" | "bad" | "accent" | "plain"} mood
+ * @param {"good" | "warn" | "bad" | "accent" | "plain"} tone
  */
-export const badge = (text, mood = "plain") => h("span.badge", { class: mood }, text);
+export const badge = (text, tone = "plain") => h("span.badge", { class: tone }, text);
 
 /**
  * A column whose title begins with "#" has numbers. The first column names the row.
@@ -40,13 +40,13 @@ export function table(columns, rows) {
   const titles = columns.map((title) => title.replace("#", ""));
   const classes = columns.map((title) => title.startsWith("#") && "number");
   return h("table", {},
-    h("thead", {}, h("tr", {}, titles.map((title, place) =>
-      h("th", { scope: "col", class: classes[place] }, title)))),
+    h("thead", {}, h("tr", {}, titles.map((title, index) =>
+      h("th", { scope: "col", class: classes[index] }, title)))),
     h("tbody", {}, rows.map(({ key, cells }) =>
-      h("tr", { key }, cells.map((cell, place) =>
-        place === 0
+      h("tr", { key }, cells.map((cell, index) =>
+        index === 0
           ? h("th", { scope: "row" }, cell)
-          : h("td", { class: classes[place], "data-title": titles[place] }, cell))))));
+          : h("td", { class: classes[index], "data-title": titles[index] }, cell))))));
 }
 
 /**
@@ -78,10 +78,10 @@ export const field = (label, properties, tag = "input") =>
  * @param {string} label
  */
 export function longText(text, label) {
-  const most = 100_000;
-  const rest = text.length - most;
+  const maxLength = 100_000;
+  const rest = text.length - maxLength;
   return h("pre", { tabindex: 0, role: "group", "aria-label": label },
-    text.slice(0, most), rest > 0 && `\n… and ${number(rest)} more characters`);
+    text.slice(0, maxLength), rest > 0 && `\n… and ${number(rest)} more characters`);
 }
 
 /**
@@ -127,9 +127,9 @@ export function pager({ view, name, query }, { next }) {
  * @param {Content} whenEmpty
  */
 export function listCard(title, route, page, content, whenEmpty) {
-  const isPart = route.query.has("prefix") || route.query.has("from");
+  const isFiltered = route.query.has("prefix") || route.query.has("from");
   const onsubmit = action((form) => {
-    location.hash = link(route.view, "", { prefix: typed(form, "prefix") });
+    location.hash = link(route.view, "", { prefix: formValue(form, "prefix") });
   });
   const search = h("form.search", { role: "search", onsubmit },
     h("input", {
@@ -143,9 +143,9 @@ export function listCard(title, route, page, content, whenEmpty) {
       autocapitalize: "off",
     }),
     h("button", {}, "Find"));
-  const nothing = isPart ? empty("Nothing found", "No name matches here.") : whenEmpty;
+  const nothing = isFiltered ? empty("Nothing found", "No name matches here.") : whenEmpty;
   const hasItems = page.items.length > 0;
-  return card(title, (hasItems || isPart) && search,
+  return card(title, (hasItems || isFiltered) && search,
     hasItems ? content : nothing,
     pager(route, page));
 }

@@ -1,22 +1,22 @@
 // Makes previews of uploaded files. A file is only ever loaded into an <img>, where an SVG cannot
 // run scripts, and the page shows a small bitmap of it.
 
-import { access, noteFailure } from "./access.js";
+import { access, checkUnauthorized } from "./access.js";
 import { h } from "./dom.js";
 import { addressInUse, discountRequest, parley } from "./nodes.js";
 import { redraw } from "./page.js";
 
 /** @typedef {{id: string, name: string, length: number}} Picture */
 
-const MOST_BYTES = 16 << 20;
-const MOST_PIXELS = 64e6;
+const MAX_BYTES = 16 << 20;
+const MAX_PIXELS = 64e6;
 /** A browser has six connections to a node, and the status needs some too. */
-const AT_ONCE = 2;
+const MAX_CONCURRENT_DOWNLOADS = 2;
 
 /** The previews of one view. Each is fetched when it first comes into sight. */
 export class Previews {
-  /** @type {Map<string, {url?: string, excuse?: string}>} */
-  #made = new Map();
+  /** @type {Map<string, {url?: string, placeholder?: string}>} */
+  #previews = new Map();
   /** @type {Map<Element, Picture>} */
   #frames = new Map();
   /** @type {Picture[]} */
@@ -44,22 +44,22 @@ export class Previews {
    * @param {string} alt
    */
   frame(picture, alt) {
-    const isLarge = picture.length > MOST_BYTES;
-    const { url, excuse } = this.#made.get(picture.id) ?? {};
+    const isLarge = picture.length > MAX_BYTES;
+    const { url, placeholder } = this.#previews.get(picture.id) ?? {};
     /** @param {Element} frame */
     const created = (frame) => {
-      if (isLarge || this.#made.has(picture.id)) return;
+      if (isLarge || this.#previews.has(picture.id)) return;
       this.#frames.set(frame, picture);
       this.#observer.observe(frame);
     };
     return h("div.preview", { key: picture.id, created },
-      url ? h("img", { src: url, alt }) : isLarge ? "Too large for a preview" : excuse);
+      url ? h("img", { src: url, alt }) : isLarge ? "Too large for a preview" : placeholder);
   }
 
   /** Goes on with the previews that are missing. The bytes of an image need a leader. */
   resume() {
     if (access.refusal !== undefined || addressInUse()?.state !== "serves") return;
-    while (this.#running < AT_ONCE && !this.#end.signal.aborted) {
+    while (this.#running < MAX_CONCURRENT_DOWNLOADS && !this.#end.signal.aborted) {
       const picture = this.#wanted.shift();
       if (!picture) return;
       this.#make(picture);
@@ -73,12 +73,12 @@ export class Previews {
     try {
       discountRequest();
       const bytes = await parley.download(picture.id, { signal: this.#end.signal });
-      this.#made.set(picture.id, await shrink(bytes, picture.name, this.side));
+      this.#previews.set(picture.id, await shrink(bytes, picture.name, this.side));
     } catch (error) {
-      noteFailure(error, token);
-      const mayPass = access.refusal !== undefined || addressInUse()?.state !== "serves";
-      if (mayPass) this.#wanted.push(picture);
-      else this.#made.set(picture.id, { excuse: "Could not be loaded" });
+      checkUnauthorized(error, token);
+      const isTemporary = access.refusal !== undefined || addressInUse()?.state !== "serves";
+      if (isTemporary) this.#wanted.push(picture);
+      else this.#previews.set(picture.id, { placeholder: "Could not be loaded" });
     }
     this.#running -= 1;
     redraw();
@@ -105,7 +105,7 @@ async function shrink(bytes, name, side) {
     // Loading reads only the size. The pixels are decoded when they are drawn.
     await new Promise((onload, onerror) => Object.assign(image, { onload, onerror, src: source }));
     const [width, height] = [image.naturalWidth || side, image.naturalHeight || side];
-    if (width * height > MOST_PIXELS) return { excuse: "Too large for a preview" };
+    if (width * height > MAX_PIXELS) return { placeholder: "Too large for a preview" };
     const scale = Math.min(1, side / width, side / height);
     const canvas = document.createElement("canvas");
     canvas.width = Math.max(1, width * scale);
@@ -113,7 +113,7 @@ async function shrink(bytes, name, side) {
     canvas.getContext("2d")?.drawImage(image, 0, 0, canvas.width, canvas.height);
     return { url: canvas.toDataURL("image/webp", 0.9) };
   } catch {
-    return { excuse: "No preview" };
+    return { placeholder: "No preview" };
   }
 }
 

@@ -1,16 +1,16 @@
 // Queues, and the dead letters of one queue.
 
 import { h } from "./dom.js";
-import { bytes, counted, duration, number, shellWord } from "./format.js";
+import { bytes, pluralize, duration, number, shellQuote } from "./format.js";
 import { parley, read } from "./nodes.js";
-import { action, confirmed, link, redraw, typed } from "./page.js";
+import { action, confirmed, link, redraw, formValue } from "./page.js";
 import {
   badge, card, empty, field, listCard, longText, nodeOption, pager, readPage, table, tiles,
 } from "./parts.js";
 
 /**
  * @typedef {import("./page.js").Route} Route
- * @typedef {{id: string, message: unknown, deliveries: number}} Letter
+ * @typedef {{id: string, message: unknown, deliveries: number}} DeadLetter
  * @typedef {object} Queue
  * @property {string} queue
  * @property {number} depth
@@ -72,7 +72,7 @@ function allQueues(route) {
 
 /**
  * @param {Route} route
- * @returns {import("./page.js").View<[Queue, import("./parts.js").Page<Letter>]>}
+ * @returns {import("./page.js").View<[Queue, import("./parts.js").Page<DeadLetter>]>}
  */
 function oneQueue(route) {
   const { name } = route;
@@ -86,7 +86,7 @@ function oneQueue(route) {
       const hasDead = queue.dead_letters > 0;
       return [queue, hasDead ? await readPage(dead, route, signal) : { items: [], next: "" }];
     },
-    draw: ([queue, letters]) => [
+    draw: ([queue, deadLetters]) => [
       tiles([
         ["Ready", number(queue.depth)],
         ["In flight", number(queue.in_flight)],
@@ -100,7 +100,7 @@ function oneQueue(route) {
           h("button", { onclick: action(() => resend(queue)) }, "Resend all"),
           h("button.danger", { onclick: action(() => purgeDead(queue)) }, "Purge dead letters")),
         queue.dead_letters > 0
-          ? [letters.items.map((each) => letter(each, opened)), pager(route, letters)]
+          ? [deadLetters.items.map((each) => deadLetter(each, opened)), pager(route, deadLetters)]
           : empty("No dead letters", "A message comes here when its deliveries are used up.")),
       card("Send a message", null,
         h("form.row", { onsubmit: action((form) => send(name, form)) },
@@ -109,19 +109,19 @@ function oneQueue(route) {
           }),
           h("button.solid", {}, "Send")),
         h("p.note", {}, "To take one: ",
-          h("code", {}, `parley queue receive ${shellWord(name)} ${nodeOption()}`))),
+          h("code", {}, `parley queue receive ${shellQuote(name)} ${nodeOption()}`))),
       size(queue) > 0 && card("Purge",
         h("button.danger", { onclick: action(() => purge(queue)) }, "Purge the queue"),
-        h("p.note", {}, `It has ${counted(size(queue), "message")}, ${bytes(queue.bytes)}.`)),
+        h("p.note", {}, `It has ${pluralize(size(queue), "message")}, ${bytes(queue.bytes)}.`)),
     ],
   };
 }
 
 /**
- * @param {Letter} letter
+ * @param {DeadLetter} deadLetter
  * @param {Set<string>} opened
  */
-function letter({ id, message, deliveries }, opened) {
+function deadLetter({ id, message, deliveries }, opened) {
   /** @param {Event} event */
   const ontoggle = ({ target }) => {
     if (/** @type {HTMLDetailsElement} */ (target).open) opened.add(id);
@@ -132,7 +132,7 @@ function letter({ id, message, deliveries }, opened) {
     h("summary", {},
       h("b", {}, `#${id}`),
       h("code", {}, JSON.stringify(message).slice(0, 200)),
-      h("span.note", {}, counted(deliveries, "delivery", "deliveries"))),
+      h("span.note", {}, pluralize(deliveries, "delivery", "deliveries"))),
     opened.has(id) && longText(JSON.stringify(message, null, 2), `Message ${id}`));
 }
 
@@ -142,7 +142,7 @@ function letter({ id, message, deliveries }, opened) {
  */
 async function send(name, form) {
   // The text goes as it was typed, so numbers keep their digits. The node checks it.
-  const body = new TextEncoder().encode(typed(form, "message"));
+  const body = new TextEncoder().encode(formValue(form, "message"));
   const { id } = await parley.call("queue.send", name, { body });
   form.reset();
   return `Sent message #${id}.`;
@@ -161,19 +161,19 @@ async function forAllDead(id, { queue, dead_letters: wanted }) {
     if (count === 0) break;
     done += count;
   }
-  return counted(done, "dead letter");
+  return pluralize(done, "dead letter");
 }
 
 /** @param {Queue} queue */
 async function resend(queue) {
-  const title = `Resend ${counted(queue.dead_letters, "dead letter")}?`;
+  const title = `Resend ${pluralize(queue.dead_letters, "dead letter")}?`;
   if (!await confirmed(title, `The workers of ${queue.queue} get them again.`, "Resend")) return;
   return `Resent ${await forAllDead("queue.requeue", queue)}.`;
 }
 
 /** @param {Queue} queue */
 async function purgeDead(queue) {
-  const title = `Purge ${counted(queue.dead_letters, "dead letter")}?`;
+  const title = `Purge ${pluralize(queue.dead_letters, "dead letter")}?`;
   const text = `They are gone for good. The other messages of ${queue.queue} stay.`;
   if (!await confirmed(title, text, "Purge")) return;
   return `Purged ${await forAllDead("queue.purgeDead", queue)}.`;
@@ -184,5 +184,5 @@ async function purge({ queue }) {
   const text = "All its messages are gone for good, also those in flight and the dead letters.";
   if (!await confirmed(`Purge ${queue}?`, text, "Purge")) return;
   const { count } = await parley.call("queue.purge", queue);
-  return `Purged ${counted(count, "message")}.`;
+  return `Purged ${pluralize(count, "message")}.`;
 }

@@ -12,7 +12,7 @@ import { addresses, statuses } from "./nodes.js";
  * @property {import("./nodes.js").Address | undefined} address
  * @property {boolean} isLeader
  * @property {string} state
- * @property {"accent" | "good" | "warn" | "bad" | "plain"} mood
+ * @property {"accent" | "good" | "warn" | "bad" | "plain"} tone
  * @property {number | undefined} lag
  * @property {number} missingImages
  * @typedef {{members: Member[], term: number}} Topology
@@ -41,7 +41,7 @@ export function readTopology() {
     const known = addresses.filter((each) => each.name === name);
     const isLinked = all.some((each) => each.connected.includes(name));
     const isLeader = name === leader && (status ? status.role === "leader" : isLinked);
-    const [state, mood] = isLeader
+    const [state, tone] = isLeader
       ? /** @type {const} */ (["leader", "accent"])
       : stateOf(status, isLinked, all.length > 0);
     return {
@@ -50,7 +50,7 @@ export function readTopology() {
       address: known.find((each) => each.answers) ?? known[0],
       isLeader,
       state,
-      mood,
+      tone,
       lag: status && Math.max(0, committed - status.applied_index),
       missingImages: newest?.missing_images.find(({ node }) => node === name)?.count ?? 0,
     };
@@ -61,14 +61,14 @@ export function readTopology() {
 /**
  * @param {Status | undefined} status
  * @param {boolean} isLinked
- * @param {boolean} hasWitness
- * @returns {[string, Member["mood"]]}
+ * @param {boolean} anyNodeAnswers
+ * @returns {[string, Member["tone"]]}
  */
-function stateOf(status, isLinked, hasWitness) {
+function stateOf(status, isLinked, anyNodeAnswers) {
   if (!status) {
     // A firewall may hide a node from the browser that the other members reach.
     if (isLinked) return ["up, not reachable from here", "plain"];
-    return hasWitness ? ["down", "bad"] : ["unknown", "plain"];
+    return anyNodeAnswers ? ["down", "bad"] : ["unknown", "plain"];
   }
   if (status.learners.includes(status.node)) return ["learner", "warn"];
   if (status.ready) return ["follower", "good"];
@@ -90,8 +90,8 @@ function linkState(a, b) {
  * @param {Topology} topology
  * @param {boolean} isBusy Entries flow from the leader to the others.
  */
-export function picture({ members }, isBusy) {
-  const places = members.map((_, index) => {
+export function drawTopology({ members }, isBusy) {
+  const positions = members.map((_, index) => {
     const angle = (-2 * Math.PI * index) / members.length;
     const [across, up] = members.length === 1 ? [0, 0] : [Math.sin(angle), Math.cos(angle)];
     return members.length === 3
@@ -102,16 +102,16 @@ export function picture({ members }, isBusy) {
   const isCrowded = members.length > 3;
   const pairs = members.flatMap((_, a) => members.slice(0, a).map((_, b) => [b, a]))
     .map(([a, b]) => (members[b].isLeader ? [b, a] : [a, b]));
-  const words = [
+  const labels = [
     ...members.map(({ name, state }) => `${name}: ${state}`),
     ...pairs.map(([a, b]) =>
       `link ${members[a].name} to ${members[b].name}: ${linkState(members[a], members[b])}`
     ),
   ];
   const frame = { viewBox: "0 0 460 332", class: isCrowded && "crowded" };
-  return h("svg.topology", { ...frame, role: "img", "aria-label": words.join(". ") },
-    pairs.map(([a, b]) => line(members[a], members[b], places[a], places[b], isBusy)),
-    members.map((member, index) => disc(member, places[index], isCrowded)));
+  return h("svg.topology", { ...frame, role: "img", "aria-label": labels.join(". ") },
+    pairs.map(([a, b]) => linkLine(members[a], members[b], positions[a], positions[b], isBusy)),
+    members.map((member, index) => memberCircle(member, positions[index], isCrowded)));
 }
 
 /** @typedef {{x: number, y: number}} Point */
@@ -123,7 +123,7 @@ export function picture({ members }, isBusy) {
  * @param {Point} end
  * @param {boolean} isBusy
  */
-function line(from, to, start, end, isBusy) {
+function linkLine(from, to, start, end, isBusy) {
   const state = linkState(from, to);
   const ends = { x1: start.x, y1: start.y, x2: end.x, y2: end.y };
   const feeds = from.isLeader && state === "up";
@@ -139,13 +139,13 @@ function line(from, to, start, end, isBusy) {
 
 /**
  * @param {Member} member
- * @param {Point} place
+ * @param {Point} position
  * @param {boolean} isCrowded
  */
-function disc({ name, state, mood, isLeader }, { x, y }, isCrowded) {
+function memberCircle({ name, state, tone, isLeader }, { x, y }, isCrowded) {
   const radius = isCrowded ? 30 : 36;
   const away = (y < 160 ? -1 : 1) * (radius + 22);
-  return h("g.member", { key: name, class: mood, transform: `translate(${x} ${y})` },
+  return h("g.member", { key: name, class: tone, transform: `translate(${x} ${y})` },
     isLeader && h("circle.halo", { r: radius + 8 }),
     h("circle", { r: radius }),
     h("text.name", {}, name),

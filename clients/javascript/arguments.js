@@ -47,7 +47,9 @@ const SIGNIFICANT = new Set([
 ]);
 
 /** These begin names that only describe the caller, such as `clientVersion`. */
-const SENDERS = ["api", "app", "application", "browser", "client", "library", "schema", "sdk"];
+const CALLER_PREFIXES = [
+  "api", "app", "application", "browser", "client", "library", "schema", "sdk",
+];
 const FLAGS = ["shuffle", "shared", "create", "stale"];
 
 /** @type {WeakMap<Log, Set<string>>} */
@@ -134,7 +136,7 @@ function isSignificant(name, known) {
   const words = name.replace(/([a-z\d])([A-Z])/g, "$1 $2").toLowerCase().split(/[-_ ]+/);
   const plain = words.join("");
   if (known.some((option) => isMisspelling(plain, option.toLowerCase()))) return true;
-  if (words.length > 1 && SENDERS.includes(words[0])) return false;
+  if (words.length > 1 && CALLER_PREFIXES.includes(words[0])) return false;
   return [plain, ...words].some((word) => SIGNIFICANT.has(word));
 }
 

@@ -1,12 +1,12 @@
 // The platform of browsers: fetch and WebSocket.
 
-import { describe, Miss } from "./errors.js";
+import { AttemptError, describe } from "./errors.js";
 import { blobSource } from "./images.js";
 
 /** @returns {import("./platform.js").Platform} */
 export function create() {
   return {
-    program: "browser-",
+    ownerPrefix: "browser-",
 
     async exchange(attempt, { method, path, headers, bytes }) {
       const request = new Request(attempt.node + path, {
@@ -27,7 +27,7 @@ export function create() {
           bytes: new Uint8Array(await response.arrayBuffer()),
         };
       } catch (error) {
-        throw new Miss(`the node is away or does not allow this page (${describe(error)})`);
+        throw new AttemptError(`the node is away or does not allow this page (${describe(error)})`);
       }
     },
 

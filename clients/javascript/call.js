@@ -1,7 +1,7 @@
 // Any route by its operation id, and batches.
 
 import { kindOf, requireObject } from "./arguments.js";
-import { LONGEST_WAIT } from "./client.js";
+import { MAX_WAIT } from "./client.js";
 import { LeaseLost, refusal } from "./errors.js";
 import { build } from "./request.js";
 import { routes } from "./routes.js";
@@ -29,14 +29,16 @@ export async function call(client, id, name, options) {
   // Each try adds the rest of the wait to the query.
   const wait = routes[id]?.query?.includes("wait") ? checkSeconds("wait", Number(given ?? 0)) : 0;
   const request = build(id, name, wait > 0 ? others : parameters);
-  const changes = !["GET", "HEAD"].includes(request.method) || id === "queue.take";
+  const isMutation = !["GET", "HEAD"].includes(request.method) || id === "queue.take";
   const needsKey = routes[id].takesKey && wait === 0;
   if (id.startsWith("image.") && request.body) Object.assign(request.headers, IMAGE_BYTES);
   const end = now() + wait;
   for (;;) {
-    const left = Math.max(0, end - now());
-    const isLast = left <= LONGEST_WAIT;
-    const policy = { signal, timeout, changes, needsKey, wait: left, once: changes && !needsKey };
+    const remaining = Math.max(0, end - now());
+    const isLast = remaining <= MAX_WAIT;
+    const policy = {
+      signal, timeout, isMutation, needsKey, wait: remaining, once: isMutation && !needsKey,
+    };
     const answer = await client.request(request, policy, isLast ? [304] : [404, 423]);
     const isUnchanged = id === "lock.get" && answer.json?.index === Number(parameters.index);
     if (isLast || (answer.status < 300 && !isUnchanged)) return answer.json ?? answer.bytes;
@@ -58,7 +60,7 @@ export async function batch(client, operations, { signal, timeout }, guard) {
   const request = build("batch", undefined, {
     body: { operations: guard ? [guard, ...operations] : operations },
   });
-  const policy = { signal, timeout, changes: true, needsKey: true };
+  const policy = { signal, timeout, isMutation: true, needsKey: true };
   const answer = await client.request(request, policy, [409]);
   const { status, node, json } = answer;
   if (status < 300) return json.answers.slice(guard ? 1 : 0);

@@ -1,7 +1,7 @@
 // One WebSocket to one node: requests and their answers, the token, and signs of life.
 
-import { patience } from "./client.js";
-import { Miss, ParleyError, refusal } from "./errors.js";
+import { probeInterval } from "./client.js";
+import { AttemptError, ParleyError, refusal } from "./errors.js";
 import { Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
 /**
@@ -40,16 +40,16 @@ const STATUSES = {
   STATE_FULL: 507,
 };
 
-/** A silent node is pinged after so many seconds, and has twice `PONG_TIME` to answer. */
+/** A silent node is pinged after so many seconds, and has twice `PONG_TIMEOUT` to answer. */
 const PING_AFTER = 1.5;
-const PONG_TIME = 1;
+const PONG_TIMEOUT = 1;
 
 /**
  * How many connections of a client in a row have ended in silence. If all nodes seem silent, the
  * network is probably slow, and the client allows more time.
  * @type {WeakMap<Client, number>}
  */
-const silences = new WeakMap();
+const silentCounts = new WeakMap();
 
 export class Channel {
   #client;
@@ -59,11 +59,11 @@ export class Channel {
   #socket;
   #isOpen = false;
   #opened = new Condition();
-  #heardAt = 0;
+  #lastReceivedAt = 0;
   /** @type {number | undefined} */
   #leaderlessSince;
   /** @type {Set<{types: string[], id: string | undefined, answer: (data: Json) => void}>} */
-  #asked = new Set();
+  #pending = new Set();
 
   /**
    * @param {Client} client
@@ -91,25 +91,25 @@ export class Channel {
     signal.throwIfAborted();
     const socket = this.#socket = platform.connect(this, {
       open: () => {
-        this.#heardAt = now();
+        this.#lastReceivedAt = now();
         this.#isOpen = true;
         this.#opened.notify();
       },
-      progress: () => this.#heardAt = now(),
-      message: (text) => this.#hear(text),
+      progress: () => this.#lastReceivedAt = now(),
+      message: (text) => this.#onMessage(text),
       // 4401 is about the token, not about the node.
-      close: (cause, code) => this.close(new Miss(cause, { stay: code === 4401 })),
+      close: (cause, code) => this.close(new AttemptError(cause, { keepNode: code === 4401 })),
     });
     this.#scope.defer(() => socket.close());
-    this.#watch(patience(timeout));
+    this.#watch(probeInterval(timeout));
     await race(this.#opened.until(() => this.#isOpen, this.signal), signal);
     this.signal.throwIfAborted();
-    const life = await this.#authenticate(token, signal);
-    if (typeof life === "number") this.#stayAuthenticated(life);
+    const expiresIn = await this.#authenticate(token, signal);
+    if (typeof expiresIn === "number") this.#stayAuthenticated(expiresIn);
   }
 
   /** @param {unknown} [reason] */
-  close(reason = new Miss("the connection was closed", { stay: true })) {
+  close(reason = new AttemptError("the connection was closed", { keepNode: true })) {
     this.#scope.abort(reason);
   }
 
@@ -119,7 +119,7 @@ export class Channel {
    * @param {AbortSignal} signal
    * @returns {Promise<Json>}
    */
-  async ask(type, data, signal) {
+  async request(type, data, signal) {
     const text = JSON.stringify({ type, data });
     // The node would close the connection, which looks like a reason to try again.
     if (new TextEncoder().encode(text).length > 1 << 20) {
@@ -133,13 +133,13 @@ export class Channel {
     try {
       scope.signal.throwIfAborted();
       const answer = await new Promise((resolve, reject) => {
-        const asked = { types: ANSWERS[type], id: data.client_message_id, answer: resolve };
-        this.#asked.add(asked);
-        scope.defer(() => this.#asked.delete(asked));
+        const pending = { types: ANSWERS[type], id: data.client_message_id, answer: resolve };
+        this.#pending.add(pending);
+        scope.defer(() => this.#pending.delete(pending));
         onAbort(scope.signal, () => reject(scope.signal.reason));
         this.#socket?.send(text);
       });
-      if (type !== "authenticate") silences.delete(this.#client);
+      if (type !== "authenticate") silentCounts.delete(this.#client);
       if (answer.error_code) throw this.#failure(answer);
       return answer;
     } finally {
@@ -152,24 +152,26 @@ export class Channel {
     const status = STATUSES[answer.error_code] ?? 400;
     const detail = answer.error ?? answer.reason ?? answer.message;
     if ([429, 503, 504].includes(status)) {
-      const stay = status === 429;
-      return new Miss(detail, { status, refused: status !== 504, stay, retryAfter: stay ? 1 : 0 });
+      const keepNode = status === 429;
+      return new AttemptError(detail, {
+        status, refused: status !== 504, keepNode, retryAfter: keepNode ? 1 : 0,
+      });
     }
     return refusal({ status, node: this.node, json: { ...answer, detail } });
   }
 
   /** @param {string} text */
-  #hear(text) {
+  #onMessage(text) {
     if (this.signal.aborted) return;
     let type, data;
     try {
       ({ type, data = {} } = JSON.parse(text));
     } catch {
-      return this.close(new Miss("a message is not valid JSON"));
+      return this.close(new AttemptError("a message is not valid JSON"));
     }
-    this.#heardAt = now();
+    this.#lastReceivedAt = now();
     this.#leaderlessSince = data.has_leader === false ? this.#leaderlessSince ?? now() : undefined;
-    for (const { types, id, answer } of this.#asked) {
+    for (const { types, id, answer } of this.#pending) {
       const isAnswer = types.includes(type) && (data.client_message_id ?? id) === id;
       // An `error` does not say which request it refuses. Older nodes answer a ping with one that
       // has no code.
@@ -184,21 +186,21 @@ export class Channel {
    */
   async #watch(limit) {
     const client = this.#client;
-    const rounds = Math.floor((silences.get(client) ?? 0) / client.nodes.count);
+    const rounds = Math.floor((silentCounts.get(client) ?? 0) / client.nodes.count);
     const pingAfter = Math.min(PING_AFTER, limit);
-    const pongTime = Math.min(PONG_TIME, limit) * 2 ** Math.min(3, rounds);
-    for (this.#heardAt = now(); !this.signal.aborted;) {
-      const heardAt = this.#heardAt;
-      const isSilent = () => this.#heardAt === heardAt && !this.signal.aborted;
-      await sleep(heardAt + pingAfter - now(), this.signal);
+    const pongTimeout = Math.min(PONG_TIMEOUT, limit) * 2 ** Math.min(3, rounds);
+    for (this.#lastReceivedAt = now(); !this.signal.aborted;) {
+      const receivedAt = this.#lastReceivedAt;
+      const isSilent = () => this.#lastReceivedAt === receivedAt && !this.signal.aborted;
+      await sleep(receivedAt + pingAfter - now(), this.signal);
       if (isSilent() && this.#isOpen) this.#socket?.send('{"type":"ping"}');
       // In two steps, so that a process that was blocked reads its socket before it gives up.
-      for (let step = 0; step < 2 && isSilent(); step++) await sleep(pongTime, this.signal);
+      for (let step = 0; step < 2 && isSilent(); step++) await sleep(pongTimeout, this.signal);
       if (isSilent()) {
-        silences.set(client, (silences.get(client) ?? 0) + 1);
-        this.close(new Miss("no answer, also not to a ping"));
+        silentCounts.set(client, (silentCounts.get(client) ?? 0) + 1);
+        this.close(new AttemptError("no answer, also not to a ping"));
       } else if (now() - (this.#leaderlessSince ?? Infinity) > limit + Math.min(2, limit)) {
-        this.close(new Miss("the node has no leader"));
+        this.close(new AttemptError("the node has no leader"));
       }
     }
   }
@@ -209,18 +211,19 @@ export class Channel {
    * @returns {Promise<number | null | undefined>} how long the token lasts
    */
   async #authenticate(token, signal) {
-    return token ? (await this.ask("authenticate", { token }, signal)).expires_in : undefined;
+    return token ? (await this.request("authenticate", { token }, signal)).expires_in : undefined;
   }
 
-  /** @param {number} life */
-  async #stayAuthenticated(life) {
+  /** @param {number} expiresIn */
+  async #stayAuthenticated(expiresIn) {
     while (!this.signal.aborted) {
-      life /= 2;
-      await sleep(Math.max(1, life), this.signal);
+      expiresIn /= 2;
+      await sleep(Math.max(1, expiresIn), this.signal);
       if (this.signal.aborted) return;
       // If all tries fail, the node closes the connection, and the next one reports the cause.
-      life = await race(this.#client.token.get(), this.signal)
-        .then((token) => this.#authenticate(token, this.signal)).catch(() => undefined) ?? life;
+      expiresIn = await race(this.#client.token.get(), this.signal)
+        .then((token) => this.#authenticate(token, this.signal))
+        .catch(() => undefined) ?? expiresIn;
     }
   }
 }

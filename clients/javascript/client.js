@@ -1,13 +1,15 @@
 // What all services share: the nodes, the token, and trying again until the time is over.
 
 import { checkOptions, toJSON } from "./arguments.js";
-import { describe, Miss, OutcomeUnknown, ParleyError, refusal, Unavailable } from "./errors.js";
+import {
+  AttemptError, describe, OutcomeUnknown, ParleyError, refusal, Unavailable,
+} from "./errors.js";
 import { Nodes } from "./nodes.js";
-import { loadPlatform, variable } from "./platform.js";
+import { loadPlatform, getEnv } from "./platform.js";
 import { build, isBytes } from "./request.js";
-import { decode, foreign, isFromNode, temporary } from "./responses.js";
+import { decode, foreignError, isFromNode, retryableError } from "./responses.js";
 import { takeKey } from "./slots.js";
-import { after, backoff, checkSeconds, Line, now, race, Scope, sleep } from "./time.js";
+import { after, backoff, checkSeconds, now, race, Scope, Semaphore, sleep } from "./time.js";
 import { Token } from "./token.js";
 
 /**
@@ -18,7 +20,7 @@ import { Token } from "./token.js";
  * @property {AbortSignal} [signal]
  * @property {number} [timeout]
  * @property {number} [wait] Comes on top of `timeout`, as long as a node is alive.
- * @property {boolean} [changes] A lost answer leaves the outcome unknown.
+ * @property {boolean} [isMutation] A lost answer leaves the outcome unknown.
  * @property {boolean} [needsKey] All tries get one `Idempotency-Key`, unless the request has one.
  * @property {boolean} [once] A try that may have arrived is not repeated.
  * @property {AbortSignal} [until] Ends it as the timeout does. `closing` if missing.
@@ -31,23 +33,23 @@ import { Token } from "./token.js";
 
 const LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003";
 /** Browsers and proxies give up on a request after five minutes. */
-export const LONGEST_WAIT = 240;
+export const MAX_WAIT = 240;
 /** A node remembers `dedup` for five minutes. A later try could count twice. */
-const LONGEST_DOUBT = 240;
+const MAX_IN_DOUBT_TIME = 240;
 /** More requests stand in line. Each needs a socket, and a burst must leave some for renewals. */
-const MOST_AT_ONCE = 64;
+const MAX_CONCURRENT_REQUESTS = 64;
 /** A request with `wait` that was open for longer has probably waited at a node. */
-const SHORTEST_WAIT = 1;
+const ACCEPTED_AFTER = 1;
 const PROBE_TIMEOUT = 2;
-export const TIME_TO_CLOSE = 2;
+export const CLOSE_TIMEOUT = 2;
 
 export class Client {
   #ca;
   #closing = new Scope();
   #closed = new Scope();
-  #line = new Line(MOST_AT_ONCE);
+  #permits = new Semaphore(MAX_CONCURRENT_REQUESTS);
   /** @type {Set<Promise<unknown>>} */
-  #holders = new Set();
+  #tasks = new Set();
   /** @type {Promise<import("./platform.js").Platform> | undefined} */
   #platform;
   /** Aborted when `close` is called. */
@@ -65,7 +67,7 @@ export class Client {
     const repeatsNodes = nodes !== undefined && Reflect.get(Object(options), "nodes") === nodes;
     const given = repeatsNodes ? { ...options, nodes: undefined } : options;
     const { token, timeout = 30, shuffle = true, ca } = this.check("new Parley", given);
-    this.nodes = new Nodes(nodes ?? variable("PARLEY_HTTP_NODES") ?? LOCAL_NODES, shuffle);
+    this.nodes = new Nodes(nodes ?? getEnv("PARLEY_HTTP_NODES") ?? LOCAL_NODES, shuffle);
     this.timeout = checkSeconds("timeout", timeout);
     this.token = new Token(token, () => this.platform());
     this.#ca = ca;
@@ -89,16 +91,16 @@ export class Client {
    * @template T
    * @param {Promise<T>} task
    */
-  hold(task) {
-    this.#holders.add(task);
-    return task.finally(() => this.#holders.delete(task));
+  track(task) {
+    this.#tasks.add(task);
+    return task.finally(() => this.#tasks.delete(task));
   }
 
   async close() {
     const reason = new Unavailable("The client is closed.");
     this.#closing.abort(reason);
-    Promise.allSettled(this.#holders).then(() => this.#closed.abort(reason));
-    await sleep(TIME_TO_CLOSE, this.closed);
+    Promise.allSettled(this.#tasks).then(() => this.#closed.abort(reason));
+    await sleep(CLOSE_TIMEOUT, this.closed);
     this.#closed.abort(reason);
     (await this.#platform)?.close();
   }
@@ -117,14 +119,14 @@ export class Client {
     /** @type {ReturnType<typeof takeKey> | undefined} */
     let slot;
     try {
-      return await this.persist(policy, async (attempt) => {
+      return await this.withRetries(policy, async (attempt) => {
         // Not earlier: the calls that stand in line would each need a slot.
         if (policy.needsKey) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
         // A request that has only one try should not spend it on a dead node.
-        if (policy.once && !await this.#isAlive(attempt, probeTime(this.timeout))) {
-          throw new Miss("no answer to /health");
+        if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
+          throw new AttemptError("no answer to /health");
         }
-        return this.ask(attempt, { ...request, headers, body }, expected);
+        return this.send(attempt, { ...request, headers, body }, expected);
       });
     } finally {
       slot?.release();
@@ -138,7 +140,7 @@ export class Client {
    * @param {number[]} [expected]
    * @returns {Promise<Answer>}
    */
-  async ask(attempt, request, expected = []) {
+  async send(attempt, request, expected = []) {
     const [platform, token] = await Promise.all([this.platform(), this.token.get()]);
     attempt.signal.throwIfAborted();
     let { path } = request;
@@ -151,30 +153,30 @@ export class Client {
     const incoming = await platform.exchange(attempt, outgoing);
     const answer = { ...incoming, node: attempt.node, json: decode(incoming), sentAt };
     if (!isFromNode({ ...request, headers }, incoming, answer.json)) {
-      throw foreign(incoming, hasWaited(attempt, sentAt));
+      throw foreignError(incoming, hasWaited(attempt, sentAt));
     }
     if (answer.status < 300 || expected.includes(answer.status)) return answer;
-    throw temporary(answer) ?? refusal(answer);
+    throw retryableError(answer) ?? refusal(answer);
   }
 
   /**
-   * Runs `action` at one node after the other, as long as it throws `Miss` and there is time.
+   * Runs `action` at one node after the other, as long as it throws `AttemptError` and there is time.
    * @template T
    * @param {Policy} policy
    * @param {(attempt: Attempt) => Promise<T>} action
    * @returns {Promise<T>}
    */
-  async persist(policy, action) {
+  async withRetries(policy, action) {
     const { signal, timeout = this.timeout } = policy;
     const deadline = now() + checkSeconds("timeout", timeout);
     // A wait would keep its place for minutes. What has `until` serves a lease or a room.
     if (policy.wait || policy.until) return this.#tryNodes(policy, action, deadline);
-    if (!await this.#line.enter(timeout - lastMoment(timeout), signal, this.closing)) {
+    if (!await this.#permits.acquire(timeout - minAttemptTime(timeout), signal, this.closing)) {
       signal?.throwIfAborted();
       this.closing.throwIfAborted();
       throw new Unavailable("Earlier calls of this client took all the time.");
     }
-    return this.#tryNodes(policy, action, deadline).finally(() => this.#line.leave());
+    return this.#tryNodes(policy, action, deadline).finally(() => this.#permits.release());
   }
 
   /**
@@ -188,48 +190,52 @@ export class Client {
     const { signal, timeout = this.timeout, wait = 0, until: end = this.closing } = policy;
     const waitUntil = now() + wait;
     // A connection can die silently while its node is well. Leave time for another one.
-    const longestTry = policy.once || policy.hasChannel ? Infinity : Math.max(3, timeout * 2 / 3);
+    const attemptTimeout = policy.once || policy.hasChannel
+      ? Infinity
+      : Math.max(3, timeout * 2 / 3);
     let [isInDoubt, wasUnauthorized] = [false, false];
     /** @type {{cause: string, node?: string, status?: number}} */
     let last = { cause: "the time was over" };
     const onAlive = () => deadline = Math.max(deadline, Math.min(now(), waitUntil) + timeout);
 
-    for (let tries = 1; now() < deadline && !end.aborted && !signal?.aborted; tries++) {
-      const [node, began, scope] = [this.nodes.current, now(), new Scope(signal, end)];
-      const piece = Math.ceil(Math.min(LONGEST_WAIT, Math.max(0, waitUntil - began)) * 1e3) / 1e3;
-      const attempt = { node, signal: scope.signal, sent: false, wait: piece };
-      const seconds = piece + Math.min(deadline - began, longestTry);
-      scope.defer(after(seconds, () => scope.abort(new Miss("no answer"))));
+    for (let attempts = 1; now() < deadline && !end.aborted && !signal?.aborted; attempts++) {
+      const [node, startedAt, scope] = [this.nodes.current, now(), new Scope(signal, end)];
+      const attemptWait =
+        Math.ceil(Math.min(MAX_WAIT, Math.max(0, waitUntil - startedAt)) * 1e3) / 1e3;
+      const attempt = { node, signal: scope.signal, sent: false, wait: attemptWait };
+      const seconds = attemptWait + Math.min(deadline - startedAt, attemptTimeout);
+      scope.defer(after(seconds, () => scope.abort(new AttemptError("no answer"))));
       let failure;
       try {
-        return await race(this.#try(attempt, scope, policy, action, onAlive), scope.signal);
+        return await race(this.#attempt(attempt, scope, policy, action, onAlive), scope.signal);
       } catch (error) {
         signal?.throwIfAborted();
-        failure = end.aborted ? new Miss("closed", { stay: true }) : error;
+        failure = end.aborted ? new AttemptError("closed", { keepNode: true }) : error;
       } finally {
         scope.abort();
       }
-      const status = failure instanceof Miss || failure instanceof ParleyError ? failure.status : 0;
-      const isAfterWait = hasWaited(attempt, began);
+      const status =
+        failure instanceof AttemptError || failure instanceof ParleyError ? failure.status : 0;
+      const isAfterWait = hasWaited(attempt, startedAt);
       // A token may have expired in its cache, or during the wait.
       const isFirst401 = status === 401 && (!wasUnauthorized || isAfterWait);
       wasUnauthorized = status === 401;
       if (wasUnauthorized) this.token.invalidate();
-      if (isFirst401 && this.token.canChange && !(failure instanceof Miss)) {
+      if (isFirst401 && this.token.canChange && !(failure instanceof AttemptError)) {
         last = { cause: "the token was refused", node, status };
         if (isAfterWait) onAlive();
         continue;
       }
-      if (!(failure instanceof Miss)) throw isInDoubt ? doubtful(failure) : failure;
+      if (!(failure instanceof AttemptError)) throw isInDoubt ? asOutcomeUnknown(failure) : failure;
       // A try that the deadline cuts short knows less than the one before it.
-      if (tries === 1 || now() < deadline) {
+      if (attempts === 1 || now() < deadline) {
         last = { cause: failure.message, node: attempt.node, status: failure.status };
       }
-      if (policy.changes && attempt.sent && !failure.refused) {
+      if (policy.isMutation && attempt.sent && !failure.refused) {
         isInDoubt = true;
-        deadline = policy.once ? 0 : Math.min(deadline, began + LONGEST_DOUBT);
+        deadline = policy.once ? 0 : Math.min(deadline, startedAt + MAX_IN_DOUBT_TIME);
       }
-      if (!failure.stay && !policy.hasChannel) this.nodes.leave(attempt);
+      if (!failure.keepNode && !policy.hasChannel) this.nodes.failOver(attempt);
       // A proxy that cuts off long waits says nothing about the node behind it.
       const mayBeCut = isAfterWait && !policy.once && failure.isForeign;
       if (mayBeCut && await this.#isAlive({ ...attempt, signal }, PROBE_TIMEOUT, end)) {
@@ -237,12 +243,12 @@ export class Client {
         continue;
       }
       // The next node is asked at once. The pause comes when all have failed.
-      const round = failure.stay ? tries : tries / this.nodes.count;
+      const round = failure.keepNode ? attempts : attempts / this.nodes.count;
       if (Number.isInteger(round)) {
         const pause = Math.max(backoff(round - 1), failure.retryAfter);
-        const left = deadline - now();
-        await sleep(Math.min(pause, left), signal, end);
-        if (left - pause < lastMoment(timeout)) break;
+        const remaining = deadline - now();
+        await sleep(Math.min(pause, remaining), signal, end);
+        if (remaining - pause < minAttemptTime(timeout)) break;
       }
     }
     signal?.throwIfAborted();
@@ -260,7 +266,7 @@ export class Client {
    * @param {(attempt: Attempt) => Promise<T>} action
    * @param {() => void} onAlive
    */
-  async #try(attempt, scope, { hasChannel, timeout = this.timeout }, action, onAlive) {
+  async #attempt(attempt, scope, { hasChannel, timeout = this.timeout }, action, onAlive) {
     if (!hasChannel) {
       this.#watch(attempt, scope, timeout, onAlive);
       attempt.addresses = await this.nodes.addressesOf(attempt.node, await this.platform());
@@ -279,11 +285,11 @@ export class Client {
    */
   async #watch(attempt, scope, timeout, onAlive) {
     for (;;) {
-      await sleep(patience(timeout), scope.signal);
+      await sleep(probeInterval(timeout), scope.signal);
       if (scope.signal.aborted) return;
-      const probe = () => this.#isAlive(attempt, probeTime(timeout));
+      const probe = () => this.#isAlive(attempt, probeTimeout(timeout));
       if (await probe() || await probe()) onAlive();
-      else scope.abort(new Miss("no answer, also not to /health"));
+      else scope.abort(new AttemptError("no answer, also not to /health"));
     }
   }
 
@@ -313,13 +319,13 @@ export class Client {
  * How long a node may be silent before it is asked whether it is alive.
  * @param {number} timeout
  */
-export function patience(timeout) {
+export function probeInterval(timeout) {
   return Math.min(5, Math.max(0.25, timeout / 6));
 }
 
 /** @param {number} timeout */
-function probeTime(timeout) {
-  return Math.min(PROBE_TIMEOUT, patience(timeout));
+function probeTimeout(timeout) {
+  return Math.min(PROBE_TIMEOUT, probeInterval(timeout));
 }
 
 /**
@@ -327,14 +333,14 @@ function probeTime(timeout) {
  * @param {number} sentAt
  */
 function hasWaited({ wait }, sentAt) {
-  return wait > 0 && now() - sentAt > SHORTEST_WAIT;
+  return wait > 0 && now() - sentAt > ACCEPTED_AFTER;
 }
 
 /**
  * A try with less time than this would only turn "nothing was done" into "unknown".
  * @param {number} timeout
  */
-function lastMoment(timeout) {
+function minAttemptTime(timeout) {
   return Math.min(1, timeout / 10);
 }
 
@@ -348,7 +354,7 @@ function encode(body) {
  * These refusals come before the node looks for an earlier try, so they say nothing about that.
  * @param {unknown} error
  */
-function doubtful(error) {
+function asOutcomeUnknown(error) {
   const isEarly = error instanceof ParleyError && [401, 403, 429, 507].includes(error.status ?? 0);
   if (!isEarly) return error;
   return new OutcomeUnknown(`An earlier try may have been done. ${error.detail}`, error);

@@ -5,7 +5,7 @@ export class ParleyError extends Error {
 
   /**
    * @param {string} detail
-   * @param {{status?: number, node?: string, answer?: import("./index.js").Json}} facts
+   * @param {{status?: number, node?: string, answer?: import("./index.js").Json}} details
    */
   constructor(detail, { status, node, answer } = {}) {
     super(node ? `${detail} (at ${node})` : detail);
@@ -37,21 +37,24 @@ export class Full extends ParleyError {
 }
 
 /** One try has failed, and another one may succeed. */
-export class Miss extends Error {
+export class AttemptError extends Error {
   /**
    * @param {string} cause
-   * @param {object} facts
-   * @param {number} [facts.status]
-   * @param {boolean} [facts.refused] The node has said that it did nothing.
-   * @param {boolean} [facts.stay] Another node would do no better.
-   * @param {boolean} [facts.isForeign] A proxy or another server has answered.
-   * @param {number} [facts.retryAfter]
+   * @param {object} details
+   * @param {number} [details.status]
+   * @param {boolean} [details.refused] The node has said that it did nothing.
+   * @param {boolean} [details.keepNode] Another node would do no better.
+   * @param {boolean} [details.isForeign] A proxy or another server has answered.
+   * @param {number} [details.retryAfter]
    */
-  constructor(cause, { status, refused = false, stay = false, isForeign, retryAfter = 0 } = {}) {
+  constructor(
+    cause,
+    { status, refused = false, keepNode = false, isForeign, retryAfter = 0 } = {},
+  ) {
     super(cause);
     this.status = status;
     this.refused = refused;
-    this.stay = stay;
+    this.keepNode = keepNode;
     this.isForeign = isForeign;
     this.retryAfter = retryAfter;
   }

@@ -2,7 +2,7 @@
 
 import { checkUnicode, kindOf } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
-import { Miss, ParleyError } from "./errors.js";
+import { AttemptError, ParleyError } from "./errors.js";
 import { build } from "./request.js";
 import { isStream, openStream } from "./streams.js";
 
@@ -12,8 +12,8 @@ import { isStream, openStream } from "./streams.js";
  * @typedef {Parameters<import("./index.js").Parley["upload"]>[0]} Image
  */
 
-const SMALLEST_PIECE = 32 << 10;
-const DOWNLOAD_PIECE = 4 << 20;
+const MIN_PIECE_SIZE = 32 << 10;
+const DOWNLOAD_PIECE_SIZE = 4 << 20;
 
 /**
  * @param {Client} client
@@ -23,8 +23,8 @@ const DOWNLOAD_PIECE = 4 << 20;
 export async function upload(client, image, given) {
   const options = client.check("upload", given);
   const { pieceSize = 1 << 20, size, progress, signal, timeout } = options;
-  if (!Number.isInteger(pieceSize) || pieceSize < SMALLEST_PIECE) {
-    throw new TypeError(`pieceSize must be ${SMALLEST_PIECE} bytes or more, not ${pieceSize}.`);
+  if (!Number.isInteger(pieceSize) || pieceSize < MIN_PIECE_SIZE) {
+    throw new TypeError(`pieceSize must be ${MIN_PIECE_SIZE} bytes or more, not ${pieceSize}.`);
   }
   if (size !== undefined && !(Number.isSafeInteger(size) && size >= 0)) {
     throw new TypeError(`size must be a number of bytes, not ${kindOf(size)}.`);
@@ -53,7 +53,7 @@ export async function upload(client, image, given) {
         await deleteImage(client, id, { signal, timeout }).catch(() => {});
         throw error;
       });
-      done = await append(client, id, done, piece, { signal, timeout, changes: true });
+      done = await append(client, id, done, piece, { signal, timeout, isMutation: true });
       progress?.(done, source.size);
     }
     return id;
@@ -72,17 +72,17 @@ export async function upload(client, image, given) {
  */
 function append(client, id, offset, body, policy) {
   const request = build("image.append", id, { uploadOffset: offset, body });
-  let isRepeated = false;
-  return client.persist(policy, async (attempt) => {
-    if (isRepeated) {
-      const { safe } = await inquire(client, attempt, id);
-      if (safe !== offset) return safe;
+  let isRetry = false;
+  return client.withRetries(policy, async (attempt) => {
+    if (isRetry) {
+      const { durable } = await getProgress(client, attempt, id);
+      if (durable !== offset) return durable;
     }
-    isRepeated = true;
-    const answer = await client.ask(attempt, withHeaders(request, IMAGE_BYTES), [409, 423]);
-    const safe = Number(answer.header("upload-offset"));
-    if (answer.status < 300 && safe > offset) return safe;
-    throw new Miss(answer.json?.detail ?? "the node took no bytes", { stay: true });
+    isRetry = true;
+    const answer = await client.send(attempt, withHeaders(request, IMAGE_BYTES), [409, 423]);
+    const durable = Number(answer.header("upload-offset"));
+    if (answer.status < 300 && durable > offset) return durable;
+    throw new AttemptError(answer.json?.detail ?? "the node took no bytes", { keepNode: true });
   });
 }
 
@@ -91,13 +91,15 @@ function append(client, id, offset, body, policy) {
  * @param {import("./client.js").Attempt} attempt
  * @param {string} id
  */
-async function inquire(client, attempt, id) {
+async function getProgress(client, attempt, id) {
   // Without Tus-Resumable the node says 503 or 401, where it would say 423 for both.
-  const answer = await client.ask({ ...attempt }, build("image.progress", id), [404, 423]);
+  const answer = await client.send({ ...attempt }, build("image.progress", id), [404, 423]);
   const { status, header } = answer;
   if (status === 404) throw new ParleyError(`There is no image ${id}.`, answer);
-  if (status === 423) throw new Miss("the node cannot tell how far the upload is", { status });
-  return { safe: Number(header("upload-offset")), size: Number(header("upload-length")) };
+  if (status === 423) {
+    throw new AttemptError("the node cannot tell how far the upload is", { status });
+  }
+  return { durable: Number(header("upload-offset")), size: Number(header("upload-length")) };
 }
 
 /**
@@ -107,12 +109,15 @@ async function inquire(client, attempt, id) {
  */
 export async function download(client, id, { signal, timeout }) {
   const policy = { signal, timeout };
-  const { safe, size } = await client.persist(policy, (attempt) => inquire(client, attempt, id));
-  if (safe < size) throw new ParleyError(`The upload of ${id} is not finished.`, { status: 404 });
+  const { durable, size } =
+    await client.withRetries(policy, (attempt) => getProgress(client, attempt, id));
+  if (durable < size) {
+    throw new ParleyError(`The upload of ${id} is not finished.`, { status: 404 });
+  }
   const bytes = new Uint8Array(size);
   let type;
   for (let done = 0; done < size;) {
-    const range = `bytes=${done}-${Math.min(size, done + DOWNLOAD_PIECE) - 1}`;
+    const range = `bytes=${done}-${Math.min(size, done + DOWNLOAD_PIECE_SIZE) - 1}`;
     const answer = await client.request(build("image.get", id, { range, accept: "*/*" }), policy);
     // A proxy may ignore the range and send all.
     if (answer.status === 200) done = 0;
@@ -129,7 +134,7 @@ export async function download(client, id, { signal, timeout }) {
  * @param {import("./index.js").CallOptions} options
  */
 export async function deleteImage(client, id, { signal, timeout }) {
-  await client.request(build("image.delete", id), { signal, timeout, changes: true }, [404]);
+  await client.request(build("image.delete", id), { signal, timeout, isMutation: true }, [404]);
 }
 
 /**

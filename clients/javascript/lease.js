@@ -6,7 +6,7 @@ import { after, now, onAbort, Scope, sleep } from "./time.js";
 /**
  * @typedef {import("./client.js").Client} Client
  *
- * @typedef {object} Terms
+ * @typedef {object} LeaseSpec
  * @property {string} what For messages, such as 'lock "report"'.
  * @property {number} seconds
  * @property {import("./request.js").Request} renewal
@@ -20,7 +20,7 @@ export const STALE = [404, 409];
  * counts from the sending of its request. After a long wait that leaves too little, so it is
  * renewed before the work begins.
  * @param {Client} client
- * @param {Terms} terms
+ * @param {LeaseSpec} spec
  * @param {number} sentAt
  * @param {import("./client.js").Policy} policy
  */
@@ -32,12 +32,12 @@ export async function confirm(client, { seconds, renewal }, sentAt, policy) {
 
 export class Lease {
   #client;
-  #terms;
-  #until;
+  #spec;
+  #expiresAt;
   #isLost = false;
   #work;
-  #keeping = new Scope();
-  #trouble = "it was not renewed in time";
+  #renewals = new Scope();
+  #lastFailure = "it was not renewed in time";
   /**
    * A request that ends the lease if it succeeds. Renewals that it overtakes prove no loss.
    * @type {Promise<unknown> | undefined}
@@ -46,33 +46,33 @@ export class Lease {
 
   /**
    * @param {Client} client
-   * @param {Terms} terms
+   * @param {LeaseSpec} spec
    * @param {number} since
    * @param {AbortSignal} [signal] Tells the work to stop. The lease is kept until it has.
    */
-  constructor(client, terms, since, signal) {
+  constructor(client, spec, since, signal) {
     this.#client = client;
-    this.#terms = terms;
-    this.#until = since + terms.seconds;
+    this.#spec = spec;
+    this.#expiresAt = since + spec.seconds;
     this.#work = new Scope(signal, client.closing);
     this.signal = this.#work.signal;
-    this.#keeping.defer(onAbort(client.closed, () => this.lose("the client is closed")));
-    this.#keep();
+    this.#renewals.defer(onAbort(client.closed, () => this.lose("the client is closed")));
+    this.#keepRenewing();
   }
 
   get lost() {
-    if (!this.#keeping.signal.aborted && now() >= this.#until) this.lose(this.#trouble);
+    if (!this.#renewals.signal.aborted && now() >= this.#expiresAt) this.lose(this.#lastFailure);
     return this.#isLost;
   }
 
   /** It is lost, or its holder has ended it. */
   get isOver() {
-    return this.#keeping.signal.aborted;
+    return this.#renewals.signal.aborted;
   }
 
   /** @param {string} [node] */
   error(node) {
-    return new LeaseLost(`The ${this.#terms.what} is lost: ${this.#trouble}`, { node });
+    return new LeaseLost(`The ${this.#spec.what} is lost: ${this.#lastFailure}`, { node });
   }
 
   /**
@@ -80,48 +80,48 @@ export class Lease {
    * @param {string} [node]
    */
   lose(cause, node = this.#client.nodes.current) {
-    if (this.#keeping.signal.aborted) return;
+    if (this.#renewals.signal.aborted) return;
     this.#isLost = true;
-    this.#trouble = cause;
-    this.#keeping.abort();
+    this.#lastFailure = cause;
+    this.#renewals.abort();
     this.#work.abort(this.error(node));
   }
 
   /** Stops the renewals. */
-  settle() {
-    this.#keeping.abort();
+  stopRenewing() {
+    this.#renewals.abort();
   }
 
   /** The work is over: whatever it has left running gets the signal. */
   end() {
-    this.settle();
-    this.#work.abort(new LeaseLost(`The ${this.#terms.what} was given back.`));
+    this.stopRenewing();
+    this.#work.abort(new LeaseLost(`The ${this.#spec.what} was given back.`));
   }
 
-  async #keep() {
-    const { signal } = this.#keeping;
-    const { seconds, renewal } = this.#terms;
-    let forget = () => {};
-    this.#keeping.defer(() => forget());
+  async #keepRenewing() {
+    const { signal } = this.#renewals;
+    const { seconds, renewal } = this.#spec;
+    let cancel = () => {};
+    this.#renewals.defer(() => cancel());
     while (!signal.aborted) {
-      forget();
-      forget = after(this.#until - now(), () => this.lose(this.#trouble));
-      await sleep(Math.max(seconds / 30, this.#until - seconds * 2 / 3 - now()), signal);
+      cancel();
+      cancel = after(this.#expiresAt - now(), () => this.lose(this.#lastFailure));
+      await sleep(Math.max(seconds / 30, this.#expiresAt - seconds * 2 / 3 - now()), signal);
       if (signal.aborted || this.lost) return;
       try {
         // Half of the rest, so that one lost answer does not use it up.
-        const timeout = Math.max(1, (this.#until - now()) / 2);
+        const timeout = Math.max(1, (this.#expiresAt - now()) / 2);
         const policy = { signal, timeout, until: this.#client.closed };
         const answer = await this.#client.request(renewal, policy, STALE);
         if (answer.status < 300) {
-          this.#until = answer.sentAt + seconds;
-          this.#trouble = "it was not renewed in time";
+          this.#expiresAt = answer.sentAt + seconds;
+          this.#lastFailure = "it was not renewed in time";
         } else {
           await this.ending?.catch(() => {});
           this.lose(answer.json?.detail ?? "the renewal was refused", answer.node);
         }
       } catch (error) {
-        if (!signal.aborted) this.#trouble = `it was not renewed in time. ${describe(error)}`;
+        if (!signal.aborted) this.#lastFailure = `it was not renewed in time. ${describe(error)}`;
       }
     }
   }

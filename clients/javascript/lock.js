@@ -2,8 +2,8 @@
 
 import { checkFunction } from "./arguments.js";
 import { batch } from "./call.js";
-import { TIME_TO_CLOSE } from "./client.js";
-import { LeaseLost, Locked, Miss, refusal } from "./errors.js";
+import { CLOSE_TIMEOUT } from "./client.js";
+import { AttemptError, LeaseLost, Locked, refusal } from "./errors.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { build, uniqueId } from "./request.js";
 import { backoff, checkSeconds, now, sleep } from "./time.js";
@@ -29,28 +29,28 @@ export async function withLock(client, name, body, given) {
   if (checkSeconds("keep", keep) > 0 && (keep < 0.1 || keep > 86_400)) {
     throw new TypeError(`keep must be from 0.1 seconds to a day, not ${keep}.`);
   }
-  const { fence, since, terms } = await acquire(client, name, checkSeconds("ttl", ttl), options);
-  const lease = new Lease(client, terms, since, signal);
+  const { fence, since, spec } = await acquire(client, name, checkSeconds("ttl", ttl), options);
+  const lease = new Lease(client, spec, since, signal);
 
   /** @param {unknown} error */
-  const report = (error) => client.log(`Parley could not give back the ${terms.what}.`, error);
+  const report = (error) => client.log(`Parley could not give back the ${spec.what}.`, error);
   const release = async () => {
     const request = build("lock.release", name, { token: fence });
     // After `ttl` the lock is free anyway.
     const policy = { timeout: Math.min(timeout, Math.max(1, ttl)), until: client.closed };
-    let tries = 0;
-    const answer = await client.persist(policy, (attempt) => {
-      tries += 1;
-      return client.ask(attempt, request, STALE);
+    let attempts = 0;
+    const answer = await client.withRetries(policy, (attempt) => {
+      attempts += 1;
+      return client.send(attempt, request, STALE);
     }).catch(report);
     // A second try may be refused because the first one has released the lock.
-    if (answer && answer.status >= 300 && tries === 1) {
-      throw new LeaseLost(`The ${terms.what} was lost before its release.`, answer);
+    if (answer && answer.status >= 300 && attempts === 1) {
+      throw new LeaseLost(`The ${spec.what} was lost before its release.`, answer);
     }
   };
-  const prolong = async () => {
+  const extend = async () => {
     const request = build("lock.renew", name, { token: fence, ttl: keep });
-    const policy = { timeout, until: client.closed, changes: true };
+    const policy = { timeout, until: client.closed, isMutation: true };
     const answer = await client.request(request, policy, STALE);
     if (answer.status >= 300) throw new LeaseLost(answer.json.detail, answer);
   };
@@ -66,10 +66,10 @@ export async function withLock(client, name, body, given) {
       async commit(operations, options) {
         if (lease.lost) throw lease.error();
         // Its renewal would replace the time of `keep`.
-        if (lease.isOver) throw new LeaseLost(`The ${terms.what} was given back.`);
+        if (lease.isOver) throw new LeaseLost(`The ${spec.what} was given back.`);
         try {
           const limits = { timeout, ...client.check("commit", options) };
-          return await batch(client, operations, limits, terms.renewal);
+          return await batch(client, operations, limits, spec.renewal);
         } catch (error) {
           if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
           throw error;
@@ -82,11 +82,11 @@ export async function withLock(client, name, body, given) {
     const isWrapped = error instanceof Error && error.name === "AbortError";
     const failure = isWrapped && lease.signal.aborted ? lease.signal.reason : error;
     lease.end();
-    await (keep > 0 ? prolong().catch(report) : release().catch(() => {}));
+    await (keep > 0 ? extend().catch(report) : release().catch(() => {}));
     throw failure;
   }
   lease.end();
-  await (keep > 0 ? prolong() : release());
+  await (keep > 0 ? extend() : release());
   return result;
 }
 
@@ -101,22 +101,24 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   /** @type {Set<string>} The owners of tries without an answer. Each try has its own. */
   const unanswered = new Set();
   const id = uniqueId();
-  let [tries, losses] = [0, 0];
+  let [attempts, losses] = [0, 0];
 
   /** @param {import("./client.js").Attempt} attempt */
   async function take(attempt) {
     if (unanswered.size > 0) {
-      const { json } = await client.ask({ ...attempt, wait: 0 }, build("lock.get", name));
+      const { json } = await client.send({ ...attempt, wait: 0 }, build("lock.get", name));
       // `fence` is that of the last owner. A share before it cannot be told, and runs out.
       // Without a time of sending, the lease is renewed first, as the cluster demands here.
       if (unanswered.delete(json.owners.at(-1))) return { fence: json.fence, sentAt: -Infinity };
     }
-    const owner = `${(await client.platform()).program}${id}-${++tries}`;
+    const owner = `${(await client.platform()).ownerPrefix}${id}-${++attempts}`;
     const lockType = shared ? "shared" : undefined;
     const request = build("lock.acquire", name, { owner, ttl, lockType });
     unanswered.add(owner);
-    const answer = await client.ask(attempt, request, [409, 423]).catch((error) => {
-      if (error instanceof Miss && (error.refused || !attempt.sent)) unanswered.delete(owner);
+    const answer = await client.send(attempt, request, [409, 423]).catch((error) => {
+      if (error instanceof AttemptError && (error.refused || !attempt.sent)) {
+        unanswered.delete(owner);
+      }
       throw error;
     });
     unanswered.delete(owner);
@@ -129,7 +131,7 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
 
   /** The caller has stopped waiting, perhaps just as the node sent the grant. */
   async function abandon() {
-    const policy = { timeout: TIME_TO_CLOSE, until: client.closed };
+    const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
     const { json } = await client.request(build("lock.get", name), policy);
     if (!json.owners.at(-1)?.includes(id)) return;
     await client.request(build("lock.release", name, { token: json.fence }), policy);
@@ -138,15 +140,15 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   try {
     for (;;) {
       const policy = { signal, timeout, wait: Math.max(0, end - now()) };
-      const grant = await client.persist(policy, take);
+      const grant = await client.withRetries(policy, take);
       if (!grant) continue;
       if (grant !== "ended") {
         /** @type {number} */
         const fence = grant.fence;
         const renewal = build("lock.renew", name, { token: fence, ttl });
-        const terms = { what: `lock "${name}"`, seconds: ttl, renewal };
-        const since = await confirm(client, terms, grant.sentAt, { signal, timeout });
-        if (since !== undefined) return { fence, since, terms };
+        const spec = { what: `lock "${name}"`, seconds: ttl, renewal };
+        const since = await confirm(client, spec, grant.sentAt, { signal, timeout });
+        if (since !== undefined) return { fence, since, spec };
       }
       if (++losses >= 3 && now() >= end) {
         throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
@@ -155,7 +157,7 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     }
   } catch (error) {
     const isCancelled = signal?.aborted || client.closing.aborted;
-    if (isCancelled && tries > 0) await abandon().catch(() => {});
+    if (isCancelled && attempts > 0) await abandon().catch(() => {});
     throw error;
   }
 }

@@ -6,7 +6,7 @@ import { describe } from "./errors.js";
 
 const [CONTINUATION, TEXT, CLOSE, PING, PONG] = [0, 1, 8, 9, 10];
 /** The longest message of a node is a list of rooms, with about 1 MB. */
-const LONGEST_MESSAGE = 16 << 20;
+const MAX_MESSAGE_SIZE = 16 << 20;
 
 /**
  * @param {(options: object) => Untyped} begin Makes the HTTP request.
@@ -16,7 +16,7 @@ const LONGEST_MESSAGE = 16 << 20;
  */
 export function connect(begin, crypto, events) {
   const key = crypto.randomBytes(16).toString("base64");
-  const proof = crypto.createHash("sha1").update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`);
+  const accept = crypto.createHash("sha1").update(`${key}258EAFA5-E914-47DA-95CA-C5AB0DC85B11`);
   const request = begin({
     headers: {
       "Connection": "Upgrade",
@@ -39,7 +39,7 @@ export function connect(begin, crypto, events) {
   request.on("upgrade", (/** @type {Untyped[]} */ ...[response, upgraded, head]) => {
     socket = upgraded.setNoDelay();
     socket.on("error", fail).on("close", () => fail("the connection ended"));
-    if (response.headers["sec-websocket-accept"] !== proof.digest("base64")) {
+    if (response.headers["sec-websocket-accept"] !== accept.digest("base64")) {
       return fail("the answer to the WebSocket handshake is wrong");
     }
     const read = reader(events, (payload) => write(PONG, payload));
@@ -104,7 +104,7 @@ export function reader(events, pong) {
         : start === 4
         ? view.getUint16(2)
         : Number(view.getBigUint64(2));
-      if (short > 127 || text.length + length > LONGEST_MESSAGE) {
+      if (short > 127 || text.length + length > MAX_MESSAGE_SIZE) {
         return events.close("a WebSocket frame is masked or too long");
       }
       if (rest.length < start + length) return;

@@ -1,9 +1,9 @@
 // The platform of Node.js. It uses node:http and not fetch, which takes no certificate authority,
 // does not tell whether a request was sent, and is refused where the node refuses browsers.
 
-import { describe, Miss, ParleyError } from "./errors.js";
+import { AttemptError, describe, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
-import { variable } from "./platform.js";
+import { getEnv } from "./platform.js";
 import { concat } from "./request.js";
 import { onAbort } from "./time.js";
 
@@ -29,9 +29,9 @@ export async function create(ca) {
     names.map(builtin),
   );
   /** @type {unknown} It matters only for https. */
-  let unusable;
+  let caError;
   const authorities = await readAuthorities(ca, files, crypto).catch((error) => {
-    unusable = error;
+    caError = error;
   });
   const plain = byAddress(new http.Agent({ keepAlive: true }));
   const secure = byAddress(new https.Agent({ keepAlive: true, ca: authorities }));
@@ -39,12 +39,12 @@ export async function create(ca) {
   const begin = ({ node, addresses }, path, options) => {
     if (addresses) options = { ...options, addresses, lookup: lookupOf(addresses) };
     if (!node.startsWith("https:")) return http.request(node + path, { agent: plain, ...options });
-    if (unusable) throw unusable;
+    if (caError) throw caError;
     return https.request(node + path, { agent: secure, ...options });
   };
 
   return {
-    program: `${os.hostname().slice(0, 64)}-${pid}-`,
+    ownerPrefix: `${os.hostname().slice(0, 64)}-${pid}-`,
     exchange(attempt, { method, path, headers, bytes }) {
       // Node.js would send the body of a DELETE without its length.
       const length = bytes && { "Content-Length": bytes.length };
@@ -114,7 +114,7 @@ function lookupOf(addresses) {
  * @param {Untyped} crypto
  */
 async function readAuthorities(ca, files, crypto) {
-  const path = variable("PARLEY_CA");
+  const path = getEnv("PARLEY_CA");
   if (!ca && !path) return undefined;
   try {
     const text = [ca || await files.readFile(path)].flat()
@@ -147,9 +147,9 @@ async function readAuthorities(ca, files, crypto) {
 function finish(request, bytes, attempt) {
   return new Promise((resolve, reject) => {
     /** @param {unknown} error */
-    const fail = (error) => reject(new Miss(describe(error)));
+    const fail = (error) => reject(new AttemptError(describe(error)));
     request.on("error", fail);
-    const forget = onAbort(attempt.signal, () => request.destroy());
+    const cancel = onAbort(attempt.signal, () => request.destroy());
     request.on("socket", (/** @type {Untyped} */ socket) => {
       if (request.reusedSocket) attempt.sent = true;
       else socket.once(socket.encrypted ? "secureConnect" : "connect", () => attempt.sent = true);
@@ -160,7 +160,7 @@ function finish(request, bytes, attempt) {
       response.on("error", fail);
       response.on("data", (/** @type {Uint8Array} */ part) => parts.push(part));
       response.on("end", () => {
-        forget();
+        cancel();
         const { statusCode, headers } = response;
         resolve({ status: statusCode, header: (name) => headers[name], bytes: concat(parts) });
       });
@@ -175,14 +175,14 @@ function finish(request, bytes, attempt) {
  * @returns {Promise<import("./platform.js").Source>}
  */
 async function source(file, name) {
-  const facts = await file.stat();
-  if (!facts.isFile()) {
+  const stats = await file.stat();
+  if (!stats.isFile()) {
     await file.close();
     throw new TypeError(`${name} is not a regular file.`);
   }
   return {
     name,
-    size: facts.size,
+    size: stats.size,
     async read(from, to) {
       const bytes = new Uint8Array(to - from);
       const { bytesRead } = await file.read(bytes, 0, bytes.length, from);

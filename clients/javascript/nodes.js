@@ -1,7 +1,7 @@
 // The addresses of the nodes, and which one is in use.
 
 import { kindOf } from "./arguments.js";
-import { describe, Miss } from "./errors.js";
+import { AttemptError, describe } from "./errors.js";
 import { now } from "./time.js";
 
 /** @typedef {import("./platform.js").Target} Target */
@@ -68,8 +68,8 @@ export class Nodes {
    * requests that fail together move the client only once.
    * @param {Target} target
    */
-  leave({ node, addresses }) {
-    if (node !== this.current || this.#names.get(node)?.leave(addresses?.[0])) return;
+  failOver({ node, addresses }) {
+    if (node !== this.current || this.#names.get(node)?.failOver(addresses?.[0])) return;
     this.current = this.#order[(this.#order.indexOf(node) + 1) % this.#order.length];
   }
 }
@@ -85,7 +85,7 @@ class HostName {
   #resolvedAt = -Infinity;
   /** @type {Promise<void> | undefined} */
   #resolving;
-  #trouble = "the name has no address";
+  #lastFailure = "the name has no address";
 
   /**
    * @param {string} host
@@ -105,7 +105,7 @@ class HostName {
     if (this.#isStale && !this.#resolving && now() - this.#resolvedAt >= 1) {
       this.#isStale = false;
       this.#resolving = resolve(this.#host).then((found) => this.#update(found), (error) => {
-        this.#trouble = describe(error);
+        this.#lastFailure = describe(error);
         this.#isStale ||= this.count === 0;
       }).finally(() => {
         this.#resolvedAt = now();
@@ -114,7 +114,7 @@ class HostName {
     }
     // A name server that hangs must not hold up a client that knows addresses.
     if (this.count === 0) await this.#resolving;
-    if (this.count === 0) throw new Miss(this.#trouble);
+    if (this.count === 0) throw new AttemptError(this.#lastFailure);
     const [first] = this.#addresses;
     const other = this.#addresses.find((each) => each.includes(":") !== first.includes(":"));
     return other ? [first, other] : [first];
@@ -124,7 +124,7 @@ class HostName {
    * Returns false if all addresses have had their turn.
    * @param {string | undefined} address
    */
-  leave(address) {
+  failOver(address) {
     this.#isStale = true;
     if (address === undefined) return false;
     if (address !== this.#addresses[0]) return true;

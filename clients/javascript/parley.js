@@ -90,7 +90,7 @@ export class Parley {
     if (typeof body !== "function" || typeof options === "function") {
       return Promise.reject(new TypeError("lock needs one function to run."));
     }
-    return this.#client.hold(withLock(this.#client, name, body, options));
+    return this.#client.track(withLock(this.#client, name, body, options));
   }
 
   /**
@@ -105,7 +105,7 @@ export class Parley {
     const key = /** @type {unknown} */ (dedup) === false ? undefined : dedup;
     const parameters = { ...others, dedup: key ?? uniqueId(), body: data };
     const request = build("queue.send", queue, parameters);
-    return (await this.#client.request(request, { signal, timeout, changes: true })).json.id;
+    return (await this.#client.request(request, { signal, timeout, isMutation: true })).json.id;
   }
 
   /**
@@ -114,7 +114,7 @@ export class Parley {
    * @param {import("./index.js").WorkOptions} options
    */
   async work(queue, handler, options = {}) {
-    await this.#client.hold(new Worker(this.#client, queue, handler, options).run());
+    await this.#client.track(new Worker(this.#client, queue, handler, options).run());
   }
 
   /**

@@ -39,9 +39,9 @@
  * @property {() => Promise<void> | void} [close]
  *
  * @typedef {object} Platform
- * @property {string} program Begins the names of owners, for people who look at `/locks`.
- * @property {(attempt: Attempt, request: Outgoing) => Promise<Incoming>} exchange Throws `Miss`
- *   if the connection fails.
+ * @property {string} ownerPrefix Begins the names of owners, for people who look at `/locks`.
+ * @property {(attempt: Attempt, request: Outgoing) => Promise<Incoming>} exchange Throws
+ *   `AttemptError` if the connection fails.
  * @property {(target: Target, events: SocketEvents) => Socket} connect
  * @property {(host: string) => Promise<string[]>} [resolve] The IP addresses of a host name.
  * @property {(path: string) => Promise<string>} readText
@@ -68,18 +68,18 @@ export async function loadPlatform(ca) {
  * @param {string} name
  * @returns {string | undefined}
  */
-export function variable(name) {
+export function getEnv(name) {
   return nodeProcess?.env[name]?.trim() || undefined;
 }
 
 /**
  * @param {() => void} stop Runs on SIGTERM and on SIGINT.
- * @param {() => void} hurry Runs on a second SIGINT.
+ * @param {() => void} forceStop Runs on a second SIGINT.
  * @returns {() => void} cancels both
  */
-export function onTerminate(stop, hurry) {
+export function onTerminate(stop, forceStop) {
   let interrupts = 0;
-  const interrupt = () => (++interrupts === 1 ? stop() : hurry());
+  const interrupt = () => (++interrupts === 1 ? stop() : forceStop());
   nodeProcess?.on("SIGTERM", stop).on("SIGINT", interrupt);
   return () => void nodeProcess?.off("SIGTERM", stop).off("SIGINT", interrupt);
 }

@@ -9,7 +9,7 @@ import { routes } from "./routes.js";
  * @property {string} path with the query
  * @property {Record<string, string>} headers
  * @property {unknown} [body]
- * @property {boolean} [mayBeUndecodable] A success with broken JSON still counts as a node's.
+ * @property {boolean} [acceptsInvalidJSON] A success with broken JSON still counts as a node's.
  */
 
 /**
@@ -27,7 +27,7 @@ export function build(id, name, { body, ...parameters } = {}) {
   for (const [given, value] of Object.entries(parameters)) {
     if (value === undefined || value === null) continue;
     /** @param {string} known */
-    const matches = (known) => plain(known) === plain(given);
+    const matches = (known) => normalize(known) === normalize(given);
     const inQuery = route.query.find(matches);
     const header = [...route.headers, "Accept"].find(matches);
     if (inQuery) {
@@ -58,13 +58,13 @@ export function isBytes(value) {
 
 /** @param {Uint8Array[]} parts */
 export function concat(parts) {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  const joined = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let offset = 0;
   for (const part of parts) {
-    whole.set(part, offset);
+    joined.set(part, offset);
     offset += part.length;
   }
-  return whole;
+  return joined;
 }
 
 /**
@@ -86,7 +86,7 @@ function format(name, value) {
 }
 
 /** @param {string} name */
-function plain(name) {
+function normalize(name) {
   return name.replace(/[-_]/g, "").toLowerCase();
 }
 

@@ -1,6 +1,6 @@
 // Reads responses, and tells those of a node from those of a proxy or another server.
 
-import { Miss } from "./errors.js";
+import { AttemptError } from "./errors.js";
 
 /**
  * @typedef {import("./platform.js").Incoming} Incoming
@@ -45,7 +45,7 @@ export function decode(incoming) {
  * @param {Incoming} incoming
  * @param {import("./index.js").Json} json
  */
-export function isFromNode({ method, path, headers, mayBeUndecodable }, incoming, json) {
+export function isFromNode({ method, path, headers, acceptsInvalidJSON }, incoming, json) {
   const { status, header } = incoming;
   const [type, isTus] = [mediaType(incoming), header("tus-resumable") !== undefined];
   // A response to HEAD has no body to tell by.
@@ -58,7 +58,7 @@ export function isFromNode({ method, path, headers, mayBeUndecodable }, incoming
   if (NOT_JSON.test(path) || (path === "/" && headers.Accept !== JSON_TYPE)) return true;
   if (path.startsWith("/images") && (isTus || status === 206)) return true;
   if (type !== JSON_TYPE) return false;
-  if (method === "HEAD" || json === undefined) return method === "HEAD" || !!mayBeUndecodable;
+  if (method === "HEAD" || json === undefined) return method === "HEAD" || !!acceptsInvalidJSON;
   return SIGNATURES.every(([paths, field]) => !paths.test(path) || field in json);
 }
 
@@ -67,8 +67,8 @@ export function isFromNode({ method, path, headers, mayBeUndecodable }, incoming
  * @param {Incoming} incoming
  * @param {boolean} hasWaited The request may have waited at a node before the proxy gave up.
  */
-export function foreign({ status, header }, hasWaited) {
-  return new Miss(`the answer with status ${status} is not from a Parley node`, {
+export function foreignError({ status, header }, hasWaited) {
+  return new AttemptError(`the answer with status ${status} is not from a Parley node`, {
     status,
     isForeign: true,
     // Some proxies send even 503 after they have forwarded the request.
@@ -81,13 +81,13 @@ export function foreign({ status, header }, hasWaited) {
  * The failed try for a node's refusal, or undefined if another try would not help.
  * @param {import("./client.js").Answer} answer
  */
-export function temporary({ status, json, header }) {
+export function retryableError({ status, json, header }) {
   const isBusy = status === 429 && (json?.title ?? "RATE_LIMITED") === "RATE_LIMITED";
   if (!isBusy && ![408, 500, 502, 503, 504].includes(status)) return undefined;
-  return new Miss(json?.detail ?? `status ${status}`, {
+  return new AttemptError(json?.detail ?? `status ${status}`, {
     status,
     refused: isBusy || status === 408 || status === 503,
-    stay: isBusy,
+    keepNode: isBusy,
     retryAfter: Number(header("retry-after")) || 0,
   });
 }

@@ -2,7 +2,7 @@
 
 import { warnOnce } from "./arguments.js";
 import { Channel } from "./channel.js";
-import { describe, Miss, ParleyError, Unavailable } from "./errors.js";
+import { AttemptError, describe, ParleyError, Unavailable } from "./errors.js";
 import { uniqueId } from "./request.js";
 import { backoff, Condition, now, onAbort, race, Scope, sleep } from "./time.js";
 
@@ -15,7 +15,7 @@ import { backoff, Condition, now, onAbort, race, Scope, sleep } from "./time.js"
  */
 
 /** Further messages are not kept. They are fetched again when the reader has caught up. */
-const MOST_UNREAD = 1000;
+const MAX_UNREAD = 1000;
 
 /**
  * @param {Client} client
@@ -23,7 +23,7 @@ const MOST_UNREAD = 1000;
  * @returns {Promise<import("./index.js").RoomInfo[]>}
  */
 export function listRooms(client, { signal, timeout, stale }) {
-  return client.persist({ signal, timeout }, async (attempt) => {
+  return client.withRetries({ signal, timeout }, async (attempt) => {
     const channel = new Channel(client, attempt);
     onAbort(attempt.signal, () => channel.close());
     await channel.open(attempt.signal, timeout);
@@ -49,8 +49,8 @@ async function discover(channel, { name, stale }, signal) {
   /** @type {unknown} */
   let after;
   do {
-    const page = await channel.ask("discover_rooms", { name, after }, signal);
-    if (page.outdated && !stale) throw new Miss("the node has no leader", { status: 503 });
+    const page = await channel.request("discover_rooms", { name, after }, signal);
+    if (page.outdated && !stale) throw new AttemptError("the node has no leader", { status: 503 });
     pages.push(page.rooms);
     after = page.next ?? undefined;
   } while (after !== undefined);
@@ -66,14 +66,14 @@ export class Room {
   error;
   #client;
   #options;
-  #life;
+  #lifetime;
   #changed = new Condition();
   /** @type {string | undefined} */
   #id;
   /** @type {Channel | undefined} Set while the user is in the room. */
   #channel;
   #hasJoined = false;
-  #trouble = "no answer";
+  #lastFailure = "no answer";
   /** @type {Promise<unknown>} */
   #lastSend = Promise.resolve();
   /** @type {Message[]} */
@@ -102,9 +102,9 @@ export class Room {
     this.#client = client;
     this.#options = options;
     this.#epoch = options.epoch ?? undefined;
-    this.#life = new Scope(options.signal, client.closing);
-    this.#life.defer(() => this.#end("closed"));
-    this.#stay().catch((error) => this.#end("closed", error));
+    this.#lifetime = new Scope(options.signal, client.closing);
+    this.#lifetime.defer(() => this.#end("closed"));
+    this.#stayJoined().catch((error) => this.#end("closed", error));
   }
 
   /** @param {CallOptions} options */
@@ -123,7 +123,7 @@ export class Room {
     // One at a time, or a message that needs a second try would be overtaken.
     const earlier = this.#lastSend;
     const sent = this.#whenJoined(options, true, async (channel, attempt) => {
-      return (await this.#ask(channel, "send_message", message, attempt)).sequence_number;
+      return (await this.#request(channel, "send_message", message, attempt)).sequence_number;
     }, earlier);
     this.#lastSend = sent.catch(() => {}).then(() => earlier);
     return await sent;
@@ -134,7 +134,7 @@ export class Room {
     const options = this.#client.check("room.delete", given);
     try {
       await this.#whenJoined(options, true, (channel, attempt) => {
-        return this.#ask(channel, "delete_room", {}, attempt);
+        return this.#request(channel, "delete_room", {}, attempt);
       });
     } catch (error) {
       // The news for all members can come before the answer, and ends the connection.
@@ -149,7 +149,7 @@ export class Room {
   }
 
   async *[Symbol.asyncIterator]() {
-    const { signal } = this.#life;
+    const { signal } = this.#lifetime;
     try {
       for (;;) {
         await this.#changed.until(() => this.#unread.length > 0, signal);
@@ -165,40 +165,41 @@ export class Room {
   }
 
   /** Joins, and joins again, until the room ends. */
-  async #stay() {
-    const { signal } = this.#life;
+  async #stayJoined() {
+    const { signal } = this.#lifetime;
     const { timeout } = this.#options;
     for (let failures = 0; !signal.aborted;) {
-      const began = now();
+      const startedAt = now();
       try {
-        const channel = await this.#client.persist({ signal, timeout }, (at) => this.#enter(at));
-        await this.#attend(channel);
+        const channel =
+          await this.#client.withRetries({ signal, timeout }, (at) => this.#connect(at));
+        await this.#listen(channel);
       } catch (error) {
         // Only the first join gives up: then the address is probably wrong.
         if (!(error instanceof Unavailable && this.#hasJoined)) throw error;
       }
-      failures = now() - began < 5 ? failures + 1 : 0;
+      failures = now() - startedAt < 5 ? failures + 1 : 0;
       await sleep(backoff(failures), signal);
     }
   }
 
   /** @param {Attempt} attempt */
-  async #enter(attempt) {
+  async #connect(attempt) {
     const { signal } = attempt;
     /** @type {Channel} */
     const channel = new Channel(this.#client, attempt, (type, data) => {
-      this.#on(type, data, channel);
+      this.#onEvent(type, data, channel);
     });
-    const forget = onAbort(signal, () => channel.close());
+    const cancel = onAbort(signal, () => channel.close());
     try {
       await channel.open(signal, this.#options.timeout);
       this.#id ??= await this.#find(channel, signal);
       await this.#join(channel, signal);
     } catch (error) {
-      if (!signal.aborted) this.#trouble = describe(error);
+      if (!signal.aborted) this.#lastFailure = describe(error);
       throw error;
     }
-    forget();
+    cancel();
     return channel;
   }
 
@@ -206,24 +207,24 @@ export class Room {
    * Returns when the connection has ended.
    * @param {Channel} channel
    */
-  async #attend(channel) {
-    const forget = onAbort(this.#life.signal, () => channel.close());
+  async #listen(channel) {
+    const cancel = onAbort(this.#lifetime.signal, () => channel.close());
     try {
       this.#channel = channel;
-      this.#become("joined");
+      this.#setState("joined");
       for (;;) {
         const hasCaughtUp = () => this.#isSkipping && this.#unread.length === 0;
         await this.#changed.until(hasCaughtUp, channel.signal);
         await this.#join(channel, channel.signal);
       }
     } catch (error) {
-      if (!(error instanceof Miss || isUnauthorized(error))) throw error;
-      if (error instanceof Miss && !error.stay) this.#client.nodes.leave(channel);
-      this.#trouble = describe(error);
-      this.#become("connecting");
+      if (!(error instanceof AttemptError || isUnauthorized(error))) throw error;
+      if (error instanceof AttemptError && !error.keepNode) this.#client.nodes.failOver(channel);
+      this.#lastFailure = describe(error);
+      this.#setState("connecting");
     } finally {
       this.#channel = undefined;
-      forget();
+      cancel();
       channel.close();
     }
   }
@@ -244,8 +245,8 @@ export class Room {
       throw new ParleyError(`There is no room "${this.name}".`, { status: 404, node });
     }
     try {
-      const wish = { room_name: this.name, creator_id: user, description };
-      return (await channel.ask("create_room", wish, signal)).room_id;
+      const fields = { room_name: this.name, creator_id: user, description };
+      return (await channel.request("create_room", fields, signal)).room_id;
     } catch (error) {
       if (error instanceof ParleyError && error.answer?.room_id) return error.answer.room_id;
       throw error;
@@ -257,7 +258,7 @@ export class Room {
    * @param {AbortSignal} signal
    */
   async #join(channel, signal) {
-    const wish = {
+    const fields = {
       room_id: this.#id,
       username: this.#options.user,
       since: this.#since,
@@ -265,7 +266,7 @@ export class Room {
       limit: this.#since === undefined ? this.#options.history : undefined,
     };
     try {
-      await channel.ask("join_room", wish, signal);
+      await channel.request("join_room", fields, signal);
     } catch (error) {
       if (error instanceof ParleyError && error.status === 404) this.#end("deleted");
       throw error;
@@ -276,18 +277,18 @@ export class Room {
    * Runs `action` with a connection on which the user is in the room, again if need be.
    * @template T
    * @param {CallOptions} options
-   * @param {boolean} changes
+   * @param {boolean} isMutation
    * @param {(channel: Channel, attempt: Attempt) => Promise<T>} action
    * @param {Promise<unknown>} [earlier] What must end first.
    */
-  async #whenJoined({ signal, timeout = this.#options.timeout }, changes, action, earlier) {
-    const policy = { signal, timeout, changes, until: this.#life.signal, hasChannel: true };
+  async #whenJoined({ signal, timeout = this.#options.timeout }, isMutation, action, earlier) {
+    const policy = { signal, timeout, isMutation, until: this.#lifetime.signal, hasChannel: true };
     try {
-      return await this.#client.persist(policy, async (attempt) => {
+      return await this.#client.withRetries(policy, async (attempt) => {
         await race(earlier, attempt.signal);
         const isUsable = () => this.#channel && !this.#channel.signal.aborted;
         await this.#changed.until(isUsable, attempt.signal);
-        if (!this.#channel || attempt.signal.aborted) throw new Miss(this.#trouble);
+        if (!this.#channel || attempt.signal.aborted) throw new AttemptError(this.#lastFailure);
         return action(this.#channel, attempt);
       });
     } catch (error) {
@@ -297,7 +298,7 @@ export class Room {
         throw new ParleyError(`The room "${this.name}" was deleted.`, { status: 404 });
       }
       if (this.state !== "connecting") throw error;
-      throw new Unavailable(`Cannot join the room "${this.name}": ${this.#trouble}`, error);
+      throw new Unavailable(`Cannot join the room "${this.name}": ${this.#lastFailure}`, error);
     }
   }
 
@@ -307,16 +308,16 @@ export class Room {
    * @param {object} fields
    * @param {Attempt} attempt
    */
-  async #ask(channel, type, fields, attempt) {
+  async #request(channel, type, fields, attempt) {
     const data = { room_id: this.#id, username: this.#options.user, ...fields };
     attempt.node = channel.node;
     attempt.sent = true;
     try {
-      return await channel.ask(type, data, attempt.signal);
+      return await channel.request(type, data, attempt.signal);
     } catch (error) {
       // The node has no leader, or has forgotten the user: join again at the next one.
-      const mustMove = error instanceof Miss && error.status && !error.stay;
-      if (mustMove) channel.close(new Miss(error.message));
+      const mustFailOver = error instanceof AttemptError && error.status && !error.keepNode;
+      if (mustFailOver) channel.close(new AttemptError(error.message));
       // The next connection asks for the token again.
       if (isUnauthorized(error)) channel.close();
       throw error;
@@ -328,17 +329,17 @@ export class Room {
    * @param {Json} data
    * @param {Channel} channel
    */
-  #on(type, data, channel) {
+  #onEvent(type, data, channel) {
     if (type === "new_message") {
       this.#onMessage(data);
     } else if (type === "join_room_success") {
       this.#onJoined(data);
     } else if (type === "member_left" && data.username === this.#options.user) {
-      channel.close(new Miss(`the user was removed: ${data.reason}`, { stay: true }));
+      channel.close(new AttemptError(`the user was removed: ${data.reason}`, { keepNode: true }));
     } else if (type === "member_joined" || type === "member_left") {
       const others = this.members.filter((member) => member !== data.username);
       this.members = type === "member_joined" ? [...others, data.username] : others;
-      this.#tell();
+      this.#emitChange();
     } else if (type === "room_deleted") {
       this.#end("deleted");
     }
@@ -357,7 +358,7 @@ export class Room {
 
   /** @param {Json} data */
   #onMessage({ message_id: id, sequence_number: sequence, epoch = 0, ...data }) {
-    this.#isSkipping ||= this.#unread.length >= MOST_UNREAD;
+    this.#isSkipping ||= this.#unread.length >= MAX_UNREAD;
     if (this.#isSkipping) return;
     const gap = this.#hasGap || epoch !== this.#epoch || sequence !== (this.#since ?? 0) + 1;
     const { username, content, timestamp } = data;
@@ -369,11 +370,11 @@ export class Room {
   }
 
   /** @param {import("./index.js").RoomState} state */
-  #become(state) {
+  #setState(state) {
     if (this.state === "closed" || this.state === "deleted") return;
     this.state = state;
     this.#changed.notify();
-    this.#tell();
+    this.#emitChange();
   }
 
   /**
@@ -384,12 +385,12 @@ export class Room {
     if (this.state === "closed" || this.state === "deleted") return;
     this.error = error;
     this.members = [];
-    this.#become(state);
-    this.#life.abort(new Miss("the room is closed", { stay: true }));
+    this.#setState(state);
+    this.#lifetime.abort(new AttemptError("the room is closed", { keepNode: true }));
   }
 
   /** Calls the user's function later, so that it meets the room in a settled state. */
-  #tell() {
+  #emitChange() {
     Promise.resolve().then(() => this.#options.onChange?.(this)).catch((error) => {
       this.#client.log(`onChange of the room "${this.name}" failed.`, error);
     });

@@ -85,8 +85,8 @@ export class Scope {
  */
 export function race(promise, signal) {
   return new Promise((resolve, reject) => {
-    const forget = onAbort(signal, () => reject(signal?.reason));
-    Promise.resolve(promise).then(resolve, reject).finally(forget);
+    const cancel = onAbort(signal, () => reject(signal?.reason));
+    Promise.resolve(promise).then(resolve, reject).finally(cancel);
   });
 }
 
@@ -127,22 +127,22 @@ export class Condition {
 }
 
 /** Has so many places. Further tasks wait, and get one in the order in which they came. */
-export class Line {
+export class Semaphore {
   #free;
   /** @type {Set<Scope>} */
   #waiting = new Set();
 
-  /** @param {number} places */
-  constructor(places) {
-    this.#free = places;
+  /** @param {number} permits */
+  constructor(permits) {
+    this.#free = permits;
   }
 
   /**
-   * True if the caller has a place, and must `leave`. False if the time or a signal came first.
+   * True if the caller has a place, and must `release`. False if the time or a signal came first.
    * @param {number} seconds
    * @param {(AbortSignal | undefined)[]} signals
    */
-  async enter(seconds, ...signals) {
+  async acquire(seconds, ...signals) {
     if (this.#free > 0) {
       this.#free -= 1;
       return true;
@@ -154,7 +154,7 @@ export class Line {
     return scope.signal.reason === this;
   }
 
-  leave() {
+  release() {
     const [next] = this.#waiting;
     if (next) next.abort(this);
     else this.#free += 1;

@@ -1,8 +1,8 @@
 // The token of a client: from the option, from PARLEY_ACCESS, or from the file that this names.
 
 import { kindOf } from "./arguments.js";
-import { describe, Miss, ParleyError } from "./errors.js";
-import { variable } from "./platform.js";
+import { AttemptError, describe, ParleyError } from "./errors.js";
+import { getEnv } from "./platform.js";
 import { now } from "./time.js";
 
 /** Mounted secrets rotate, so a file is read again after so many seconds. */
@@ -25,7 +25,7 @@ export class Token {
    */
   constructor(option, platform) {
     const isOption = option !== undefined && option !== null;
-    const setting = isOption ? "" : unquote(variable("PARLEY_ACCESS") ?? "");
+    const setting = isOption ? "" : unquote(getEnv("PARLEY_ACCESS") ?? "");
     this.#given = option ?? setting;
     this.#origin = isOption ? "The option token" : "PARLEY_ACCESS";
     this.#platform = platform;
@@ -48,7 +48,7 @@ export class Token {
       result = await this.#given();
     } catch (error) {
       // A backend that is away for a moment must not end workers and rooms.
-      throw new Miss(`the token function failed: ${describe(error)}`, { stay: true });
+      throw new AttemptError(`the token function failed: ${describe(error)}`, { keepNode: true });
     }
     return clean(result ?? "", "The result of the token function");
   }

@@ -66,7 +66,7 @@ export function createCache(client) {
     // It needs no Idempotency-Key: a second try meets the value of the first, and reads it.
     const request = build("cache.set", key, { body: { data }, ttl: options.ttl, ifNoneMatch: "*" });
     try {
-      return (await client.request(request, { ...options, changes: true })).json.new_data;
+      return (await client.request(request, { ...options, isMutation: true })).json.new_data;
     } catch (error) {
       if (!(error instanceof Conflict)) throw error;
       return (await read(client, "cache.get", key, options) ?? { data }).data;
@@ -128,6 +128,6 @@ async function write(client, id, key, parameters, { version, signal, timeout }, 
   const condition = version === 0 ? { ifNoneMatch: "*" } : { ifMatch: version };
   const request = build(id, key, { ...parameters, ...condition });
   // Without a key, the second try of a conditional write would conflict with the first.
-  const policy = { signal, timeout, changes: true, needsKey: version !== undefined };
+  const policy = { signal, timeout, isMutation: true, needsKey: version !== undefined };
   return (await client.request(request, policy, expected)).json;
 }

@@ -2,7 +2,7 @@
 
 import { checkFunction } from "./arguments.js";
 import { batch } from "./call.js";
-import { LONGEST_WAIT, TIME_TO_CLOSE } from "./client.js";
+import { MAX_WAIT, CLOSE_TIMEOUT } from "./client.js";
 import { LeaseLost, ParleyError, Unavailable } from "./errors.js";
 import { confirm, Lease, STALE } from "./lease.js";
 import { onTerminate } from "./platform.js";
@@ -12,8 +12,8 @@ import { after, backoff, checkSeconds, Condition, onAbort, race, Scope, sleep } 
 /** @typedef {{id: string, message: unknown, receipt: string, deliveries: number}} Delivery */
 
 /** A node hands out no more messages at once. */
-const MOST_AT_ONCE = 100;
-const LONGEST_DELAY = 60;
+const MAX_BATCH_SIZE = 100;
+const MAX_RETRY_DELAY = 60;
 
 export class Worker {
   #client;
@@ -57,19 +57,19 @@ export class Worker {
   async run() {
     const { closing } = this.#client;
     closing.throwIfAborted();
-    const taking = new Scope(this.#signal, closing);
+    const receiving = new Scope(this.#signal, closing);
     const stopHandlers = () => {
       this.#handlers.abort(new LeaseLost("The worker stops, and gives the job back."));
-      this.#requests.defer(after(TIME_TO_CLOSE, () => this.#requests.abort("the worker stops")));
+      this.#requests.defer(after(CLOSE_TIMEOUT, () => this.#requests.abort("the worker stops")));
     };
-    this.#requests.defer(onTerminate(() => taking.abort(), stopHandlers));
+    this.#requests.defer(onTerminate(() => receiving.abort(), stopHandlers));
     this.#requests.defer(onAbort(closing, stopHandlers));
     try {
-      await this.#take(taking.signal);
+      await this.#receive(receiving.signal);
     } catch (error) {
-      if (!taking.signal.aborted) throw error;
+      if (!receiving.signal.aborted) throw error;
     } finally {
-      taking.abort();
+      receiving.abort();
       this.#requests.defer(after(this.#grace, stopHandlers));
       await this.#jobEnded.until(() => this.#running === 0);
       this.#requests.abort();
@@ -77,14 +77,14 @@ export class Worker {
   }
 
   /** @param {AbortSignal} signal */
-  async #take(signal) {
+  async #receive(signal) {
     let undecodable = 0;
     // The first request does not wait: if it fails, the address is probably wrong.
-    for (let wait = 0; !signal.aborted; wait = LONGEST_WAIT) {
+    for (let wait = 0; !signal.aborted; wait = MAX_WAIT) {
       await this.#jobEnded.until(() => this.#running < this.#concurrency, signal);
-      const max = Math.min(MOST_AT_ONCE, this.#concurrency - this.#running);
+      const max = Math.min(MAX_BATCH_SIZE, this.#concurrency - this.#running);
       const request = build("queue.receive", this.#queue, { max, visibility: this.#lease });
-      request.mayBeUndecodable = true;
+      request.acceptsInvalidJSON = true;
       try {
         // A message whose answer is lost comes again by itself.
         const policy = { signal, wait, timeout: this.#timeout };
@@ -134,10 +134,10 @@ export class Worker {
     const policy = { timeout: this.#timeout, until: this.#requests.signal };
     const renewal = build("queue.extend", queue, { body, visibility: this.#lease });
     const acknowledgement = build("queue.ack", queue, { body });
-    const terms = { what, seconds: this.#lease, renewal };
-    const since = await confirm(client, terms, sentAt, policy);
+    const spec = { what, seconds: this.#lease, renewal };
+    const since = await confirm(client, spec, sentAt, policy);
     if (since === undefined) return;
-    const lease = new Lease(client, terms, since, this.#handlers.signal);
+    const lease = new Lease(client, spec, since, this.#handlers.signal);
     let isCommitted = false;
 
     /** @type {import("./index.js").Job["commit"]} */
@@ -147,7 +147,7 @@ export class Worker {
         const limits = { timeout: this.#timeout, ...client.check("commit", options) };
         const answers = await batch(client, operations, limits, acknowledgement);
         isCommitted = true;
-        lease.settle();
+        lease.stopRenewing();
         return answers;
       } catch (error) {
         if (error instanceof LeaseLost) lease.lose(error.detail, error.node);
@@ -175,8 +175,8 @@ export class Worker {
     } catch (error) {
       const isStopped = this.#handlers.signal.aborted || client.closing.aborted;
       if (!isStopped) client.log(`The ${what} failed.`, error);
-      const delay = isStopped ? 0 : Math.min(LONGEST_DELAY, 2 ** (deliveries - 1));
-      end = () => this.#giveBack(build("queue.nack", queue, { body, delay }), isStopped, policy);
+      const delay = isStopped ? 0 : Math.min(MAX_RETRY_DELAY, 2 ** (deliveries - 1));
+      end = () => this.#nack(build("queue.nack", queue, { body, delay }), isStopped, policy);
     }
     // The lease is kept meanwhile: the acknowledgement may need several tries.
     const ended = isCommitted ? undefined : end();
@@ -193,7 +193,7 @@ export class Worker {
    * @param {boolean} refund The job has not failed, so this delivery must not count as an attempt.
    * @param {import("./client.js").Policy} policy
    */
-  async #giveBack(nack, refund, policy) {
+  async #nack(nack, refund, policy) {
     if (refund) {
       const request = { ...nack, path: `${nack.path}&refund=true` };
       const answer = await this.#client.request(request, policy, [400, ...STALE]);

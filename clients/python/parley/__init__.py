@@ -1,6 +1,6 @@
 """The client of a Parley cluster: `Parley` blocks, `AsyncParley` is for asyncio."""
 
-from ._awaited import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters, AsyncRoom
+from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters, AsyncRoom
 from ._blocking import Cache, Job, Lock, Parley, Registers, Room
 from ._errors import Conflict, Full, LeaseLost, Locked, OutcomeUnknown, ParleyError, Unavailable
 from ._requests import Operation

@@ -45,16 +45,16 @@ def parse_addresses(nodes: str | Iterable[str] | None) -> list[Address]:
 
 
 def _parse(word: str) -> Address:
-    wrong = ValueError(f"{word!r} is not an address such as host:8000 or https://[::1]:8000.")
+    invalid = ValueError(f"{word!r} is not an address such as host:8000 or https://[::1]:8000.")
     try:
         url = urlsplit(word if "://" in word else f"http://{word}")
         host, port = (url.hostname or "").encode("idna").decode(), url.port
     except ValueError:
-        raise wrong from None
-    has_more = url.query or url.fragment or "@" in url.netloc
-    if url.scheme not in _IS_ENCRYPTED or not host or port == 0 or has_more:
-        raise wrong
+        raise invalid from None
+    has_extra_parts = url.query or url.fragment or "@" in url.netloc
+    if url.scheme not in _IS_ENCRYPTED or not host or port == 0 or has_extra_parts:
+        raise invalid
     is_encrypted = _IS_ENCRYPTED[url.scheme]
-    usual_port = 8000 if "://" not in word else 443 if is_encrypted else 80
+    default_port = 8000 if "://" not in word else 443 if is_encrypted else 80
     prefix = quote(url.path.rstrip("/"), safe="/%:@!$&'()*+=")
-    return Address(host, port or usual_port, is_encrypted, prefix)
+    return Address(host, port or default_port, is_encrypted, prefix)

@@ -10,7 +10,16 @@ from typing import Any, ParamSpec, Self, TypeVar, cast
 
 from . import _calls, _images, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run
-from ._client import Authority, BaseClient, BaseJob, BaseLock, BaseRoom, Core, Nodes, Progress
+from ._client import (
+    BaseClient,
+    BaseJob,
+    BaseLock,
+    BaseRoom,
+    CertificateAuthority,
+    Core,
+    Nodes,
+    Progress,
+)
 from ._cluster import Cluster
 from ._errors import ParleyError
 from ._locks import Hold
@@ -144,13 +153,15 @@ class Cache:
         if entry := self.entry(key):
             return cast(T, entry.data)
         cluster = self._core.cluster
-        line = cluster.loading_line(key, _values.Line(threading.Lock()))
-        outages = line.outages
-        with line.lock:
-            if entry := cluster.run(line.entry, cluster, key, outages):
+        queue = cluster.load_queue(key, _values.LoadQueue(threading.Lock()))
+        outages = queue.outages
+        with queue.lock:
+            if entry := cluster.run(queue.entry, cluster, key, outages):
                 return cast(T, entry.data)
             check_has_run(value := loader(), "loader")
-            return cast(T, cluster.run(_values.offer, cluster, key, self._core.value(value), ttl))
+            return cast(
+                T, cluster.run(_values.set_if_absent, cluster, key, self._core.value(value), ttl)
+            )
 
 
 class Registers:
@@ -184,7 +195,7 @@ class Parley(BaseClient):
         *,
         token: str | Callable[[], str] | None = None,
         timeout: Duration = 30,
-        ca: Authority = None,
+        ca: CertificateAuthority = None,
         json_default: JSONDefault | None = None,
     ) -> None:
         super().__init__(Core(nodes, token, timeout, ca, json_default))
@@ -262,7 +273,9 @@ class Parley(BaseClient):
             try:
                 for _ in range(concurrency):
                     arguments = (cluster, worker, handler)
-                    threading.Thread(None, _hand, f"parley-{queue}", arguments, daemon=True).start()
+                    threading.Thread(
+                        None, _run_handlers, f"parley-{queue}", arguments, daemon=True
+                    ).start()
                 while stop is not None and not supervisor.done() and not stop.wait(0.1):
                     pass
                 if stop is None:
@@ -272,7 +285,7 @@ class Parley(BaseClient):
                 try:
                     supervisor.wait()
                 finally:
-                    cluster.run(worker.give_up)
+                    cluster.run(worker.abort)
 
     def room(
         self,
@@ -353,7 +366,7 @@ def _hold(hold: Hold) -> Iterator[Lock]:
     hold.end().wait()
 
 
-def _hand(cluster: Cluster, worker: Worker, handler: Callable[[Job], object]) -> None:
+def _run_handlers(cluster: Cluster, worker: Worker, handler: Callable[[Job], object]) -> None:
     with cluster.unless_closed():
         while delivery := cluster.run(worker.take):
             try:

@@ -6,8 +6,8 @@ import time
 from collections.abc import Iterable
 from typing import Any
 
-from ._cluster import Cluster, Tries
-from ._requests import Answer, Operation, Parameter, Request, request
+from ._cluster import Cluster, RetryState
+from ._requests import Answer, Operation, Parameter, Request, build_request
 from ._routes import ROUTES
 from ._slots import idempotency_key
 
@@ -24,32 +24,32 @@ async def call(
     body: object,
     parameters: dict[str, Parameter],
 ) -> Any:
-    made = request(operation_id, name, body, **parameters)
-    wait = _take_wait(made)
-    needs_key = ROUTES[operation_id].takes_key and "Idempotency-Key" not in made.headers
-    tries = Tries(cluster)
+    request = build_request(operation_id, name, body, **parameters)
+    wait = _take_wait(request)
+    needs_key = ROUTES[operation_id].takes_key and "Idempotency-Key" not in request.headers
+    retry = RetryState(cluster)
     with contextlib.ExitStack() as stack:
         if needs_key and not wait:
-            made.headers["Idempotency-Key"] = stack.enter_context(idempotency_key())
-        if not made.is_change or "Idempotency-Key" in made.headers:
-            answer: Answer | None = await cluster.ask(made, tries)
+            request.headers["Idempotency-Key"] = stack.enter_context(idempotency_key())
+        if not request.is_mutation or "Idempotency-Key" in request.headers:
+            answer: Answer | None = await cluster.send(request, retry)
         else:
-            answer = await cluster.ask_once(made, tries)
+            answer = await cluster.send_once(request, retry)
     if not answer:
-        raise tries.error()
+        raise retry.error()
     answer.check()
     return answer.json() if answer.is_json else answer.body
 
 
-def _take_wait(made: Request) -> float:
+def _take_wait(request: Request) -> float:
     """Turns the parameter `wait` into a time, so that it comes on top of the timeout."""
-    text = made.query.pop("wait", None) or made.query.pop("timeout", None)
+    text = request.query.pop("wait", None) or request.query.pop("timeout", None)
     # With `index` and without `wait`, a node waits for a minute.
-    wait = float(text or (60 if "index" in made.query else 0))
+    wait = float(text or (60 if "index" in request.query else 0))
     if not wait >= 0:
         raise ValueError(f"wait must be a number of seconds, not {text}.")
-    if wait or "index" in made.query:
-        made.waits_until = time.monotonic() + wait
+    if wait or "index" in request.query:
+        request.waits_until = time.monotonic() + wait
     return wait
 
 
@@ -58,5 +58,5 @@ async def batch(cluster: Cluster, operations: Iterable[Operation]) -> list[Any]:
     if not steps:
         return []
     with idempotency_key() as key:
-        made = request("batch", None, {"operations": steps}, idempotency_key=key)
-        return list((await cluster.ask(made)).json()["answers"])
+        request = build_request("batch", None, {"operations": steps}, idempotency_key=key)
+        return list((await cluster.send(request)).json()["answers"])

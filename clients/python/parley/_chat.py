@@ -10,9 +10,9 @@ from typing import Any
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import InvalidStatus, WebSocketException
 
-from ._cluster import Cluster, Tries
-from ._errors import Full, Miss, ParleyError
-from ._http import Node, miss_for
+from ._cluster import Cluster, RetryState
+from ._errors import AttemptError, Full, ParleyError
+from ._http import Node, attempt_error
 from ._requests import encode
 
 Data = dict[str, Any]
@@ -67,32 +67,32 @@ class Chat:
         self._socket = socket
         self._listener = listener
         #: By the type of the request and its `client_message_id`.
-        self._open: dict[tuple[str, str | None], asyncio.Future[Data]] = {}
+        self._pending: dict[tuple[str, str | None], asyncio.Future[Data]] = {}
 
     def end(self, cause: str) -> None:
         self._socket.transport.abort()
         if not self.ended.done():
             self.ended.set_result(cause)
 
-    async def ask(self, kind: str, data: Data, seconds: float) -> Data:
-        """The answer. Raises `Miss` if another try may help."""
+    async def request(self, kind: str, data: Data, seconds: float) -> Data:
+        """The answer. Raises `AttemptError` if another try may help."""
         if self.ended.done():
-            raise Miss(self.ended.result())
+            raise AttemptError(self.ended.result())
         key = (kind, data.get("client_message_id"))
-        answer = self._open[key] = self._cluster.loop.create_future()
+        answer = self._pending[key] = self._cluster.loop.create_future()
         try:
             async with asyncio.timeout(seconds):
                 await self._socket.send(encode({"type": kind, "data": data}), text=True)
                 await asyncio.wait([answer, self.ended], return_when="FIRST_COMPLETED")
         except (OSError, WebSocketException) as error:
-            raise miss_for(error, in_doubt=True) from error
+            raise attempt_error(error, in_doubt=True) from error
         finally:
-            del self._open[key]
+            del self._pending[key]
         if not answer.done():
-            raise Miss(self.ended.result(), in_doubt=True)
-        return self._checked(answer.result())
+            raise AttemptError(self.ended.result(), in_doubt=True)
+        return self._raise_if_error(answer.result())
 
-    def _checked(self, data: Data) -> Data:
+    def _raise_if_error(self, data: Data) -> Data:
         code = data.get("error_code")
         # NAME_TAKEN names the room, and that is all that we want from `create_room`.
         if not code or code == "NAME_TAKEN":
@@ -100,26 +100,26 @@ class Chat:
         detail, status = data.get("error") or data.get("message") or code, _STATUSES.get(code, 400)
         if status in (503, 504) or code in ("RATE_LIMITED", "NOT_MEMBER"):
             pause = 1 if status == 429 else 0
-            raise Miss(detail, in_doubt=status == 504, status=status, retry_after=pause)
+            raise AttemptError(detail, in_doubt=status == 504, status=status, retry_after=pause)
         raise (Full if status in (429, 507) else ParleyError)(detail, status, str(self.node), data)
 
     async def read(self) -> None:
         try:
             while True:
                 message = json.loads(await self._socket.recv())
-                self.node.heard = time.monotonic()
+                self.node.last_response_at = time.monotonic()
                 self._cluster.has_answered = True
-                self._hear(message["type"], message["data"])
+                self._on_event(message["type"], message["data"])
         except Exception as error:
             self.end(f"the connection ended: {error}")
 
-    def _hear(self, kind: str, data: Data) -> None:
+    def _on_event(self, kind: str, data: Data) -> None:
         self._listener(kind, data)
         key = (_REQUESTS.get(kind), data.get("client_message_id"))
-        for asked, answer in self._open.items():
+        for pending_key, answer in self._pending.items():
             # A plain `error` does not name its request. Messages always get their own type.
-            is_meant = asked == key or (kind == "error" and asked[0] != "send_message")
-            if is_meant and not answer.done():
+            matches = pending_key == key or (kind == "error" and pending_key[0] != "send_message")
+            if matches and not answer.done():
                 answer.set_result(data)
 
     async def authenticate(self, seconds: float, stale: str | None = None) -> tuple[str, Any]:
@@ -127,7 +127,9 @@ class Chat:
         if not (token := await self._cluster.token(stale)):
             return token, None
         try:
-            return token, (await self.ask("authenticate", {"token": token}, seconds))["expires_in"]
+            return token, (await self.request("authenticate", {"token": token}, seconds))[
+                "expires_in"
+            ]
         except ParleyError:
             if stale is not None or not self._cluster.can_refresh_token:
                 raise
@@ -138,7 +140,7 @@ class Chat:
             await asyncio.sleep(max(1.0, 0.8 * expires_in))
             try:
                 token, expires_in = await self.authenticate(self._cluster.timeout, token)
-            except (Miss, ParleyError):
+            except (AttemptError, ParleyError):
                 # The old token is still good. When it is not, the node closes the connection.
                 expires_in *= 0.1
 
@@ -152,23 +154,23 @@ class Chat:
                 self._cluster.spawn(self._socket.ping())
         self.end("it does not answer pings")
 
-    async def watch(self, patience: float) -> None:
+    async def watch_readiness(self, probe_interval: float) -> None:
         """A node that is cut off from the others answers pings, but hears no messages."""
-        misses = 0
-        while misses < 2:
-            await asyncio.sleep(patience)
-            is_ready = await self._cluster.is_well(self.node, "/ready", patience)
-            misses = 0 if is_ready else misses + 1
+        failures = 0
+        while failures < 2:
+            await asyncio.sleep(probe_interval)
+            is_ready = await self._cluster.is_healthy(self.node, "/ready", probe_interval)
+            failures = 0 if is_ready else failures + 1
         self.end("it is not ready")
 
 
 @contextlib.asynccontextmanager
 async def open_chat(
-    cluster: Cluster, node: Node, tries: Tries, listener: Listener = lambda *_: None
+    cluster: Cluster, node: Node, retry: RetryState, listener: Listener = lambda *_: None
 ) -> AsyncIterator[Chat]:
     """An authenticated connection. It ends by itself if the node hangs."""
-    seconds = min(tries.left, max(1.0, tries.patience))
-    await cluster.locate(node, seconds)
+    seconds = min(retry.remaining, max(1.0, retry.probe_interval))
+    await cluster.ensure_resolved(node, seconds)
     try:
         socket = await _Connect(
             f"{'wss' if node.tls else 'ws'}://{node.address.authority}{node.address.prefix}/",
@@ -183,14 +185,19 @@ async def open_chat(
             create_connection=_Socket,
         )
     except InvalidStatus as error:
-        raise Miss(str(error), status=error.response.status_code) from error
+        raise AttemptError(str(error), status=error.response.status_code) from error
     except (OSError, WebSocketException) as error:
-        raise miss_for(error) from error
+        raise attempt_error(error) from error
     assert isinstance(socket, _Socket)
     chat = Chat(cluster, node, socket, listener)
-    tasks = [cluster.spawn(each) for each in (chat.read(), chat.ping(), chat.watch(tries.patience))]
+    tasks = [
+        cluster.spawn(each)
+        for each in (chat.read(), chat.ping(), chat.watch_readiness(retry.probe_interval))
+    ]
     try:
-        tasks.append(cluster.spawn(chat.stay_authenticated(*await chat.authenticate(tries.left))))
+        tasks.append(
+            cluster.spawn(chat.stay_authenticated(*await chat.authenticate(retry.remaining)))
+        )
         yield chat
     finally:
         chat.end("the connection was closed")

@@ -22,7 +22,7 @@ from ._rooms import Membership
 from ._threads import Result
 
 Nodes = str | Iterable[str] | None
-Authority = str | os.PathLike[str] | ssl.SSLContext | None
+CertificateAuthority = str | os.PathLike[str] | ssl.SSLContext | None
 Progress = Callable[[int, int], object]
 
 
@@ -37,7 +37,7 @@ class Core:
         nodes: Nodes,
         token: str | Callable[[], str] | None,
         timeout: Duration,
-        ca: Authority,
+        ca: CertificateAuthority,
         json_default: JSONDefault | None,
     ) -> None:
         timeout = seconds(timeout)

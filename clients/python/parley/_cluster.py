@@ -19,20 +19,20 @@ from typing import Any, ParamSpec, TypeVar, cast
 
 from ._addresses import Address
 from ._credentials import TokenFile, clean_token
-from ._errors import Miss, OutcomeUnknown, ParleyError, Unavailable
-from ._http import IdleConnections, Node, miss_for
+from ._errors import AttemptError, OutcomeUnknown, ParleyError, Unavailable
+from ._http import IdleConnections, Node, attempt_error
 from ._loop import background_loop, submit
 from ._nodes import Nodes
 from ._requests import Answer, Request
-from ._threads import Result, gevent_hub, run_apart
+from ._threads import Result, gevent_hub, run_detached
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 #: The cluster recognises a repeated `dedup` for five minutes, and other keys for ten.
-_LONGEST_DOUBT = 240
+_MAX_IN_DOUBT_SECONDS = 240
 #: More requests stand in line. Each needs a socket, and a burst must leave some for renewals.
-_MOST_AT_ONCE = 64
+_MAX_CONCURRENT_REQUESTS = 64
 #: A token file is read again after so many seconds.
 _TOKEN_FILE_AGE = 1.0
 #: A long poll that was open for so many seconds has been accepted, whatever ends it.
@@ -47,64 +47,66 @@ class Settings:
     tls: ssl.SSLContext | None
 
 
-class Tries:
+class RetryState:
     """The time that is left for one call, and why its tries have failed."""
 
     def __init__(self, cluster: "Cluster", timeout: float | None = None) -> None:
         self.timeout = timeout or cluster.timeout
         self.deadline = time.monotonic() + self.timeout
         #: After this much silence we ask whether the node is alive. Others must get a turn.
-        self.patience = min(5.0, max(0.25, self.timeout / 4))
+        self.probe_interval = min(5.0, max(0.25, self.timeout / 4))
         #: Since when a change may have been done without an answer.
-        self.doubt_since: float | None = None
+        self.in_doubt_since: float | None = None
         self._nodes = cluster.nodes
-        self._misses: dict[Node, Miss] = {}
+        self._failures: dict[Node, AttemptError] = {}
         self._count = 0
         self._pause = 0.0
 
     @property
-    def left(self) -> float:
+    def remaining(self) -> float:
         return self.deadline - time.monotonic()
 
-    def note(self, node: Node, miss: Miss, is_change: bool = False) -> None:
-        self._misses.pop(node, None)
-        self._misses[node] = miss
-        if miss.in_doubt and is_change:
-            self.doubt_since = self.doubt_since or time.monotonic()
+    def record(self, node: Node, failure: AttemptError, is_mutation: bool = False) -> None:
+        self._failures.pop(node, None)
+        self._failures[node] = failure
+        if failure.in_doubt and is_mutation:
+            self.in_doubt_since = self.in_doubt_since or time.monotonic()
         self._count += 1
         rounds, rest = divmod(self._count, len(self._nodes.all))
         # Another node is asked at once. The pause comes when all have had their turn.
-        if not rest or miss.status == 429:
+        if not rest or failure.status == 429:
             backoff = min(2.0, 0.1 * 2 ** min(rounds, 5)) * random.uniform(0.5, 1)
-            self._pause = max(backoff, miss.retry_after)
+            self._pause = max(backoff, failure.retry_after)
 
-    async def pace(self) -> None:
+    async def wait_for_attempt(self) -> None:
         """Waits until the next try is due, or raises if there is to be none."""
-        if self._misses and all(map(self._is_hopeless, self._nodes.all)):
+        if self._failures and all(map(self._is_unusable, self._nodes.all)):
             raise self.error()
         pause, self._pause = self._pause, 0.0
         if pause:
-            await asyncio.sleep(min(pause, self.left))
+            await asyncio.sleep(min(pause, self.remaining))
         now = time.monotonic()
         # A try at the last moment would only turn "nothing was done" into "unknown".
-        is_late = self.left <= min(0.2, self.timeout / 10)
-        if is_late or now - (self.doubt_since or now) > _LONGEST_DOUBT:
+        is_late = self.remaining <= min(0.2, self.timeout / 10)
+        if is_late or now - (self.in_doubt_since or now) > _MAX_IN_DOUBT_SECONDS:
             raise self.error()
 
-    def _is_hopeless(self, node: Node) -> bool:
+    def _is_unusable(self, node: Node) -> bool:
         """`localhost` may have one address with a bad certificate, and one that nobody serves."""
-        if node not in self._misses:
+        if node not in self._failures:
             return False
-        lasting = [other for other, miss in self._misses.items() if miss.is_lasting]
-        return node in lasting or (not node.heard and node.address in [n.address for n in lasting])
+        permanent = [other for other, failure in self._failures.items() if failure.is_permanent]
+        return node in permanent or (
+            not node.last_response_at and node.address in [n.address for n in permanent]
+        )
 
     def error(self, cause: str = "") -> ParleyError:
-        causes = [f"{node.label}: {miss}" for node, miss in self._misses.items()] + [cause]
+        causes = [f"{node.label}: {failure}" for node, failure in self._failures.items()] + [cause]
         detail = "; ".join(filter(None, causes)) or f"no answer within {self.timeout:g} s"
         node, status = None, None
-        for missed, miss in self._misses.items():
-            node, status = str(missed), miss.status
-        if self.doubt_since:
+        for failed_node, failure in self._failures.items():
+            node, status = str(failed_node), failure.status
+        if self.in_doubt_since:
             return OutcomeUnknown(f"It may or may not have been done. {detail}", status, node)
         return Unavailable(f"No node could do it, and nothing was done. {detail}", status, node)
 
@@ -120,8 +122,8 @@ class Cluster:
         #: False as long as the addresses may simply be wrong.
         self.has_answered = False
         self._loading = weakref.WeakValueDictionary[object, Any]()
-        self._loading_guard = threading.Lock()
-        self._places = asyncio.Semaphore(_MOST_AT_ONCE)
+        self._loading_lock = threading.Lock()
+        self._permits = asyncio.Semaphore(_MAX_CONCURRENT_REQUESTS)
         self._process = os.getpid()
         self._source = settings.token
         self._token: asyncio.Task[str] | None = None
@@ -167,7 +169,7 @@ class Cluster:
         finally:
             future.cancel()
 
-    def soon(self, function: Callable[[], object]) -> None:
+    def call_soon(self, function: Callable[[], object]) -> None:
         """Calls `function` on the background loop. Safe in signal handlers and finalizers."""
         if not self.is_inherited:
             self.loop.call_soon_threadsafe(function)
@@ -181,9 +183,9 @@ class Cluster:
             if not self.is_closed:
                 raise
 
-    def loading_line(self, key: object, new: T) -> T:
+    def load_queue(self, key: object, new: T) -> T:
         """The line that the loaders of this key share; `new` if nobody loads it now."""
-        with self._loading_guard:
+        with self._loading_lock:
             return cast(T, self._loading.setdefault(key, new))
 
     # Tasks
@@ -239,10 +241,10 @@ class Cluster:
         try:
             async with asyncio.timeout(self.timeout):
                 # Under gevent, the function's sockets belong to the caller's thread.
-                token = await asyncio.wrap_future(run_apart(source, self._callers_hub))
+                token = await asyncio.wrap_future(run_detached(source, self._callers_hub))
                 return clean_token(token, "the function's result")
         except Exception as error:
-            raise Miss(f"the token function failed: {error!r}") from error
+            raise AttemptError(f"the token function failed: {error!r}") from error
 
     # Requests
 
@@ -251,115 +253,121 @@ class Cluster:
         """The node in use."""
         return self.nodes.current
 
-    async def ask(self, request: Request, tries: Tries | None = None) -> Answer:
+    async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
         """The answer to a request that does no harm if it is done twice."""
-        tries = tries or Tries(self)
-        while not (answer := await self.ask_once(request, tries)):
+        retry = retry or RetryState(self)
+        while not (answer := await self.send_once(request, retry)):
             pass
         return answer
 
-    async def ask_once(self, request: Request, tries: Tries) -> Answer | None:
+    async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
         """Tries until a node may have done it. None means that the answer was lost."""
         # It would keep its place for minutes, perhaps from the very request that it waits for.
         if request.wait:
-            return await self._ask_in_turn(request, tries)
+            return await self._send_with_failover(request, retry)
         try:
-            async with asyncio.timeout(tries.left):
-                await self._places.acquire()
+            async with asyncio.timeout(retry.remaining):
+                await self._permits.acquire()
         except TimeoutError:
-            raise tries.error("earlier calls of this client took all the time") from None
+            raise retry.error("earlier calls of this client took all the time") from None
         try:
-            return await self._ask_in_turn(request, tries)
+            return await self._send_with_failover(request, retry)
         finally:
-            self._places.release()
+            self._permits.release()
 
-    async def _ask_in_turn(self, request: Request, tries: Tries) -> Answer | None:
+    async def _send_with_failover(self, request: Request, retry: RetryState) -> Answer | None:
         while True:
-            await tries.pace()
-            node, began, wait = self.node, time.monotonic(), request.wait
+            await retry.wait_for_attempt()
+            node, started_at, wait = self.node, time.monotonic(), request.wait
             # A connection can die silently while its node is well. Leave time for another one.
-            seconds = wait + min(tries.left, tries.timeout * 2 / 3)
+            seconds = wait + min(retry.remaining, retry.timeout * 2 / 3)
             alive_until = 0.0
             try:
-                answer = await self.ask_node(node, request, seconds, tries.patience)
-            except Miss as miss:
-                tries.note(node, miss, request.is_change)
-                alive_until = time.monotonic() if miss.ends_wait else 0.0
-                if miss.status != 429:
-                    self.nodes.leave(node)
-                if miss.in_doubt:
+                answer = await self.send_to(node, request, seconds, retry.probe_interval)
+            except AttemptError as failure:
+                retry.record(node, failure, request.is_mutation)
+                alive_until = time.monotonic() if failure.ends_wait else 0.0
+                if failure.status != 429:
+                    self.nodes.fail_over(node)
+                if failure.in_doubt:
                     return None
                 continue
             finally:
                 # Waiting comes on top of the timeout, as long as the node was alive.
-                tries.deadline += min(wait, max(0.0, node.heard - began, alive_until - began))
+                retry.deadline += min(
+                    wait, max(0.0, node.last_response_at - started_at, alive_until - started_at)
+                )
             # These refusals come before the node looks whether an earlier try was done.
-            if tries.doubt_since and request.is_change and answer.status in (401, 403, 429, 507):
-                raise tries.error(str(answer.error()))
+            if (
+                retry.in_doubt_since
+                and request.is_mutation
+                and answer.status in (401, 403, 429, 507)
+            ):
+                raise retry.error(str(answer.error()))
             return answer
 
-    async def ask_node(
-        self, node: Node, request: Request, seconds: float, patience: float
+    async def send_to(
+        self, node: Node, request: Request, seconds: float, probe_interval: float
     ) -> Answer:
-        """One try at one node. Raises `Miss` if another try may help."""
+        """One try at one node. Raises `AttemptError` if another try may help."""
         deadline = self.loop.time() + seconds
         # A name server that is silent must leave time for the other nodes.
-        await self.locate(node, min(seconds, max(1.0, patience)))
+        await self.ensure_resolved(node, min(seconds, max(1.0, probe_interval)))
         stale = None
         while True:
             try:
                 async with asyncio.timeout_at(deadline):
                     token = await self.token(stale)
             except TimeoutError:
-                raise Miss("the token function gave no answer in time") from None
+                raise AttemptError("the token function gave no answer in time") from None
             limit = asyncio.timeout_at(deadline)
-            watch = self.loop.create_task(self._watch(node, limit, patience))
+            watch = self.loop.create_task(self._watch(node, limit, probe_interval))
             try:
                 answer = await node.exchange(request, token, limit)
             finally:
                 watch.cancel()
-            self.has_answered |= bool(node.heard)
+            self.has_answered |= bool(node.last_response_at)
             has_waited = (
-                bool(request.waits_until) and time.monotonic() - answer.sent > _ACCEPTED_AFTER
+                bool(request.waits_until) and time.monotonic() - answer.sent_at > _ACCEPTED_AFTER
             )
             # The token of a repeated wait may have expired in its turn.
             is_final = stale is not None and not has_waited
             if answer.status != 401 or is_final or not self.can_refresh_token:
-                return _unless_missed(answer, request, has_waited)
+                return _raise_if_retryable(answer, request, has_waited)
             stale = token
 
-    async def locate(self, node: Node, seconds: float) -> None:
-        """Resolves the node's name if that is still to do. Raises `Miss`."""
+    async def ensure_resolved(self, node: Node, seconds: float) -> None:
+        """Resolves the node's name if that is still to do. Raises `AttemptError`."""
         try:
             async with asyncio.timeout(seconds):
-                await self.nodes.locate(node)
+                await self.nodes.ensure_resolved(node)
         except TimeoutError:
-            raise Miss("its name was not resolved in time") from None
+            raise AttemptError("its name was not resolved in time") from None
         except OSError as error:
-            raise miss_for(error) from error
+            raise attempt_error(error) from error
 
-    async def _watch(self, node: Node, limit: asyncio.Timeout, patience: float) -> None:
+    async def _watch(self, node: Node, limit: asyncio.Timeout, probe_interval: float) -> None:
         """Ends `limit` when the node has missed two questions for its health."""
-        await asyncio.sleep(patience)
-        misses = 0
-        while misses < 2:
+        await asyncio.sleep(probe_interval)
+        failures = 0
+        while failures < 2:
             if not node.probe or node.probe.done():
-                node.probe = self.spawn(self.is_well(node, "/health", patience))
+                node.probe = self.spawn(self.is_healthy(node, "/health", probe_interval))
             if await asyncio.shield(node.probe):
-                misses = 0
+                failures = 0
                 # All waiting requests wake at the same times, so that one question serves them.
-                await asyncio.sleep(patience - self.loop.time() % patience)
+                await asyncio.sleep(probe_interval - self.loop.time() % probe_interval)
             else:
-                misses += 1
+                failures += 1
         if not limit.expired():
             limit.reschedule(0)
 
-    async def is_well(self, node: Node, path: str, patience: float) -> bool:
+    async def is_healthy(self, node: Node, path: str, probe_interval: float) -> bool:
         """A proxy may hide the route, so only silence and server errors count against a node."""
-        limit = asyncio.timeout(max(0.5, 0.3 * patience))
+        limit = asyncio.timeout(max(0.5, 0.3 * probe_interval))
         try:
             return (await node.exchange(Request("GET", path), "", limit)).status < 500
-        except Miss:
+        except AttemptError:
             return False
 
 
@@ -368,13 +376,13 @@ def _close_idle(idle: IdleConnections, loop: asyncio.AbstractEventLoop, process:
         loop.call_soon_threadsafe(idle.close_all)
 
 
-def _unless_missed(answer: Answer, request: Request, has_waited: bool) -> Answer:
+def _raise_if_retryable(answer: Answer, request: Request, has_waited: bool) -> Answer:
     status, header = answer.status, answer.headers.get("retry-after", "")
     retry_after = int(header) if header.isdecimal() else 0
     if not answer.is_from_node(request):
         is_text = answer.media_type == "text/plain"
         text = answer.body[:80].decode(errors="replace") if is_text else ""
-        raise Miss(
+        raise AttemptError(
             f"{status}, not from a Parley node: {' '.join(text.split())}".strip(": "),
             # A proxy refuses and redirects before it forwards. Other pages may come afterwards.
             in_doubt=has_waited or not 300 <= status < 500,
@@ -382,10 +390,10 @@ def _unless_missed(answer: Answer, request: Request, has_waited: bool) -> Answer
             retry_after=retry_after,
             ends_wait=has_waited,
         )
-    is_too_fast = status == 429 and answer.problem.get("title") in ("RATE_LIMITED", None)
-    if status not in (408, 500, 502, 503, 504) and not is_too_fast:
+    is_rate_limited = status == 429 and answer.problem.get("title") in ("RATE_LIMITED", None)
+    if status not in (408, 500, 502, 503, 504) and not is_rate_limited:
         return answer
-    raise Miss(
+    raise AttemptError(
         f"{status} {answer.problem.get('detail', '')}".rstrip(". "),
         in_doubt=status in (500, 502, 504),
         status=status,

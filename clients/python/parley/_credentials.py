@@ -20,8 +20,8 @@ def clean_token(token: object, source: str) -> str:
         raise TypeError(f"A token is a string, but {source} is of type {type(token).__name__}.")
     text = _unquoted(token.removeprefix("\ufeff"))
     text = _unquoted(re.sub(r"(?i)^(authorization:\s*)?(bearer\s+)?", "", text))
-    if odd := re.search(r"[^ -~]", text):
-        what = "a line break" if odd[0] in "\r\n" else f"the character U+{ord(odd[0]):04X}"
+    if invalid := re.search(r"[^ -~]", text):
+        what = "a line break" if invalid[0] in "\r\n" else f"the character U+{ord(invalid[0]):04X}"
         raise ValueError(f"A token has only printable ASCII characters, but {source} has {what}.")
     return text
 

@@ -58,7 +58,7 @@ BY_STATUS: dict[int, type[ParleyError]] = {
 }
 
 
-class Miss(Exception):
+class AttemptError(Exception):
     """One try at one node has failed. Callers of the library never see this error."""
 
     def __init__(
@@ -68,7 +68,7 @@ class Miss(Exception):
         in_doubt: bool = False,
         status: int | None = None,
         retry_after: float = 0,
-        is_lasting: bool = False,
+        is_permanent: bool = False,
         ends_wait: bool = False,
     ) -> None:
         super().__init__(cause)
@@ -77,6 +77,6 @@ class Miss(Exception):
         self.status = status
         self.retry_after = retry_after
         #: Another try at this node would end the same way.
-        self.is_lasting = is_lasting
+        self.is_permanent = is_permanent
         #: A proxy has ended a long poll that was open for a while.
         self.ends_wait = ends_wait

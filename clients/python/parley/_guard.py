@@ -8,7 +8,7 @@ from typing import Self
 from ._leases import Lease
 
 
-class Guard:
+class LeaseGuard:
     """Works like `asyncio.timeout`: the cancellation leaves the block as `LeaseLost`."""
 
     def __init__(self, lease: Lease) -> None:
@@ -18,7 +18,7 @@ class Guard:
         self._lease = lease
         self._earlier_cancels = task.cancelling()
         self._is_active = True
-        self._is_postponed = False
+        self._is_shielded = False
         self._has_cancelled = False
 
     def __enter__(self) -> Self:
@@ -28,25 +28,25 @@ class Guard:
         return self
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        self.dismiss()
+        self.disarm()
         is_only_ours = self._has_cancelled and self._task.uncancel() <= self._earlier_cancels
         if is_only_ours and kind is asyncio.CancelledError:
             raise self._lease.error() from None
 
-    def dismiss(self) -> None:
+    def disarm(self) -> None:
         self._is_active = False
 
     @contextlib.contextmanager
-    def postponed(self) -> Iterator[None]:
+    def shielded(self) -> Iterator[None]:
         """Lets a commit end. Cancelled, it could be done although the caller hears `LeaseLost`."""
         if asyncio.current_task() is not self._task:
             yield
             return
-        self._is_postponed = True
+        self._is_shielded = True
         try:
             yield
         finally:
-            self._is_postponed = False
+            self._is_shielded = False
             self._check_soon()
 
     def _check_soon(self) -> None:
@@ -55,7 +55,7 @@ class Guard:
             self._task.get_loop().call_soon_threadsafe(self._check)
 
     def _check(self) -> None:
-        is_due = self._is_active and not self._is_postponed and not self._has_cancelled
+        is_due = self._is_active and not self._is_shielded and not self._has_cancelled
         if is_due and self._lease.lost:
             self._has_cancelled = True
             self._task.cancel()

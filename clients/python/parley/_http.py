@@ -9,7 +9,7 @@ import time
 import h11
 
 from ._addresses import Address
-from ._errors import Miss
+from ._errors import AttemptError
 from ._requests import Answer, Request
 from ._routes import VERSION
 
@@ -25,8 +25,8 @@ class _Connection:
 
     @property
     def is_usable(self) -> bool:
-        is_over = self._reader.at_eof() or self._writer.is_closing()
-        return self._parser.our_state is h11.IDLE and not is_over
+        is_closed = self._reader.at_eof() or self._writer.is_closing()
+        return self._parser.our_state is h11.IDLE and not is_closed
 
     async def exchange(self, head: h11.Request, body: bytes) -> tuple[h11.Response, bytes]:
         # No wait for the body to leave: a refusal may come before the node has read it.
@@ -99,7 +99,7 @@ class Node:
         self.ip = address.host if address.is_numeric else ip
         self.tls = tls if address.is_encrypted else None
         #: When it last answered anything; 0 if it never has. A proxy's response does not count.
-        self.heard = 0.0
+        self.last_response_at = 0.0
         #: The question for /health that is under way. Waiting requests share it.
         self.probe: asyncio.Task[bool] | None = None
         self._idle = idle
@@ -118,19 +118,19 @@ class Node:
         try:
             async with limit:
                 connection = self._idle.take(self) or await self._connect()
-                sent = time.monotonic()
+                sent_at = time.monotonic()
                 response, body = await connection.exchange(self._head(request, token), request.body)
         except BaseException as error:
             if connection:
                 connection.close()
             if isinstance(error, OSError | h11.RemoteProtocolError):
-                raise miss_for(error, in_doubt=connection is not None) from error
+                raise attempt_error(error, in_doubt=connection is not None) from error
             raise
         self._idle.put(self, connection)
         headers = {name.decode(): value.decode("latin-1") for name, value in response.headers}
-        answer = Answer(str(self), response.status_code, headers, body, sent)
+        answer = Answer(str(self), response.status_code, headers, body, sent_at)
         if answer.is_from_node(request):
-            self.heard = time.monotonic()
+            self.last_response_at = time.monotonic()
         return answer
 
     async def _connect(self) -> _Connection:
@@ -152,11 +152,13 @@ class Node:
         return h11.Request(method=request.method, target=target, headers=fields)
 
 
-def miss_for(error: Exception, in_doubt: bool = False) -> Miss:
+def attempt_error(error: Exception, in_doubt: bool = False) -> AttemptError:
     """Says in a few words why a connection has failed."""
     match error:
         case ssl.SSLCertVerificationError():
-            return Miss(f"its certificate is refused: {error.verify_message}", is_lasting=True)
+            return AttemptError(
+                f"its certificate is refused: {error.verify_message}", is_permanent=True
+            )
         case TimeoutError():
             cause = "no answer in time"
         case socket.gaierror():
@@ -165,4 +167,4 @@ def miss_for(error: Exception, in_doubt: bool = False) -> Miss:
             cause = os.strerror(number)
         case _:
             cause = str(error) or type(error).__name__
-    return Miss(cause, in_doubt=in_doubt)
+    return AttemptError(cause, in_doubt=in_doubt)

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import IO, Any, Protocol
 
 from ._arguments import check_has_run, log
-from ._cluster import Cluster, Tries
-from ._errors import Miss, ParleyError
-from ._requests import request
+from ._cluster import Cluster, RetryState
+from ._errors import AttemptError, ParleyError
+from ._requests import build_request
 
 
 class Readable(Protocol):
@@ -29,7 +29,7 @@ class AsyncReadable(Protocol):
 Source = str | os.PathLike[str] | bytes | bytearray | memoryview | Readable | Iterable[bytes]
 AsyncSource = Source | AsyncReadable | AsyncIterable[bytes]
 PIECE_SIZE = 1 << 20
-_WHOLE = (str, os.PathLike, bytes, bytearray, memoryview)
+_PATH_OR_BYTES = (str, os.PathLike, bytes, bytearray, memoryview)
 
 
 class Upload:
@@ -52,34 +52,36 @@ class Upload:
 
     async def advance(self) -> None:
         """Returns when more bytes are safe."""
-        self.id = self.id or await self._begin()
-        tries, before = Tries(self._cluster), self.done
+        self.id = self.id or await self._create()
+        retry, before = RetryState(self._cluster), self.done
         while self.done <= before and not self.is_done:
             piece = await asyncio.to_thread(self._read)
-            made = request("image.append", self.id, piece, upload_offset=self.done)
-            answer = await self._cluster.ask_once(made, tries)
+            request = build_request("image.append", self.id, piece, upload_offset=self.done)
+            answer = await self._cluster.send_once(request, retry)
             if answer and answer.status in (409, 423):
-                tries.note(self._cluster.node, Miss(answer.error().detail))
+                retry.record(self._cluster.node, AttemptError(answer.error().detail))
                 answer = None
             # Some of the piece may have arrived. Any node can say how much.
             while not answer:
-                answer = await self._cluster.ask(request("image.progress", self.id), tries)
+                answer = await self._cluster.send(build_request("image.progress", self.id), retry)
                 if answer.status == 423:
-                    tries.note(self._cluster.node, Miss("it cannot tell how far the upload is"))
-                    self._cluster.nodes.leave(self._cluster.node)
+                    retry.record(
+                        self._cluster.node, AttemptError("it cannot tell how far the upload is")
+                    )
+                    self._cluster.nodes.fail_over(self._cluster.node)
                     answer = None
             self.done = int(answer.header("upload-offset"))
 
-    async def _begin(self) -> str:
+    async def _create(self) -> str:
         encoded = self._name.encode(errors="replace")
         if encoded.decode() != self._name:
             log.warning("The name %r is not valid Unicode, and is sent as %r.", self._name, encoded)
         name = base64.b64encode(encoded).decode()
         metadata = f"filename {name}" if name else None
-        made = request("image.begin", upload_length=self.total, upload_metadata=metadata)
+        request = build_request("image.begin", upload_length=self.total, upload_metadata=metadata)
         # After a lost answer we begin another upload. The cluster removes the empty one.
-        made.is_change = False
-        return (await self._cluster.ask(made)).header("location").rpartition("/")[2]
+        request.is_mutation = False
+        return (await self._cluster.send(request)).header("location").rpartition("/")[2]
 
     def _read(self) -> bytes:
         self._file.seek(self._start + self.done)
@@ -105,10 +107,10 @@ async def open_async_upload(
     """Also takes asynchronous streams, and does not let others block the caller's loop."""
     name = name or _name(source)
     with contextlib.ExitStack() as stack:
-        if not isinstance(source, _WHOLE) and not _is_seekable(source):
+        if not isinstance(source, _PATH_OR_BYTES) and not _is_seekable(source):
             copy = stack.enter_context(tempfile.SpooledTemporaryFile(PIECE_SIZE))
             async for chunk in _async_chunks(source):
-                copy.write(_checked(chunk))
+                copy.write(_as_bytes(chunk))
             copy.seek(0)
             source = copy
         yield stack.enter_context(open_upload(cluster, source, name, piece_size))
@@ -125,7 +127,7 @@ def _open(source: Any) -> Iterator[IO[bytes]]:
         with path.open("rb", buffering=0) as file:
             yield file
     elif _is_seekable(source):
-        _checked(source.read(0))
+        _as_bytes(source.read(0))
         yield source
     else:
         # A node wants the length first, and a retry needs the bytes again.
@@ -143,10 +145,10 @@ def _is_seekable(source: Any) -> bool:
 
 def _chunks(source: Any) -> Iterator[bytes]:
     if hasattr(source, "read"):
-        while chunk := _checked(source.read(PIECE_SIZE)):
+        while chunk := _as_bytes(source.read(PIECE_SIZE)):
             yield chunk
     elif isinstance(source, Iterable):
-        yield from map(_checked, source)
+        yield from map(_as_bytes, source)
     else:
         raise TypeError(f"Upload a path, bytes or a stream, not {type(source).__name__}.")
 
@@ -154,7 +156,7 @@ def _chunks(source: Any) -> Iterator[bytes]:
 async def _async_chunks(source: Any) -> AsyncIterator[object]:
     # `read` comes first: iterating a stream yields lines, which may be too long.
     if inspect.iscoroutinefunction(getattr(source, "read", None)):
-        while chunk := _checked(await source.read(PIECE_SIZE)):
+        while chunk := _as_bytes(await source.read(PIECE_SIZE)):
             yield chunk
     elif isinstance(source, AsyncIterable):
         async for item in source:
@@ -165,7 +167,7 @@ async def _async_chunks(source: Any) -> AsyncIterator[object]:
             yield found
 
 
-def _checked(chunk: object) -> bytes:
+def _as_bytes(chunk: object) -> bytes:
     if not isinstance(chunk, bytes | bytearray | memoryview):
         check_has_run(chunk, "stream")
         raise TypeError(f"A stream must give bytes, not {type(chunk).__name__}.")
@@ -180,9 +182,9 @@ def _name(source: object) -> str:
 async def download(cluster: Cluster, image: str) -> bytes:
     content = io.BytesIO()
     while True:
-        made = request("image.get", image)
-        made.headers["Range"] = f"bytes={content.tell()}-{content.tell() + PIECE_SIZE - 1}"
-        answer = await cluster.ask(made)
+        request = build_request("image.get", image)
+        request.headers["Range"] = f"bytes={content.tell()}-{content.tell() + PIECE_SIZE - 1}"
+        answer = await cluster.send(request)
         # An empty image has no range of bytes.
         if answer.status == 416 and not content.tell():
             return b""
@@ -196,6 +198,6 @@ async def download(cluster: Cluster, image: str) -> bytes:
 
 
 async def delete(cluster: Cluster, image: str) -> None:
-    answer = await cluster.ask(request("image.delete", image))
-    if not answer.says(404):
+    answer = await cluster.send(build_request("image.delete", image))
+    if not answer.is_error(404):
         answer.check()

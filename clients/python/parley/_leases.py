@@ -9,7 +9,7 @@ from typing import Any
 
 from ._calls import batch
 from ._cluster import Cluster
-from ._errors import LeaseLost, Miss, ParleyError
+from ._errors import AttemptError, LeaseLost, ParleyError
 from ._http import Node
 from ._requests import Answer, Operation, Request
 from ._threads import gevent_hub
@@ -35,8 +35,8 @@ class Lost(threading.Event):
             return super().wait(timeout)
         # gevent's events cannot wait for a native thread when no other greenlet is active.
         end = time.monotonic() + (math.inf if timeout is None else timeout)
-        while not self.is_set() and (left := end - time.monotonic()) > 0:
-            with hub.loop.timer(min(0.05, left)) as timer:
+        while not self.is_set() and (remaining := end - time.monotonic()) > 0:
+            with hub.loop.timer(min(0.05, remaining)) as timer:
                 hub.wait(timer)
         return self.is_set()
 
@@ -50,62 +50,62 @@ class Lease:
     The node began to count later than that, so this clock always ends the lease first.
     """
 
-    def __init__(self, cluster: Cluster, what: str, renewal: Request, seconds: float) -> None:
+    def __init__(self, cluster: Cluster, subject: str, renewal: Request, seconds: float) -> None:
         self.cluster = cluster
         self.lost = Lost()
         #: Called on the background loop when the lease is lost.
         self.on_lost: Callable[[], object] = lambda: None
         #: The holder has ended it, so it cannot be lost any more.
-        self.is_over = False
+        self.is_ended = False
         #: A request that ends it is under way, so a refused renewal proves nothing.
         self.is_ending = False
-        self._what = what
+        self._subject = subject
         self._renewal = renewal
         self._seconds = seconds
         self._cause = "its time ran out before it was renewed"
-        self._keeper: asyncio.Task[None] | None = None
+        self._renewal_task: asyncio.Task[None] | None = None
 
     @property
-    def left(self) -> float:
+    def remaining(self) -> float:
         return self.lost.at - time.monotonic()
 
     def error(self) -> LeaseLost:
-        return LeaseLost(f"The lease of {self._what} is lost: {self._cause}.")
+        return LeaseLost(f"The lease of {self._subject} is lost: {self._cause}.")
 
-    async def begin(self, sent: float) -> bool:
+    async def start(self, sent_at: float) -> bool:
         """Starts to keep it; False if it is gone already."""
         # After a long wait, the sending says little about when the node began to count.
-        if time.monotonic() - sent > self._seconds / 3:
+        if time.monotonic() - sent_at > self._seconds / 3:
             answer = await self._renew(self._seconds)
             if not answer or answer.status != 200:
                 return False
-            sent = answer.sent
-        self.lost.at = sent + self._seconds
-        self._keeper = self.cluster.spawn(self._keep())
+            sent_at = answer.sent_at
+        self.lost.at = sent_at + self._seconds
+        self._renewal_task = self.cluster.spawn(self._keep_renewing())
         return True
 
     def end(self) -> None:
         if not self.lost:
             self.lost.at = math.inf
-        self.is_over = True
-        if self._keeper:
-            self._keeper.cancel()
+        self.is_ended = True
+        if self._renewal_task:
+            self._renewal_task.cancel()
 
     def lose(self, cause: str = "") -> None:
-        if not self.is_over:
+        if not self.is_ended:
             self._cause = cause or self._cause
             self.lost.set()
             self.end()
             self.on_lost()
 
-    async def commit(self, proof: Operation, operations: Iterable[Operation]) -> list[Any]:
-        """A batch that begins with `proof`, an operation that only the holder can do."""
+    async def commit(self, lease_check: Operation, operations: Iterable[Operation]) -> list[Any]:
+        """A batch that begins with `lease_check`, an operation that only the holder can do."""
         if self.lost:
             raise self.error()
-        if self.is_over:
-            raise LeaseLost(f"The lease of {self._what} has been given up.")
+        if self.is_ended:
+            raise LeaseLost(f"The lease of {self._subject} has been given up.")
         try:
-            return (await batch(self.cluster, [proof, *operations]))[1:]
+            return (await batch(self.cluster, [lease_check, *operations]))[1:]
         except ParleyError as error:
             if error.answer.get("operation") == 0:
                 self.lose(f"{error.node} refused the commit")
@@ -114,18 +114,18 @@ class Lease:
                 error.answer["operation"] -= 1
             raise
 
-    async def _keep(self) -> None:
+    async def _keep_renewing(self) -> None:
         try:
             while True:
-                await asyncio.sleep(self.left - self._seconds * 2 / 3)
-                answer = await self._renew(self.left)
+                await asyncio.sleep(self.remaining - self._seconds * 2 / 3)
+                answer = await self._renew(self.remaining)
                 if not answer or self.lost:
                     break
                 if answer.status == 200:
-                    self.lost.at = answer.sent + self._seconds
+                    self.lost.at = answer.sent_at + self._seconds
                     self._cause = "its time ran out before it was renewed"
                 elif self.is_ending:
-                    await asyncio.sleep(min(self.left, self._seconds / 10))
+                    await asyncio.sleep(min(self.remaining, self._seconds / 10))
                 else:
                     self._cause = f"{answer.node} refused to renew it"
                     break
@@ -146,8 +146,8 @@ class Lease:
         nodes = sorted(self.cluster.nodes.all, key=lambda node: node is not self.cluster.node)
         step = min(2.0, self._seconds / 3 / len(nodes))
         tasks = [
-            self.cluster.spawn(self._renew_at(node, place * step))
-            for place, node in enumerate(nodes)
+            self.cluster.spawn(self._renew_at(node, index * step))
+            for index, node in enumerate(nodes)
         ]
         try:
             done, _ = await asyncio.wait(tasks, timeout=seconds, return_when="FIRST_COMPLETED")
@@ -160,11 +160,11 @@ class Lease:
         await asyncio.sleep(delay)
         while True:
             try:
-                answer = await self.cluster.ask_node(node, self._renewal, self._seconds / 3, 5)
-                if answer.status == 200 or answer.says(404, 409):
+                answer = await self.cluster.send_to(node, self._renewal, self._seconds / 3, 5)
+                if answer.status == 200 or answer.is_error(404, 409):
                     self.cluster.nodes.current = node
                     return answer
                 self._cause = f"it could not be renewed in time: {answer.error()}"
-            except (Miss, ParleyError) as miss:
-                self._cause = f"it could not be renewed in time: {node}: {miss}"
+            except (AttemptError, ParleyError) as failure:
+                self._cause = f"it could not be renewed in time: {node}: {failure}"
             await asyncio.sleep(min(1.0, self._seconds / 20))

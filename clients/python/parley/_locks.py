@@ -12,10 +12,10 @@ from concurrent.futures import Future
 from typing import Any
 
 from ._arguments import Duration, log, seconds
-from ._cluster import Cluster, Tries
-from ._errors import LeaseLost, Miss, ParleyError
+from ._cluster import Cluster, RetryState
+from ._errors import AttemptError, LeaseLost, ParleyError
 from ._leases import Lease
-from ._requests import LONGEST_WAIT, Operation, operation, request
+from ._requests import MAX_WAIT, Operation, build_request, operation
 from ._threads import Result
 
 
@@ -47,32 +47,32 @@ class Hold:
         self._is_shared = shared
         self._keep = keep
         self._owner = _new_owner()
-        self._taking: asyncio.Task[Any] | None = None
+        self._acquire_task: asyncio.Task[Any] | None = None
 
     async def acquire(self) -> None:
-        self._taking = asyncio.current_task()
+        self._acquire_task = asyncio.current_task()
         end = time.monotonic() + self._wait
-        tries = Tries(self.cluster)
+        retry = RetryState(self.cluster)
         while True:
-            made = request(
+            request = build_request(
                 "lock.acquire",
                 self.name,
                 ttl=self._ttl,
                 owner=self._owner,
                 lock_type="shared" if self._is_shared else None,
             )
-            made.waits_until = min(end, time.monotonic() + LONGEST_WAIT)
-            answer = await self.cluster.ask_once(made, tries)
+            request.waits_until = min(end, time.monotonic() + MAX_WAIT)
+            answer = await self.cluster.send_once(request, retry)
             if answer and answer.status not in (409, 423):
-                if await self._begin(answer.json()["fence"], answer.sent):
+                if await self._start_lease(answer.json()["fence"], answer.sent_at):
                     return
             # An earlier try may have got the lock. Then this one was refused because of it.
-            elif not answer or self._owner in _named(answer.problem):
-                fence = await self._own_fence(tries)
-                if fence and await self._begin(fence, -math.inf):
+            elif not answer or self._owner in _named_owners(answer.problem):
+                fence = await self._fence_if_held(retry)
+                if fence and await self._start_lease(fence, -math.inf):
                     return
             if answer and answer.status == 423:
-                if made.waits_until >= end:
+                if request.waits_until >= end:
                     others = ", ".join(answer.problem.get("owners", ["others"]))
                     error = answer.error()
                     error.detail = f"The lock {self.name!r} is held by {others}."
@@ -80,38 +80,42 @@ class Hold:
             elif answer:
                 # A grant has ended before we could use it. It must not count as our next one.
                 self._owner = _new_owner()
-                tries.note(self.cluster.node, Miss("the lease ended before it could be used"))
+                retry.record(
+                    self.cluster.node, AttemptError("the lease ended before it could be used")
+                )
             if time.monotonic() < end and (not answer or answer.status == 423):
-                tries = Tries(self.cluster)
+                retry = RetryState(self.cluster)
 
-    async def _own_fence(self, tries: Tries) -> int | None:
+    async def _fence_if_held(self, retry: RetryState) -> int | None:
         """The fence if the lock is ours. Of a shared lock, only the newest fence is shown."""
-        state = (await self.cluster.ask(request("lock.get", self.name), tries)).json()
+        state = (await self.cluster.send(build_request("lock.get", self.name), retry)).json()
         is_ours = state["owners"][-1:] == [self._owner]
         return int(state["fence"]) if is_ours else None
 
-    async def _begin(self, fence: int, sent: float) -> bool:
+    async def _start_lease(self, fence: int, sent_at: float) -> bool:
         self.fence = fence
-        renewal = request("lock.renew", self.name, token=fence, ttl=self._ttl)
+        renewal = build_request("lock.renew", self.name, token=fence, ttl=self._ttl)
         self.lease = Lease(self.cluster, f"the lock {self.name!r}", renewal, self._ttl)
-        return await self.lease.begin(sent)
+        return await self.lease.start(sent_at)
 
     async def abandon(self) -> None:
         """The caller has stopped waiting, perhaps just as the lock was granted."""
-        if not self._taking:
+        if not self._acquire_task:
             return
-        self._taking.cancel()
-        await asyncio.wait([self._taking])
+        self._acquire_task.cancel()
+        await asyncio.wait([self._acquire_task])
         if hasattr(self, "lease"):
             self.lease.end()
         with contextlib.suppress(ParleyError):
-            tries = Tries(self.cluster)
-            if fence := await self._own_fence(tries):
-                await self.cluster.ask(request("lock.release", self.name, token=fence), tries)
+            retry = RetryState(self.cluster)
+            if fence := await self._fence_if_held(retry):
+                await self.cluster.send(
+                    build_request("lock.release", self.name, token=fence), retry
+                )
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
-        proof = operation("lock.renew", self.name, token=self.fence, ttl=self._ttl)
-        return await self.lease.commit(proof, operations)
+        lease_check = operation("lock.renew", self.name, token=self.fence, ttl=self._ttl)
+        return await self.lease.commit(lease_check, operations)
 
     def end(self) -> Result[None]:
         """For the caller's thread. Fails with `LeaseLost` if the lock was not held all the time."""
@@ -119,7 +123,7 @@ class Hold:
         # It cannot be cancelled: a release that never began would leave the lease running.
         ended.set_running_or_notify_cancel()
 
-        def tell(release: Future[None]) -> None:
+        def propagate(release: Future[None]) -> None:
             if error := release.exception():
                 ended.set_exception(self.lease.error() if self.lease.lost else error)
             else:
@@ -128,36 +132,36 @@ class Hold:
         if self.cluster.is_inherited:
             ended.set_result(None)
         else:
-            self.cluster.start(self._release).add_done_callback(tell)
+            self.cluster.start(self._release).add_done_callback(propagate)
         return ended
 
     async def _release(self) -> None:
-        timeout = min(self.cluster.timeout, max(1.0, self.lease.left))
+        timeout = min(self.cluster.timeout, max(1.0, self.lease.remaining))
         self.lease.end()
         if self._keep:
-            made = request("lock.renew", self.name, token=self.fence, ttl=self._keep)
+            request = build_request("lock.renew", self.name, token=self.fence, ttl=self._keep)
         else:
-            made = request("lock.release", self.name, token=self.fence)
+            request = build_request("lock.release", self.name, token=self.fence)
         if self.lease.lost:
             # The cluster may count it as held for a while yet. Nobody should wait for that.
-            self.cluster.spawn(self.cluster.ask(made))
+            self.cluster.spawn(self.cluster.send(request))
             raise self.lease.error()
-        tries = Tries(self.cluster, None if self._keep else timeout)
+        retry = RetryState(self.cluster, None if self._keep else timeout)
         try:
-            answer = await self.cluster.ask(made, tries)
-            if not answer.says(404, 409):
+            answer = await self.cluster.send(request, retry)
+            if not answer.is_error(404, 409):
                 answer.check()
         except ParleyError as error:
             if self._keep:
                 raise
             log.warning("The lock %r stays until its lease ends: %s", self.name, error)
             return
-        if answer.status != 200 and (self._keep or not tries.doubt_since):
+        if answer.status != 200 and (self._keep or not retry.in_doubt_since):
             detail = f"The lease of the lock {self.name!r} was lost before its release."
             raise LeaseLost(detail, answer.status, answer.node)
 
 
-def _named(problem: dict[str, Any]) -> list[str]:
+def _named_owners(problem: dict[str, Any]) -> list[str]:
     return [*problem.get("owners", []), *problem.get("cycle", [])]
 
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
-from ._threads import Result, run_apart, start_thread, unpatched
+from ._threads import Result, run_detached, start_thread, unpatched
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -48,7 +48,7 @@ class _DaemonThreads(ThreadPoolExecutor):
     """
 
     def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
-        return run_apart(functools.partial(function, *args, **kwargs))
+        return run_detached(functools.partial(function, *args, **kwargs))
 
 
 class _Background:
@@ -61,13 +61,13 @@ class _Background:
         """Lets go of the parent's sockets, so that nodes notice when the parent closes them."""
         self.loop.set_exception_handler(lambda *_: None)
         # The numbers stay in use, because the parent's objects may still close them.
-        nothing = os.open(os.devnull, os.O_RDWR)
+        dev_null = os.open(os.devnull, os.O_RDWR)
         for descriptor in list(self.selector.get_map()):
             with contextlib.suppress(OSError, KeyError):
                 assert isinstance(descriptor, int)
                 if os.path.samestat(os.fstat(descriptor), self.selector.files[descriptor]):
-                    os.dup2(nothing, descriptor, inheritable=False)
-        os.close(nothing)
+                    os.dup2(dev_null, descriptor, inheritable=False)
+        os.close(dev_null)
 
 
 #: By process id, because servers such as uWSGI fork without running Python's hooks. There is no

@@ -28,12 +28,12 @@ class Nodes:
         self._lookups: dict[Address, asyncio.Task[None]] = {}
         self._looked_up: dict[Address, float] = {}
 
-    async def locate(self, node: Node) -> None:
+    async def ensure_resolved(self, node: Node) -> None:
         """Gives the node an IP address if it has none. Raises `OSError` if its name is unknown."""
         if not node.ip:
             await asyncio.shield(self._lookup(node.address))
 
-    def leave(self, node: Node) -> None:
+    def fail_over(self, node: Node) -> None:
         """Moves on to the next node, unless another request has done that already."""
         self.idle.close(node)
         if self.current is node:

@@ -13,13 +13,13 @@ from typing import Any
 
 from ._arguments import Duration, log, seconds
 from ._calls import new_key
-from ._cluster import Cluster, Tries
+from ._cluster import Cluster, RetryState
 from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Unavailable
 from ._leases import Lease
-from ._requests import LONGEST_WAIT, Answer, Operation, Parameter, operation, request
+from ._requests import MAX_WAIT, Answer, Operation, Parameter, build_request, operation
 
 #: How long a worker that stops tries to give its unfinished jobs back.
-_FAREWELL_SECONDS = 3
+_FINAL_NACK_SECONDS = 3
 
 
 async def send(
@@ -27,8 +27,8 @@ async def send(
 ) -> str:
     # `dedup=is_retry and key` gives False for no key.
     dedup = new_key() if dedup is None or (isinstance(dedup, bool) and not dedup) else dedup
-    made = request("queue.send", queue, data, dedup=dedup, **options)
-    return str((await cluster.ask(made)).json()["id"])
+    request = build_request("queue.send", queue, data, dedup=dedup, **options)
+    return str((await cluster.send(request)).json()["id"])
 
 
 class Delivery:
@@ -39,12 +39,12 @@ class Delivery:
         self.id: str = taken["id"]
         self.data: dict[str, Any] = taken["message"]
         self.count: int = taken["deliveries"]
-        self.what = f"job {self.id} of the queue {queue!r}"
+        self.subject = f"job {self.id} of the queue {queue!r}"
         self.is_committed = False
         self._queue = queue
         self._receipt = {"receipt": taken["receipt"]}
-        extension = request("queue.extend", queue, self._receipt, visibility=lease)
-        self.lease = Lease(cluster, self.what, extension, lease)
+        extension = build_request("queue.extend", queue, self._receipt, visibility=lease)
+        self.lease = Lease(cluster, self.subject, extension, lease)
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         acknowledgement = operation("queue.ack", self._queue, self._receipt)
@@ -58,33 +58,37 @@ class Delivery:
         return answers
 
     async def acknowledge(self) -> None:
-        if not await self._end("queue.ack"):
-            log.warning("The lease of %s ended before its handler; it may run again.", self.what)
+        if not await self._settle("queue.ack"):
+            log.warning("The lease of %s ended before its handler; it may run again.", self.subject)
 
-    async def give_back(self, delay: float = 0) -> None:
-        await self._end("queue.nack", False, delay=delay)
+    async def nack(self, delay: float = 0) -> None:
+        await self._settle("queue.nack", False, delay=delay)
 
     async def refund(self) -> None:
         """Gives it back without spending an attempt, because the job is not at fault."""
-        await self._end("queue.nack", refund=True)
+        await self._settle("queue.nack", refund=True)
 
-    async def _end(self, operation_id: str, refund: bool = False, **parameters: Parameter) -> bool:
+    async def _settle(
+        self, operation_id: str, refund: bool = False, **parameters: Parameter
+    ) -> bool:
         """False if the job is known to have been somebody else's."""
         self.lease.is_ending = True
-        tries = Tries(self.cluster)
+        retry = RetryState(self.cluster)
         try:
-            made = request(operation_id, self._queue, self._receipt, **parameters)
-            made.query |= {"refund": "true"} if refund else {}
-            answer = await self.cluster.ask(made, tries)
+            request = build_request(operation_id, self._queue, self._receipt, **parameters)
+            request.query |= {"refund": "true"} if refund else {}
+            answer = await self.cluster.send(request, retry)
             # Older nodes do not know the parameter.
-            if refund and answer.says(400):
-                del made.query["refund"]
-                answer = await self.cluster.ask(made, tries)
-            if answer.says(409):
-                return tries.doubt_since is not None
+            if refund and answer.is_error(400):
+                del request.query["refund"]
+                answer = await self.cluster.send(request, retry)
+            if answer.is_error(409):
+                return retry.in_doubt_since is not None
             answer.check()
         except ParleyError as error:
-            log.warning("%s failed for %s, so it may run again: %s", operation_id, self.what, error)
+            log.warning(
+                "%s failed for %s, so it may run again: %s", operation_id, self.subject, error
+            )
         finally:
             self.lease.end()
         return True
@@ -112,14 +116,14 @@ class Worker:
 
     def stop(self) -> None:
         """Takes nothing new from now on. For any thread, and for signal handlers."""
-        self._cluster.soon(self._stop)
+        self._cluster.call_soon(self._stop)
 
     def on_signal(self, number: int) -> None:
         """Stops the worker. A second SIGINT ends the grace period."""
         self._interrupts += number == signal.SIGINT
         self.stop()
         if self._interrupts > 1:
-            self._cluster.soon(self._may_end.set)
+            self._cluster.call_soon(self._may_end.set)
 
     def _stop(self) -> None:
         if not self._stopping.is_set():
@@ -133,28 +137,32 @@ class Worker:
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(self._grace):
                 await self._may_end.wait()
-        await self.give_up()
+        await self.abort()
         if self._failure:
             raise self._failure
 
-    async def give_up(self) -> None:
+    async def abort(self) -> None:
         """Stops at once, and gives the unfinished jobs back."""
         self._stop()
         held, self._held = self._held, set()
-        returns = []
+        refunds = []
         for delivery in held:
             if not delivery.is_committed:
                 delivery.lease.lose("the worker has stopped")
-                returns.append(self._cluster.spawn(delivery.refund()))
-        if returns:
-            await asyncio.wait(returns, timeout=_FAREWELL_SECONDS)
+                refunds.append(self._cluster.spawn(delivery.refund()))
+        if refunds:
+            await asyncio.wait(refunds, timeout=_FINAL_NACK_SECONDS)
 
     async def take(self) -> Delivery | None:
         """The next job; None when the worker stops."""
         while not self._stopping.is_set():
             try:
                 answer = await self._receive()
-                if answer and not answer.says(404) and (delivery := await self._begin(answer)):
+                if (
+                    answer
+                    and not answer.is_error(404)
+                    and (delivery := await self._start_delivery(answer))
+                ):
                     return delivery
             except Exception as error:
                 if isinstance(error, Unavailable | OutcomeUnknown) and self._cluster.has_answered:
@@ -166,23 +174,23 @@ class Worker:
         return None
 
     async def _receive(self) -> Answer | None:
-        made = request("queue.receive", self._queue, visibility=self._lease)
+        request = build_request("queue.receive", self._queue, visibility=self._lease)
         # The first request does not wait: behind a proxy, a wait might never be answered by a node.
         if self._cluster.has_answered:
-            made.waits_until = time.monotonic() + LONGEST_WAIT
-        made.accepts_damage = True
+            request.waits_until = time.monotonic() + MAX_WAIT
+        request.accepts_invalid_json = True
         # If the answer is lost, the job returns to the queue by itself.
-        made.is_change = False
+        request.is_mutation = False
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None) as wait:
                 self._waits.add(wait)
                 try:
-                    return await self._cluster.ask(made)
+                    return await self._cluster.send(request)
                 finally:
                     self._waits.discard(wait)
         return None
 
-    async def _begin(self, answer: Answer) -> Delivery | None:
+    async def _start_delivery(self, answer: Answer) -> Delivery | None:
         answer.check()
         try:
             delivery = Delivery(self._cluster, self._queue, answer.json(), self._lease)
@@ -193,9 +201,9 @@ class Worker:
             return None
         self._held.add(delivery)
         self._may_end.clear()
-        if await delivery.lease.begin(answer.sent) and not self._stopping.is_set():
+        if await delivery.lease.start(answer.sent_at) and not self._stopping.is_set():
             return delivery
-        await (delivery.refund() if self._stopping.is_set() else delivery.give_back())
+        await (delivery.refund() if self._stopping.is_set() else delivery.nack())
         self._drop(delivery)
         return None
 
@@ -207,12 +215,12 @@ class Worker:
         if not error and delivery.lease.lost and not delivery.is_committed:
             error = delivery.lease.error()
         if isinstance(error, LeaseLost):
-            log.warning("The handler of %s has ended: %s", delivery.what, error)
+            log.warning("The handler of %s has ended: %s", delivery.subject, error)
         elif error:
-            log.error("The handler of %s has failed.", delivery.what, exc_info=error)
+            log.error("The handler of %s has failed.", delivery.subject, exc_info=error)
         if not delivery.is_committed:
             delay = min(60, 2 ** (delivery.count - 1))
-            await (delivery.give_back(delay) if error else delivery.acknowledge())
+            await (delivery.nack(delay) if error else delivery.acknowledge())
         self._drop(delivery)
 
     def _drop(self, delivery: Delivery) -> None:

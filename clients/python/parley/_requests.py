@@ -15,7 +15,7 @@ from ._routes import ROUTES
 
 Parameter = str | int | float | bool | timedelta | None
 #: One request waits at most this long, because proxies end connections that are silent.
-LONGEST_WAIT = 240.0
+MAX_WAIT = 240.0
 #: A field that every success of a node has, by path. A proxy's {"status": "ok"} lacks it.
 _SIGNATURES = [
     (re.compile("/lock/[^?]"), "lock_name"),
@@ -46,11 +46,11 @@ class Request:
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""
     #: After a lost answer the caller cannot know whether it was done.
-    is_change: bool = False
+    is_mutation: bool = False
     #: The node may hold back its answer until this time.
     waits_until: float | None = None
     #: The caller deals with a successful response whose JSON cannot be decoded.
-    accepts_damage: bool = False
+    accepts_invalid_json: bool = False
 
     @property
     def wait(self) -> float:
@@ -71,7 +71,7 @@ class Answer:
     headers: dict[str, str]
     body: bytes
     #: When the request was sent. Leases count from then.
-    sent: float
+    sent_at: float
     _cached: dict[str, Any] | Exception | None = None
 
     @property
@@ -107,12 +107,12 @@ class Answer:
         if self.media_type != "application/json":
             return False
         if is_head or not isinstance(self._decoded, dict):
-            return is_head or request.accepts_damage
+            return is_head or request.accepts_invalid_json
         return all(
             name in self._decoded for paths, name in _SIGNATURES if paths.match(request.path)
         )
 
-    def says(self, *statuses: int) -> bool:
+    def is_error(self, *statuses: int) -> bool:
         """True for these errors from a node."""
         return self.status in statuses and bool(self.problem)
 
@@ -170,14 +170,14 @@ def encode(value: object) -> bytes:
     return json.dumps(value, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
 
 
-def request(
+def build_request(
     operation_id: str, name: str | None = None, body: object = None, /, **parameters: Parameter
 ) -> Request:
     """Puts the name into the path, and each parameter into the query or a header field."""
     if not (route := ROUTES.get(operation_id)):
         raise ValueError(f"There is no operation {operation_id!r}, only {', '.join(ROUTES)}.")
     is_read = route.method in ("GET", "HEAD") and operation_id != "queue.take"
-    made = Request(route.method, _path(operation_id, route.path, name), is_change=not is_read)
+    request = Request(route.method, _path(operation_id, route.path, name), is_mutation=not is_read)
     headers = {header.lower().replace("-", "_"): header for header in route.headers}
     for key, value in parameters.items():
         if value is None:
@@ -186,24 +186,24 @@ def request(
         if key in ("dedup", "idempotency_key") and not text:
             raise ValueError(f"{key} must not be empty. Leave it out, or pass None.")
         if key == "version" and "if_match" in headers:
-            made.headers |= {"If-Match": f'"{text}"'} if value else {"If-None-Match": "*"}
+            request.headers |= {"If-Match": f'"{text}"'} if value else {"If-None-Match": "*"}
         elif key in route.query:
-            made.query[key] = text
+            request.query[key] = text
         elif key in headers and text.isprintable():
-            made.headers[headers[key]] = text.strip()
+            request.headers[headers[key]] = text.strip()
         elif key in headers:
             raise ValueError(f"{key} must not have control characters.")
         else:
             known = ", ".join([*route.query, *headers]) or "none"
             raise TypeError(f"{operation_id} has no parameter {key!r}; it has {known}.")
     if isinstance(body, bytes | bytearray | memoryview):
-        made.body = bytes(body)
+        request.body = bytes(body)
         is_image = operation_id.startswith("image.")
-        made.headers |= {"Content-Type": "application/offset+octet-stream"} if is_image else {}
+        request.headers |= {"Content-Type": "application/offset+octet-stream"} if is_image else {}
     elif body is not None:
-        made.body = encode(body)
-        made.headers["Content-Type"] = "application/json"
-    return made
+        request.body = encode(body)
+        request.headers["Content-Type"] = "application/json"
+    return request
 
 
 def _path(operation_id: str, template: str, name: str | None) -> str:
@@ -234,6 +234,8 @@ def operation_with(
     **parameters: Parameter,
 ) -> Operation:
     """`operation` of a client that has a JSON hook."""
-    made = request(operation_id, name, json_body(body, default), **parameters)
-    made.headers.pop("Content-Type", None)
-    return Operation(made.method, made.target, made.headers, json.loads(made.body or "null"))
+    request = build_request(operation_id, name, json_body(body, default), **parameters)
+    request.headers.pop("Content-Type", None)
+    return Operation(
+        request.method, request.target, request.headers, json.loads(request.body or "null")
+    )

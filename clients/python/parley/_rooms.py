@@ -10,8 +10,8 @@ from datetime import datetime
 from ._arguments import log, warn_once
 from ._calls import new_key
 from ._chat import Chat, Data, open_chat
-from ._cluster import Cluster, Tries
-from ._errors import Miss, ParleyError, Unavailable
+from ._cluster import Cluster, RetryState
+from ._errors import AttemptError, ParleyError, Unavailable
 
 #: Messages that wait for the reader. Further ones are dropped, and fetched again when it has
 #: read these: the connection must be read all the time, for it also carries answers and pings.
@@ -44,27 +44,27 @@ class RoomInfo:
 
 
 async def list_rooms(cluster: Cluster) -> list[RoomInfo]:
-    tries = Tries(cluster)
+    retry = RetryState(cluster)
     while True:
-        await tries.pace()
+        await retry.wait_for_attempt()
         node = cluster.node
         try:
-            async with open_chat(cluster, node, tries) as chat:
-                return await _discover(chat, tries)
-        except Miss as miss:
-            tries.note(node, miss)
-            cluster.nodes.leave(node)
+            async with open_chat(cluster, node, retry) as chat:
+                return await _discover(chat, retry)
+        except AttemptError as failure:
+            retry.record(node, failure)
+            cluster.nodes.fail_over(node)
 
 
-async def _discover(chat: Chat, tries: Tries, name: str | None = None) -> list[RoomInfo]:
+async def _discover(chat: Chat, retry: RetryState, name: str | None = None) -> list[RoomInfo]:
     """All pages of the list. Older nodes ignore `name`, and send one page with all rooms."""
     fields = ("room_id", "room_name", "description", "creator_id", "member_count")
     query: Data = {} if name is None else {"name": name}
     rooms: list[RoomInfo] = []
     while True:
-        answer = await chat.ask("discover_rooms", query, tries.left)
+        answer = await chat.request("discover_rooms", query, retry.remaining)
         if answer.get("outdated"):
-            raise Miss("it knows no leader", status=503)
+            raise AttemptError("it knows no leader", status=503)
         rooms += [RoomInfo(*(room[field] for field in fields)) for room in answer["rooms"]]
         if answer.get("next") is None:
             return rooms
@@ -103,7 +103,7 @@ class Membership:
         self._is_closed = False
         self._chat: Chat | None = None
         self._failure: Exception | None = None
-        self._last_miss = ""
+        self._last_failure = ""
         self._task: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
 
@@ -116,7 +116,7 @@ class Membership:
 
     def leave(self) -> None:
         self._is_closed = True
-        self.cluster.soon(self._stop)
+        self.cluster.call_soon(self._stop)
 
     async def join(self) -> None:
         """Returns once the room has been joined."""
@@ -129,42 +129,44 @@ class Membership:
             if self._unread:
                 return True
             if self._is_dropping:
-                self._join_again()
+                self._request_rejoin()
             await self._wait_for_change()
         return False
 
     async def send(self, text: str) -> int:
-        tries = Tries(self.cluster)
+        retry = RetryState(self.cluster)
         message = {"username": self._user, "content": text, "client_message_id": new_key()}
         # A node closes the connection over a very long message, and gives no reason.
         if not isinstance(text, str) or len(text) > 100_000:
             raise ParleyError("A message is a text of 1 to 5,000 characters.", 400)
         while True:
-            await tries.pace()
-            chat = await self._joined_chat(tries)
+            await retry.wait_for_attempt()
+            chat = await self._joined_chat(retry)
             try:
-                sent = await chat.ask("send_message", message | {"room_id": self._id}, tries.left)
-                return int(sent["sequence_number"])
-            except Miss as miss:
-                tries.note(chat.node, miss, is_change=True)
-                if miss.status != 429:
-                    chat.end(str(miss))
+                answer = await chat.request(
+                    "send_message", message | {"room_id": self._id}, retry.remaining
+                )
+                return int(answer["sequence_number"])
+            except AttemptError as failure:
+                retry.record(chat.node, failure, is_mutation=True)
+                if failure.status != 429:
+                    chat.end(str(failure))
             except ParleyError as error:
-                if tries.doubt_since and error.status != 400:
-                    raise tries.error(str(error)) from None
+                if retry.in_doubt_since and error.status != 400:
+                    raise retry.error(str(error)) from None
                 raise
 
-    async def _joined_chat(self, tries: Tries) -> Chat:
+    async def _joined_chat(self, retry: RetryState) -> Chat:
         try:
-            async with asyncio.timeout(tries.left):
+            async with asyncio.timeout(retry.remaining):
                 while self._is_closed or not self._chat or self._chat.ended.done():
                     await self._wait_for_change()
                 return self._chat
         except TimeoutError:
-            raise tries.error(self._last_miss) from None
+            raise retry.error(self._last_failure) from None
         except ParleyError as error:
-            if tries.doubt_since:
-                raise tries.error(str(error)) from None
+            if retry.in_doubt_since:
+                raise retry.error(str(error)) from None
             raise
 
     async def _wait_for_change(self) -> None:
@@ -172,7 +174,7 @@ class Membership:
             raise ParleyError(f"The room {self._name!r} is closed.")
         if self._failure:
             raise copy.copy(self._failure)
-        self._task = self._task or self.cluster.spawn(self._stay())
+        self._task = self._task or self.cluster.spawn(self._stay_joined())
         await self._changed.wait()
 
     def _notify(self) -> None:
@@ -184,18 +186,18 @@ class Membership:
             self._task.cancel()
         self._notify()
 
-    def _join_again(self) -> None:
+    def _request_rejoin(self) -> None:
         if not self._must_join:
             self._must_join = True
             self._notify()
 
     # The connection
 
-    async def _stay(self) -> None:
+    async def _stay_joined(self) -> None:
         try:
             while True:
                 try:
-                    await self._visit_a_node()
+                    await self._run_connection()
                 except Unavailable as error:
                     if not self._has_joined:
                         raise
@@ -205,44 +207,44 @@ class Membership:
             self._failure = error
             self._notify()
 
-    async def _visit_a_node(self) -> None:
+    async def _run_connection(self) -> None:
         """Joins at some node, and returns when that connection has ended."""
-        tries = Tries(self.cluster)
+        retry = RetryState(self.cluster)
         while True:
-            await tries.pace()
+            await retry.wait_for_attempt()
             node = self.cluster.node
             try:
-                async with open_chat(self.cluster, node, tries, self._hear) as chat:
-                    self._id = self._id or await self._find(chat, tries)
-                    await self._join(chat, tries.left)
-                    await self._follow(chat)
-            except Miss as miss:
-                self._last_miss = f"{node.label}: {miss}"
-                tries.note(node, miss)
-                self.cluster.nodes.leave(node)
+                async with open_chat(self.cluster, node, retry, self._on_event) as chat:
+                    self._id = self._id or await self._find(chat, retry)
+                    await self._join(chat, retry.remaining)
+                    await self._listen(chat)
+            except AttemptError as failure:
+                self._last_failure = f"{node.label}: {failure}"
+                retry.record(node, failure)
+                self.cluster.nodes.fail_over(node)
                 if self._chat:
                     self._chat = None
                     # A node that throws us out after each join must not keep us busy.
                     return await asyncio.sleep(0.1)
 
-    async def _find(self, chat: Chat, tries: Tries) -> str:
+    async def _find(self, chat: Chat, retry: RetryState) -> str:
         # Looking comes first, because a token may allow reading a room but not creating it.
-        for room in await _discover(chat, tries, self._name):
+        for room in await _discover(chat, retry, self._name):
             if room.name == self._name:
                 return room.id
-        wish = {"room_name": self._name, "creator_id": self._user}
-        if room_id := (await chat.ask("create_room", wish, tries.left)).get("room_id"):
+        fields = {"room_name": self._name, "creator_id": self._user}
+        if room_id := (await chat.request("create_room", fields, retry.remaining)).get("room_id"):
             return str(room_id)
-        raise Miss("the name is taken by a room that is not listed yet")
+        raise AttemptError("the name is taken by a room that is not listed yet")
 
     async def _join(self, chat: Chat, seconds: float) -> None:
         # Messages that are still on their way would come again after the join.
         self._is_dropping = self._must_join = True
         position = {key: value for key, value in self._position.items() if value is not None}
-        wish = {"room_id": self._id, "username": self._user, **position}
-        await chat.ask("join_room", wish, seconds)
+        fields = {"room_id": self._id, "username": self._user, **position}
+        await chat.request("join_room", fields, seconds)
 
-    async def _follow(self, chat: Chat) -> None:
+    async def _listen(self, chat: Chat) -> None:
         self._chat = chat
         chat.ended.add_done_callback(lambda _: self._notify())
         self._notify()
@@ -251,9 +253,9 @@ class Membership:
                 await self._join(chat, self.cluster.timeout)
             else:
                 await self._changed.wait()
-        raise Miss(chat.ended.result())
+        raise AttemptError(chat.ended.result())
 
-    def _hear(self, kind: str, data: Data) -> None:
+    def _on_event(self, kind: str, data: Data) -> None:
         match kind:
             case "new_message" if not self._is_dropping:
                 self._on_message(data)
@@ -262,12 +264,12 @@ class Membership:
             case "member_joined":
                 self.members = sorted({*self.members, data["username"]})
             case "member_left" if data["username"] == self._user:
-                self._join_again()
+                self._request_rejoin()
             case "member_left":
                 self.members = [user for user in self.members if user != data["username"]]
             case "room_deleted":
                 # The join fails, and that tells the caller.
-                self._join_again()
+                self._request_rejoin()
 
     def _on_joined(self, data: Data) -> None:
         self.members = sorted(data["members"])

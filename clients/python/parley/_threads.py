@@ -82,7 +82,7 @@ class Result(Future[T]):
                 watcher.send()
 
 
-def run_apart(function: Callable[[], T], hub: Any = None) -> Result[T]:
+def run_detached(function: Callable[[], T], hub: Any = None) -> Result[T]:
     """Runs `function` in a thread of its own, or in a greenlet of `hub`."""
     result = Result[T]()
     if hub is not None:

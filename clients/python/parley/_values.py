@@ -6,7 +6,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from ._arguments import Duration
 from ._cluster import Cluster
 from ._errors import Unavailable
-from ._requests import Answer, Request, encode, request
+from ._requests import Answer, Request, build_request, encode
 from ._slots import idempotency_key
 
 T = TypeVar("T")
@@ -26,7 +26,7 @@ class Register(NamedTuple):
     version: int
 
 
-class Line(Generic[T]):
+class LoadQueue(Generic[T]):
     """The callers that want to load one key. They take `lock` in turn."""
 
     def __init__(self, lock: T) -> None:
@@ -48,8 +48,8 @@ class Line(Generic[T]):
 
 
 async def entry(cluster: Cluster, key: str) -> Entry | None:
-    answer = await cluster.ask(request("cache.get", key))
-    if answer.says(404):
+    answer = await cluster.send(build_request("cache.get", key))
+    if answer.is_error(404):
         return None
     found = answer.json()
     return Entry(found["data"], found["version"])
@@ -58,21 +58,23 @@ async def entry(cluster: Cluster, key: str) -> Entry | None:
 async def set_value(
     cluster: Cluster, key: str, value: object, ttl: Duration | None, version: int | None
 ) -> int:
-    made = request("cache.set", key, {"data": value}, ttl=ttl, version=version)
-    return int((await _write(cluster, made, version)).json()["version"])
+    request = build_request("cache.set", key, {"data": value}, ttl=ttl, version=version)
+    return int((await _write(cluster, request, version)).json()["version"])
 
 
 async def delete_value(cluster: Cluster, key: str, version: int | None) -> None:
-    answer = await _write(cluster, request("cache.delete", key, version=version), version)
-    if not answer.says(404):
+    answer = await _write(cluster, build_request("cache.delete", key, version=version), version)
+    if not answer.is_error(404):
         answer.check()
 
 
-async def offer(cluster: Cluster, key: str, value: object, ttl: Duration | None) -> Any:
+async def set_if_absent(cluster: Cluster, key: str, value: object, ttl: Duration | None) -> Any:
     """Writes a loaded value unless there is one by now. Returns the one that counts."""
     # No key is spent: a repetition finds a value, and it does not matter whose it is.
-    answer = await cluster.ask(request("cache.set", key, {"data": value}, ttl=ttl, version=0))
-    if not answer.says(412):
+    answer = await cluster.send(
+        build_request("cache.set", key, {"data": value}, ttl=ttl, version=0)
+    )
+    if not answer.is_error(412):
         answer.check()
     elif other := await entry(cluster, key):
         return other.data
@@ -81,22 +83,22 @@ async def offer(cluster: Cluster, key: str, value: object, ttl: Duration | None)
 
 
 async def register(cluster: Cluster, key: str) -> Register | None:
-    answer = await cluster.ask(request("register.get", key))
-    if answer.says(404):
+    answer = await cluster.send(build_request("register.get", key))
+    if answer.is_error(404):
         return None
     found = answer.json()
     return Register(found["value"], found["version"])
 
 
 async def set_register(cluster: Cluster, key: str, text: str, version: int | None) -> int:
-    made = request("register.set", key, {"value": text}, version=version)
-    return int((await _write(cluster, made, version)).json()["version"])
+    request = build_request("register.set", key, {"value": text}, version=version)
+    return int((await _write(cluster, request, version)).json()["version"])
 
 
-async def _write(cluster: Cluster, made: Request, version: int | None) -> Answer:
+async def _write(cluster: Cluster, request: Request, version: int | None) -> Answer:
     if version is None:
-        return await cluster.ask(made)
+        return await cluster.send(request)
     # Without a key, the repetition of a conditional write would conflict with its first try.
     with idempotency_key() as key:
-        made.headers["Idempotency-Key"] = key
-        return await cluster.ask(made)
+        request.headers["Idempotency-Key"] = key
+        return await cluster.send(request)

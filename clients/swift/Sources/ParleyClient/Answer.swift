@@ -14,7 +14,7 @@ extension Parley {
         /// When the try was sent that got this answer.
         var sentAt = 0.0
         /// An earlier try may have been done.
-        var isRepeated = false
+        var isRetryInDoubt = false
         /// It does not come from a node.
         var isForeign = false
 
@@ -45,7 +45,7 @@ extension Parley.Answer {
     }
 
     /// For a temporary answer: why the try has failed.
-    var trouble: String {
+    var failureReason: String {
         isForeign
             ? "a response with status \(status) that is not from a node"
             : "\(status) \(problem.detail)"
@@ -58,12 +58,12 @@ extension Parley.Answer {
     }
 
     var error: ParleyError {
-        if status == 409, let place = json["operation"].int { return batchError(at: place) }
+        if status == 409, let index = json["operation"].int { return batchError(at: index) }
         let kind: ParleyError.Kind =
             switch status {
             // These refuse the last try before the cluster looks for an earlier one.
-            case 401 where isRepeated, 403 where isRepeated, 429 where isRepeated,
-                507 where isRepeated:
+            case 401 where isRetryInDoubt, 403 where isRetryInDoubt, 429 where isRetryInDoubt,
+                507 where isRetryInDoubt:
                 .outcomeUnknown
             case 409, 412: .conflict
             case 423: .locked
@@ -73,12 +73,12 @@ extension Parley.Answer {
         return ParleyError(problem.detail, kind: kind, status: status, node: node)
     }
 
-    /// Why a batch was not done. `place` is the failed operation as the caller counts them.
-    func batchError(at place: Int) -> ParleyError {
+    /// Why a batch was not done. `index` is the failed operation as the caller counts them.
+    func batchError(at index: Int) -> ParleyError {
         let answer = json["answer"]
         let cause = answer["detail"].string ?? answer.description
         return ParleyError(
-            "Operation \(place) failed, so none was done: \(cause)",
+            "Operation \(index) failed, so none was done: \(cause)",
             kind: [429, 507].contains(answer["status"].int) ? .full : .conflict, status: status,
             node: node)
     }

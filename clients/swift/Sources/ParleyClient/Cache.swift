@@ -62,13 +62,13 @@ extension Parley {
             _ key: String, ttl: Double? = nil, loader: () async throws -> Value
         ) async throws -> Value {
             if let value = try await get(key, as: Value.self) { return value }
-            let line = try await LoadLine.enter(key, of: cluster)
-            defer { spawn { line.leave() } }
+            let queue = try await LoadQueue.acquire(key, of: cluster)
+            defer { spawn { queue.release() } }
             // A loader may have finished between our read and our turn.
             do {
                 if let value = try await get(key, as: Value.self) { return value }
             } catch let error as ParleyError where error.kind == .unavailable {
-                await line.failWaiters(with: error)
+                await queue.failWaiters(with: error)
                 throw error
             }
             let value = try await loader()

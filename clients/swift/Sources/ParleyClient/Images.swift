@@ -159,8 +159,8 @@ extension Parley {
     ) async throws -> (offset: Int, failure: ParleyError?) {
         var request = try Request("image.append", id, ["Upload-Offset": offset])
         try request.setBody(piece)
-        (request.isRepeatable, request.timeout) = (false, deadline - now())
-        request.patience = .infinity
+        (request.isRetryable, request.timeout) = (false, deadline - now())
+        request.attemptTimeout = .infinity
         var answer: Answer
         var failure: ParleyError?
         do {
@@ -176,7 +176,9 @@ extension Parley {
                 throw error.kind == .outcomeUnknown ? error : later
             }
         }
-        let safe = answer.headers["upload-offset"].flatMap { Int($0) }.flatMap { $0 < 0 ? nil : $0 }
-        return (try answer.required(safe), failure)
+        let durable = answer.headers["upload-offset"].flatMap { Int($0) }.flatMap {
+            $0 < 0 ? nil : $0
+        }
+        return (try answer.required(durable), failure)
     }
 }

@@ -16,21 +16,22 @@ final class Lease {
     private let cluster: Cluster
     /// What is held, for messages: "The lock report".
     private nonisolated let subject: String
-    private let length: Double
+    private let duration: Double
     private let renewal: Request
     private nonisolated let state: Mutex<State>
-    private var keeper: Task<Void, any Error>?
+    private var renewalTask: Task<Void, any Error>?
     private var onLoss: (@Loop () -> Void)?
     /// How many commits are under way that end the lease, and so make renewals fail.
     private var finalCommits = 0
 
     init(
-        _ cluster: Cluster, of subject: String, length: Double, from start: Double, renewal: Request
+        _ cluster: Cluster, of subject: String, duration: Double, from start: Double,
+        renewal: Request
     ) {
-        (self.cluster, self.subject, self.length, self.renewal) = (
-            cluster, subject, length, renewal
+        (self.cluster, self.subject, self.duration, self.renewal) = (
+            cluster, subject, duration, renewal
         )
-        state = Mutex(.held(until: start + length))
+        state = Mutex(.held(until: start + duration))
     }
 
     nonisolated var isLost: Bool {
@@ -42,51 +43,53 @@ final class Lease {
 
     var isEnded: Bool { state.withLock { if case .ended = $0 { true } else { false } } }
 
-    nonisolated var loss: ParleyError { ParleyError("\(subject) is lost.", kind: .leaseLost) }
+    nonisolated var lossError: ParleyError { ParleyError("\(subject) is lost.", kind: .leaseLost) }
 
     /// Seconds until it is lost.
-    var rest: Double { state.withLock { if case .held(let end) = $0 { end - now() } else { 0 } } }
+    var remaining: Double {
+        state.withLock { if case .held(let end) = $0 { end - now() } else { 0 } }
+    }
 
     /// Renews a lease whose grant is old, as it is after a wait. False if it is gone.
     func confirm() async throws -> Bool {
-        guard rest < length * 2 / 3 else { return true }
+        guard remaining < duration * 2 / 3 else { return true }
         let deadline = now() + cluster.timeout
         repeat {
-            let answer = try await ask(renewal, within: deadline - now()).checked(
+            let answer = try await send(renewal, within: deadline - now()).checked(
                 allowing: 404, 409)
             guard answer.status == 200 else { return false }
-            state.withLock { $0 = .held(until: answer.sentAt + length) }
-        } while rest <= 0 && now() < deadline
-        return rest > 0
+            state.withLock { $0 = .held(until: answer.sentAt + duration) }
+        } while remaining <= 0 && now() < deadline
+        return remaining > 0
     }
 
     /// Renews the lease after each third of its length, until it is ended or lost.
-    func keep(onLoss: @escaping @Loop () -> Void) {
+    func startRenewing(onLoss: @escaping @Loop () -> Void) {
         self.onLoss = onLoss
-        keeper = spawn { [self] in
-            var due = now() + rest - length * 2 / 3
+        renewalTask = spawn { [self] in
+            var due = now() + remaining - duration * 2 / 3
             while !isEnded {
                 try await cluster.sleep(until: due)
                 guard !cluster.isClosed, !isLost, await renew() else { return lose() }
-                due = now() + max(rest - length * 2 / 3, min(rest, length / 20))
+                due = now() + max(remaining - duration * 2 / 3, min(remaining, duration / 20))
             }
         }
     }
 
     /// False if the cluster says that the lease is gone. After other failures there is still time.
     private func renew() async -> Bool {
-        guard let answer = try? await ask(renewal, within: rest) else { return true }
+        guard let answer = try? await send(renewal, within: remaining) else { return true }
         if answer.status == 200, !isLost {
-            state.withLock { if case .held = $0 { $0 = .held(until: answer.sentAt + length) } }
+            state.withLock { if case .held = $0 { $0 = .held(until: answer.sentAt + duration) } }
         }
         return ![404, 409].contains(answer.status) || finalCommits > 0
     }
 
     /// Asks about the lease. A silent node is left soon enough to reach another one in time.
-    func ask(_ request: Request, within seconds: Double) async throws -> Parley.Answer {
+    func send(_ request: Request, within seconds: Double) async throws -> Parley.Answer {
         var request = request
-        (request.isUrgent, request.timeout) = (true, seconds)
-        request.patience = min(5, max(0.25, length / 4))
+        (request.keepsLease, request.timeout) = (true, seconds)
+        request.attemptTimeout = min(5, max(0.25, duration / 4))
         return try await cluster.perform(request)
     }
 
@@ -100,17 +103,17 @@ final class Lease {
     /// Stops renewing. A lease that was lost stays lost.
     func end() {
         if !isLost { state.withLock { $0 = .ended } }
-        keeper?.cancel()
-        (keeper, onLoss) = (nil, nil)
+        renewalTask?.cancel()
+        (renewalTask, onLoss) = (nil, nil)
     }
 
-    /// Does a batch that begins with `proof`, an operation that fails without the lease.
+    /// Does a batch that begins with `leaseCheck`, an operation that fails without the lease.
     func commit(
-        _ operations: [Parley.Operation], proof: Request, isFinal: Bool
+        _ operations: [Parley.Operation], leaseCheck: Request, isFinal: Bool
     ) async throws -> [JSON] {
-        guard !isLost, !isEnded else { throw loss }
+        guard !isLost, !isEnded else { throw lossError }
         try Task.checkCancellation()
-        let request = try Request(batch: [Parley.Operation(proof)] + operations)
+        let request = try Request(batch: [Parley.Operation(leaseCheck)] + operations)
         if isFinal { finalCommits += 1 }
         defer { if isFinal { finalCommits -= 1 } }
         // The loss of the lease cancels the holder, which must still learn what its commit did.
@@ -121,10 +124,10 @@ final class Lease {
             if !isLost { task.cancel() }
         }
         let json = answer.json
-        if answer.status == 409, let place = json["operation"].int {
-            guard place == 0 else { throw answer.batchError(at: place - 1) }
+        if answer.status == 409, let index = json["operation"].int {
+            guard index == 0 else { throw answer.batchError(at: index - 1) }
             lose()
-            throw ParleyError(loss.detail, kind: .leaseLost, status: 409, node: answer.node)
+            throw ParleyError(lossError.detail, kind: .leaseLost, status: 409, node: answer.node)
         }
         let answers = try answer.checked().required(json["answers"].array)
         if isFinal {

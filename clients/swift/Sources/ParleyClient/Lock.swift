@@ -18,7 +18,7 @@ extension Parley {
         /// `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
-            try await lease.commit(operations, proof: renewal, isFinal: false)
+            try await lease.commit(operations, leaseCheck: renewal, isFinal: false)
         }
     }
 
@@ -74,7 +74,7 @@ private struct Locker {
             throw CancellationError()
         }
         let holder = Task { try await body(lock) }
-        lock.lease.keep { holder.cancel() }
+        lock.lease.startRenewing { holder.cancel() }
         let result = await withTaskCancellationHandler {
             await holder.result
         } onCancel: {
@@ -89,7 +89,7 @@ private struct Locker {
 
     private func acquire(until end: Double) async throws -> Parley.Lock {
         var backoff = Backoff()
-        var doubt: ParleyError?
+        var inDoubtError: ParleyError?
         let deadline = end + cluster.timeout
         while true {
             let failure: ParleyError
@@ -99,14 +99,16 @@ private struct Locker {
                 if let lock = try await confirm(fence, grantedAfter: answer.sentAt) { return lock }
                 failure = ParleyError("The lock \(name) was lost at once.", kind: .leaseLost)
             } catch let error as ParleyError where error.kind == .outcomeUnknown {
-                (doubt, failure) = (error, error)
+                (inDoubtError, failure) = (error, error)
             } catch let error as ParleyError where error.kind == .locked || error.status == 409 {
                 // 409 is a deadlock, which a unique owner can have only with its own lost try.
                 failure = error
-            } catch is ParleyError where doubt != nil {
-                throw doubt!
+            } catch is ParleyError where inDoubtError != nil {
+                throw inDoubtError!
             }
-            if let doubt, let lock = try await recover(from: doubt, until: deadline) { return lock }
+            if let inDoubtError, let lock = try await recover(from: inDoubtError, until: deadline) {
+                return lock
+            }
             let isRefused = failure.kind == .locked
             guard now() < (isRefused ? end : deadline) else { throw failure }
             if !isRefused { try await cluster.sleep(until: now() + backoff.next()) }
@@ -116,37 +118,37 @@ private struct Locker {
     private func request(waiting seconds: Double) throws -> Request {
         let parameters: [String: Any?] = [
             "owner": owner, "ttl": ttl, "lock_type": isShared ? "shared" : nil,
-            "wait": min(Request.longestWait, max(0, seconds)),
+            "wait": min(Request.maxWait, max(0, seconds)),
         ]
         var request = try Request("lock.acquire", name, parameters)
-        request.isRepeatable = false
+        request.isRetryable = false
         request.timeout = cluster.timeout + min(0, seconds)
         return request
     }
 
     /// The lock, if a try whose answer was lost has got it.
-    private func recover(from doubt: ParleyError, until deadline: Double) async throws -> Parley
-        .Lock?
-    {
+    private func recover(
+        from inDoubtError: ParleyError, until deadline: Double
+    ) async throws -> Parley.Lock? {
         do {
             let seconds = min(cluster.timeout, deadline - now())
-            guard let fence = try await ownFence(within: seconds) else { return nil }
+            guard let fence = try await fenceIfHeld(within: seconds) else { return nil }
             return try await confirm(fence, grantedAfter: -.infinity)
         } catch is ParleyError {
-            throw doubt
+            throw inDoubtError
         }
     }
 
     /// The caller has stopped waiting, perhaps just as the node sent the grant.
     private func abandon() async throws {
-        guard let fence = try await ownFence(within: 2) else { return }
+        guard let fence = try await fenceIfHeld(within: 2) else { return }
         var request = try Request("lock.release", name, ["token": fence])
         request.timeout = 2
         _ = try await cluster.perform(request)
     }
 
     /// The node shows the fence of the last holder only. An earlier share of ours runs out.
-    private func ownFence(within seconds: Double) async throws -> Int? {
+    private func fenceIfHeld(within seconds: Double) async throws -> Int? {
         var request = try Request("lock.get", name)
         request.timeout = seconds
         let state = try await cluster.perform(request).checked().json
@@ -156,31 +158,33 @@ private struct Locker {
     private func confirm(_ fence: Int, grantedAfter start: Double) async throws -> Parley.Lock? {
         let renewal = try Request("lock.renew", name, ["token": fence, "ttl": ttl])
         let lease = Lease(
-            cluster, of: "The lock \(name)", length: ttl, from: start, renewal: renewal)
+            cluster, of: "The lock \(name)", duration: ttl, from: start, renewal: renewal)
         let lock = Parley.Lock(name: name, fence: fence, lease: lease, renewal: renewal)
         do {
             return try await lease.confirm() ? lock : nil
         } catch is CancellationError {
             let release = try Request("lock.release", name, ["token": fence])
-            _ = await spawn { try await lease.ask(release, within: 2) }.result
+            _ = await spawn { try await lease.send(release, within: 2) }.result
             throw CancellationError()
         }
     }
 
     private func finish(_ lock: Parley.Lock, keep: Double?) async throws {
-        let (lease, rest) = (lock.lease, lock.lease.rest)
+        let (lease, remaining) = (lock.lease, lock.lease.remaining)
         lease.end()
-        guard !lease.isLost else { throw lease.loss }
+        guard !lease.isLost else { throw lease.lossError }
         if let keep {
             let request = try Request("lock.renew", name, ["token": lock.fence, "ttl": keep])
-            let answer = try await lease.ask(request, within: cluster.timeout)
-            guard try answer.checked(allowing: 404, 409).status == 200 else { throw lease.loss }
+            let answer = try await lease.send(request, within: cluster.timeout)
+            guard try answer.checked(allowing: 404, 409).status == 200 else {
+                throw lease.lossError
+            }
         } else {
             // The work is done. If no node hears of that, the lease runs out.
             let request = try Request("lock.release", name, ["token": lock.fence])
-            let answer = try? await lease.ask(request, within: min(rest, cluster.timeout))
-            if let answer, [404, 409].contains(answer.status), !answer.isRepeated {
-                throw lease.loss
+            let answer = try? await lease.send(request, within: min(remaining, cluster.timeout))
+            if let answer, [404, 409].contains(answer.status), !answer.isRetryInDoubt {
+                throw lease.lossError
             }
         }
     }

@@ -40,8 +40,8 @@ extension Parley {
             request.wait = 60  // the node's default
         }
         if !request.isRead {
-            request.isRepeatable = request.route.takesKey && request.wait == 0
-            if request.isRepeatable { request.addKey() } else { request.patience = .infinity }
+            request.isRetryable = request.route.takesKey && request.wait == 0
+            if request.isRetryable { request.addKey() } else { request.attemptTimeout = .infinity }
         }
         return try await cluster.perform(request).checked(allowing: 304)
     }

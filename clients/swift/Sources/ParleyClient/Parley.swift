@@ -70,7 +70,7 @@ public struct Parley: Sendable {
         let local = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003"
         cluster = Cluster(
             nodes: nodes ?? Self.variable("PARLEY_HTTP_NODES") ?? local, token: token,
-            timeout: timeout, authority: ca ?? Self.variable("PARLEY_CA"),
+            timeout: timeout, caFile: ca ?? Self.variable("PARLEY_CA"),
             log: log ?? {
                 try? FileHandle.standardError.write(contentsOf: Data("parley: \($0)\n".utf8))
             })

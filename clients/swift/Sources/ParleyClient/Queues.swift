@@ -18,7 +18,7 @@ extension Parley {
         /// is not yours any more, it does nothing and throws `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
-            try await lease.commit(operations, proof: acknowledgement, isFinal: true)
+            try await lease.commit(operations, leaseCheck: acknowledgement, isFinal: true)
         }
     }
 
@@ -72,7 +72,7 @@ extension Parley {
             throw ParleyError("concurrency must be at least 1, and grace at least 0.")
         }
         let worker = await Worker(
-            cluster, queue: queue, hands: concurrency, length: lease, handler: handler)
+            cluster, queue: queue, concurrency: concurrency, leaseDuration: lease, handler: handler)
         try await worker.run(grace: grace, stopsOnSIGTERM: stopsOnSIGTERM)
     }
 

@@ -5,24 +5,26 @@ import Foundation
 final class Worker<Value: Decodable & Sendable> {
     private let cluster: Cluster
     private let queue: String
-    private let hands: Int
+    private let concurrency: Int
     /// The length of a lease.
-    private let length: Double
+    private let leaseDuration: Double
     private let handler: @Sendable (Parley.Job<Value>) async throws -> Void
-    private let changed = Signal()
+    private let changed = AsyncCondition()
     private var jobs: [Int: Task<Void, any Error>] = [:]
     private var jobCount = 0
     /// A second Ctrl-C has ended the grace period.
     private var isGraceOver = false
     /// Until then each request takes one message, so that one that makes a whole answer
     /// undecodable does not use up the attempts of others.
-    private var takesSinglyUntil = -Double.infinity
+    private var receivesOneUntil = -Double.infinity
 
     init(
-        _ cluster: Cluster, queue: String, hands: Int, length: Double,
+        _ cluster: Cluster, queue: String, concurrency: Int, leaseDuration: Double,
         handler: @escaping @Sendable (Parley.Job<Value>) async throws -> Void
     ) {
-        (self.cluster, self.queue, self.hands, self.length) = (cluster, queue, hands, length)
+        (self.cluster, self.queue, self.concurrency, self.leaseDuration) = (
+            cluster, queue, concurrency, leaseDuration
+        )
         self.handler = handler
     }
 
@@ -45,7 +47,7 @@ final class Worker<Value: Decodable & Sendable> {
             for job in jobs.values { job.cancel() }
         }
         defer { closing.cancel() }
-        let ending = spawn { [self] in
+        let shutdown = spawn { [self] in
             let result = await receiver.result
             try await changed.wait(until: now() + grace) { jobs.isEmpty || isGraceOver }
             for job in jobs.values { job.cancel() }
@@ -54,7 +56,7 @@ final class Worker<Value: Decodable & Sendable> {
             if !receiver.isCancelled, !cluster.isClosed { try result.get() }
         }
         try await withTaskCancellationHandler {
-            try await ending.value
+            try await shutdown.value
         } onCancel: {
             receiver.cancel()
         }
@@ -63,19 +65,19 @@ final class Worker<Value: Decodable & Sendable> {
     private func receive() async throws {
         var backoff = Backoff()
         // The first request does not wait and may fail: a wrong address must not look like no work.
-        var hasBegun = false
+        var hasConnected = false
         while true {
-            try await changed.wait { jobs.count < hands }
+            try await changed.wait { jobs.count < concurrency }
             let parameters: [String: Any?] = [
-                "max": now() < takesSinglyUntil ? 1 : min(100, hands - jobs.count),
-                "visibility": length,
-                "wait": hasBegun ? Request.longestWait : 0,
+                "max": now() < receivesOneUntil ? 1 : min(100, concurrency - jobs.count),
+                "visibility": leaseDuration,
+                "wait": hasConnected ? Request.maxWait : 0,
             ]
             // It may be repeated: messages whose answer was lost return to the queue.
             let request = try Request("queue.receive", queue, parameters)
             do {
                 let answer = try await cluster.perform(request)
-                hasBegun = true
+                hasConnected = true
                 guard answer.status != 404 || answer.problem.title != "Nothing to take" else {
                     continue
                 }
@@ -88,7 +90,7 @@ final class Worker<Value: Decodable & Sendable> {
                 }
             } catch {
                 let isRefused = (error as? ParleyError)?.kind == .other
-                guard hasBegun, !isRefused, !Task.isCancelled else { throw error }
+                guard hasConnected, !isRefused, !Task.isCancelled else { throw error }
                 cluster.log("The worker of \(queue) gets no jobs, and tries again. \(error)")
                 try await cluster.sleep(until: now() + backoff.next())
             }
@@ -101,7 +103,7 @@ final class Worker<Value: Decodable & Sendable> {
             deliveries = try answer.decode(Deliveries<Value>.self).all
         } catch {
             deliveries = [.failure(error)]
-            takesSinglyUntil = now() + 2 * length
+            receivesOneUntil = now() + 2 * leaseDuration
         }
         for delivery in deliveries {
             do {
@@ -138,21 +140,21 @@ final class Worker<Value: Decodable & Sendable> {
         }
         let acknowledgement = try request("queue.ack")
         let lease = Lease(
-            cluster, of: "Job \(delivery.id) of \(queue)", length: length, from: start,
-            renewal: try request("queue.extend", ["visibility": length]))
+            cluster, of: "Job \(delivery.id) of \(queue)", duration: leaseDuration, from: start,
+            renewal: try request("queue.extend", ["visibility": leaseDuration]))
         var settlement = acknowledgement
         var refund: Request?
         do {
             try Task.checkCancellation()
-            guard try await lease.confirm() else { throw lease.loss }
+            guard try await lease.confirm() else { throw lease.lossError }
             try await handle(
                 Parley.Job(
                     id: delivery.id, data: delivery.message.get(), deliveries: delivery.count,
                     lease: lease, acknowledgement: acknowledgement))
         } catch {
-            let cause = error is CancellationError && lease.isLost ? lease.loss : error
-            let what = Task.isCancelled ? "is given back: the worker stops." : "failed: \(cause)"
-            cluster.log("Job \(delivery.id) of \(queue) \(what)")
+            let cause = error is CancellationError && lease.isLost ? lease.lossError : error
+            let outcome = Task.isCancelled ? "is given back: the worker stops." : "failed: \(cause)"
+            cluster.log("Job \(delivery.id) of \(queue) \(outcome)")
             let delay = Task.isCancelled ? 0 : min(60, pow(2, Double(delivery.count - 1)))
             settlement = try request("queue.nack", ["delay": delay])
             // The job has not failed, so it keeps its attempts.
@@ -165,32 +167,32 @@ final class Worker<Value: Decodable & Sendable> {
         // Even after a loss by our clock, the cluster may still take it.
         let answer = try await spawn { [settlement, refund, cluster] in
             if let refund {
-                let answer = try await lease.ask(refund, within: cluster.timeout)
+                let answer = try await lease.send(refund, within: cluster.timeout)
                 // Older nodes may refuse the parameter.
                 if answer.status != 400 { return answer }
             }
-            return try await lease.ask(settlement, within: cluster.timeout)
+            return try await lease.send(settlement, within: cluster.timeout)
         }.value
         let isAcknowledgement = settlement.target == acknowledgement.target
-        if answer.status == 409, isAcknowledgement, !answer.isRepeated { throw lease.loss }
+        if answer.status == 409, isAcknowledgement, !answer.isRetryInDoubt { throw lease.lossError }
         try answer.checked(allowing: 409)
     }
 
     /// If this is cancelled, it does not wait for the handler, which may never end.
     private func handle(_ job: Parley.Job<Value>) async throws {
-        let done = Signal()
-        let errand = Errand(notifying: done) { [handler] in try await handler(job) }
-        job.lease.keep { errand.cancel() }
+        let done = AsyncCondition()
+        let task = ExternalTask(notifying: done) { [handler] in try await handler(job) }
+        job.lease.startRenewing { task.cancel() }
         do {
-            try await done.wait { errand.result != nil }
+            try await done.wait { task.result != nil }
         } catch {
             job.lease.lose()
-            errand.cancel()
+            task.cancel()
             throw error
         }
-        try errand.result?.get()
+        try task.result?.get()
         // A handler that was told to stop may return with half of its work done.
-        if job.lease.isLost { throw job.lease.loss }
+        if job.lease.isLost { throw job.lease.lossError }
     }
 }
 

@@ -31,7 +31,7 @@ struct ChatEvent: Decodable {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
         guard let event = try? decoder.decode(Self.self, from: text) else {
-            throw Broken("a WebSocket message is not one of Parley")
+            throw ConnectionError("a WebSocket message is not one of Parley")
         }
         self = event
     }
@@ -39,7 +39,7 @@ struct ChatEvent: Decodable {
     var isRefusal: Bool { data.errorCode != nil || type == "error" }
 
     /// The node is well, and wants the client to slow down.
-    var asksForPause: Bool { data.errorCode == "RATE_LIMITED" || data.errorCode == "OVERLOADED" }
+    var isThrottled: Bool { data.errorCode == "RATE_LIMITED" || data.errorCode == "OVERLOADED" }
 
     func error(from node: Node) -> ParleyError {
         let (kind, status): (ParleyError.Kind, Int) =

@@ -2,7 +2,7 @@
 @Loop
 final class ChatLink {
     /// Seconds after which a request moves on, even if the node answers pings.
-    static let patience = 10.0
+    static let requestTimeout = 10.0
 
     let node: Node
     private let cluster: Cluster
@@ -14,43 +14,44 @@ final class ChatLink {
     static func open<Value>(
         _ cluster: Cluster, _ prepare: @Loop (ChatLink, _ deadline: Double) async throws -> Value
     ) async throws -> (ChatLink, Value) {
-        var tries = Tries(cluster, until: now() + cluster.timeout)
+        var retry = RetryState(cluster, until: now() + cluster.timeout)
         var mayRenewToken = cluster.token.isRenewable
         while true {
-            let node = try await tries.node()
-            let token = try await cluster.token(until: tries.deadline)
+            let node = try await retry.node()
+            let token = try await cluster.token(until: retry.deadline)
             var link: ChatLink?
             do {
                 // A frozen node still accepts connections. If all nodes seem so, the network is slow.
-                let deadline = min(tries.deadline, now() + (tries.hasTriedAll ? 5 : 3.5))
+                let deadline = min(retry.deadline, now() + (retry.hasTriedAll ? 5 : 3.5))
                 let new = try await ChatLink(cluster, node, until: deadline)
                 link = new
                 if !token.isEmpty {
-                    _ = try await new.ask(
+                    _ = try await new.request(
                         "authenticate", ["token": .string(token)], for: "authenticated",
-                        until: tries.deadline)
+                        until: retry.deadline)
                 }
-                let value = try await prepare(new, tries.deadline)
-                node.trouble = nil
+                let value = try await prepare(new, retry.deadline)
+                node.lastFailure = nil
                 return (new, value)
             } catch {
                 link?.close()
-                tries.status = (error as? ParleyError)?.status ?? (error as? Broken)?.status
-                if tries.status == 401, mayRenewToken {
+                retry.status =
+                    (error as? ParleyError)?.status ?? (error as? ConnectionError)?.status
+                if retry.status == 401, mayRenewToken {
                     mayRenewToken = false
                     continue
                 }
                 guard let cause = temporaryCause(of: error) else { throw error }
-                node.trouble = cause
+                node.lastFailure = cause
             }
-            try await tries.failed(at: node, retryAfter: tries.status == 429 ? 1 : 0)
+            try await retry.recordFailure(at: node, retryAfter: retry.status == 429 ? 1 : 0)
         }
     }
 
     /// Nil if another try cannot help.
     static func temporaryCause(of error: any Error) -> String? {
         if let error = error as? ParleyError, error.isTemporary { return error.detail }
-        return (error as? Broken)?.cause
+        return (error as? ConnectionError)?.cause
     }
 
     private init(_ cluster: Cluster, _ node: Node, until deadline: Double) async throws {
@@ -69,8 +70,8 @@ final class ChatLink {
     /// With a cause, the node has failed, and the client moves on.
     func close(because cause: String? = nil) {
         if let cause {
-            node.trouble = cause
-            cluster.moveOn(from: node)
+            node.lastFailure = cause
+            cluster.failOver(from: node)
             socket.connection.close(cause)
         }
         authentication?.cancel()
@@ -81,12 +82,12 @@ final class ChatLink {
     /// A node that has lost the others still answers pings, but hears of no new messages.
     func closeWhenNotReady() {
         watch = spawn { [self] in
-            var misses = 0
-            while misses < 2 {
+            var failures = 0
+            while failures < 2 {
                 try await cluster.sleep(until: now() + 5)
                 guard isOpen else { return }
                 let answer = try? await node.check("/ready")
-                misses = answer?.status == 503 ? misses + 1 : 0
+                failures = answer?.status == 503 ? failures + 1 : 0
             }
             close(because: "it is not ready")
         }
@@ -99,11 +100,11 @@ final class ChatLink {
     }
 
     /// The answer, which has the type `answer`. Only for a link that is in no room yet.
-    func ask(
+    func request(
         _ type: String, _ fields: [String: JSON] = [:], for answer: String, until deadline: Double
     ) async throws -> ChatEvent {
         try post(type, fields)
-        let deadline = min(deadline, now() + Self.patience)
+        let deadline = min(deadline, now() + Self.requestTimeout)
         while true {
             let event = try await next(until: deadline)
             // The refusal of a name that is taken has the id of the room, and so is an answer.
@@ -115,8 +116,8 @@ final class ChatLink {
 
     func next(until deadline: Double = .infinity) async throws -> ChatEvent {
         let event = try ChatEvent(await socket.receive(until: deadline))
-        if event.type == "authenticated", let rest = event.data.expiresIn {
-            authenticate(before: now() + rest)
+        if event.type == "authenticated", let expiresIn = event.data.expiresIn {
+            authenticate(before: now() + expiresIn)
         }
         return event
     }
@@ -127,7 +128,7 @@ final class ChatLink {
         authentication?.cancel()
         authentication = spawn { [self] in
             while true {
-                try await Signal().sleep(until: now() + max(1, (end - now()) / 2))
+                try await AsyncCondition().sleep(until: now() + max(1, (end - now()) / 2))
                 guard let token = try? await cluster.token(until: now() + cluster.timeout) else {
                     continue
                 }

@@ -7,14 +7,14 @@ final class Membership {
     private var inbox: Inbox
     private var roomID: String?
     private var members: [String] = []
-    private let changed = Signal()
+    private let changed = AsyncCondition()
     private var task: Task<Void, any Error>?
     /// The link on which the user is in the room.
     private var link: ChatLink?
     private var hasJoined = false
-    private var isJoiningAgain = false
+    private var isRejoining = false
     /// Messages are sent one after the other, so that retries keep their order.
-    private let sending = Gate(places: 1)
+    private let sending = AsyncSemaphore(permits: 1)
     private var pending: (id: String, answer: ChatEvent?)?
     private var isClosed = false
     /// Why the membership has ended.
@@ -37,14 +37,14 @@ final class Membership {
                 return message
             }
             if let failure { throw failure }
-            if inbox.isSkipping { try joinAgain() }
+            if inbox.isSkipping { try rejoin() }
             try await changed.wait { !inbox.isEmpty || failure != nil }
         }
         return nil
     }
 
     func currentMembers() async throws -> [String] {
-        _ = try await joinedLink(Tries(cluster, until: now() + cluster.timeout))
+        _ = try await joinedLink(RetryState(cluster, until: now() + cluster.timeout))
         return members
     }
 
@@ -53,33 +53,34 @@ final class Membership {
         guard text.utf8.count <= 100_000 else {
             throw ParleyError("A message has at most 5,000 characters.")
         }
-        var tries = Tries(cluster, until: now() + cluster.timeout)
-        guard try await sending.enter(until: tries.deadline) else { throw tries.failure }
-        defer { sending.leave() }
+        var retry = RetryState(cluster, until: now() + cluster.timeout)
+        guard try await sending.acquire(until: retry.deadline) else { throw retry.failure }
+        defer { sending.release() }
         let id = uniqueName()
         var mayRenewToken = cluster.token.isRenewable
         while true {
-            let link = try await joinedLink(tries)
-            let answer = try await submit(text, id: id, over: link, until: tries.deadline)
+            let link = try await joinedLink(retry)
+            let answer = try await submit(text, id: id, over: link, until: retry.deadline)
             if let sequence = answer?.data.sequenceNumber { return sequence }
             var error = answer?.error(from: link.node)
-            if let answer, answer.asksForPause {
-                link.node.trouble = error?.detail
+            if let answer, answer.isThrottled {
+                link.node.lastFailure = error?.detail
             } else if error?.status == 401, mayRenewToken {
                 // The next join asks for the token.
                 mayRenewToken = false
                 link.close()
                 changed.notify()
             } else if error?.isTemporary != false || answer?.data.errorCode == "NOT_MEMBER" {
-                if error == nil || error?.kind == .outcomeUnknown { tries.doubt() }
+                if error == nil || error?.kind == .outcomeUnknown { retry.markInDoubt() }
                 if link.isOpen { link.close(because: error?.detail ?? "no answer in time") }
                 changed.notify()
             } else {
-                if tries.isInDoubt { error?.kind = .outcomeUnknown }
-                throw error ?? tries.failure
+                if retry.isInDoubt { error?.kind = .outcomeUnknown }
+                throw error ?? retry.failure
             }
-            tries.status = error?.status
-            try await tries.failed(at: link.node, retryAfter: link.isOpen ? 1 : 0, stays: true)
+            retry.status = error?.status
+            try await retry.recordFailure(
+                at: link.node, retryAfter: link.isOpen ? 1 : 0, keepNode: true)
         }
     }
 
@@ -88,11 +89,11 @@ final class Membership {
         end(ParleyError("The room \(name) is closed."))
     }
 
-    private func joinedLink(_ tries: Tries) async throws -> ChatLink {
+    private func joinedLink(_ retry: RetryState) async throws -> ChatLink {
         if task == nil, failure == nil { task = spawn { await self.run() } }
-        try await changed.wait(until: tries.deadline) { link?.isOpen == true || failure != nil }
-        if let failure, !tries.isInDoubt { throw failure }
-        guard let link, link.isOpen else { throw tries.failure }
+        try await changed.wait(until: retry.deadline) { link?.isOpen == true || failure != nil }
+        if let failure, !retry.isInDoubt { throw failure }
+        guard let link, link.isOpen else { throw retry.failure }
         return link
     }
 
@@ -105,7 +106,7 @@ final class Membership {
         defer { pending = nil }
         changed.notify()
         try link.post("send_message", fields(["content": "\(text)", "client_message_id": "\(id)"]))
-        try await changed.wait(until: min(deadline, now() + ChatLink.patience)) {
+        try await changed.wait(until: min(deadline, now() + ChatLink.requestTimeout)) {
             pending?.answer != nil || !link.isOpen
         }
         return pending?.answer
@@ -157,22 +158,24 @@ final class Membership {
         }
         if roomID == nil {
             let fields: [String: JSON] = ["room_name": "\(name)", "creator_id": "\(user)"]
-            roomID = try await link.ask("create_room", fields, for: "room_created", until: deadline)
-                .data.roomId
+            roomID = try await link.request(
+                "create_room", fields, for: "room_created", until: deadline
+            )
+            .data.roomId
         }
-        return try await link.ask(
+        return try await link.request(
             "join_room", fields(inbox.position), for: "join_room_success", until: deadline)
     }
 
     /// Asks for the messages that the inbox has skipped.
-    private func joinAgain() throws {
-        guard let link, !isJoiningAgain else { return }
-        isJoiningAgain = true
+    private func rejoin() throws {
+        guard let link, !isRejoining else { return }
+        isRejoining = true
         try link.post("join_room", fields(inbox.position))
     }
 
     private func onJoined(_ answer: ChatEvent) {
-        (hasJoined, isJoiningAgain) = (true, false)
+        (hasJoined, isRejoining) = (true, false)
         members = answer.data.members ?? []
         inbox.onJoined(answer.data)
         changed.notify()
@@ -190,13 +193,14 @@ final class Membership {
         case "join_room_success": onJoined(event)
         case "join_room_error": throw event.error(from: link.node)
         case "member_joined": if !members.contains(member) { members.append(member) }
-        case "member_left" where member == user: throw Broken("the user was removed from the room")
+        case "member_left" where member == user:
+            throw ConnectionError("the user was removed from the room")
         case "member_left": members.removeAll { $0 == member }
         case "room_deleted":
             throw ParleyError(
                 "The room \(name) was deleted.", status: 404, node: link.node.address.url)
         // It does not say which request it refuses, and nobody else would repeat the join.
-        case "error" where isJoiningAgain: throw event.error(from: link.node)
+        case "error" where isRejoining: throw event.error(from: link.node)
         case "message_sent", "message_error", "error":
             if let id = pending?.id, event.data.clientMessageId ?? id == id {
                 pending = (id, event)

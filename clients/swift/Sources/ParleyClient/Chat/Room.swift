@@ -124,10 +124,10 @@ extension ChatLink {
         var cursor = JSON.null
         repeat {
             let fields = ["name": name.map(JSON.string) ?? .null, "after": cursor]
-            let page = try await ask(
+            let page = try await request(
                 "discover_rooms", fields, for: "global_rooms_list", until: deadline
             ).data
-            guard page.outdated != true else { throw Broken("the node has no leader") }
+            guard page.outdated != true else { throw ConnectionError("the node has no leader") }
             rooms += page.rooms ?? []
             cursor = page.next ?? .null
         } while cursor != .null

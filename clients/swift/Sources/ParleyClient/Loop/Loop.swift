@@ -57,7 +57,7 @@ final class Sleeper: @unchecked Sendable {
 }
 
 /// A pipe whose ends never block: one thread or signal handler wakes another through it.
-struct Bell {
+struct WakeupPipe {
     let reader: Int32
     let writer: Int32
 
@@ -71,12 +71,12 @@ struct Bell {
         (reader, writer) = (ends[0], ends[1])
     }
 
-    var ringing: pollfd { pollfd(fd: reader, events: Int16(POLLIN), revents: 0) }
+    var readable: pollfd { pollfd(fd: reader, events: Int16(POLLIN), revents: 0) }
 
-    func ring() { _ = write(writer, "!", 1) }
+    func wake() { _ = write(writer, "!", 1) }
 
     /// The bytes that were written since the last call.
-    func silence() -> ArraySlice<UInt8> {
+    func drain() -> ArraySlice<UInt8> {
         var bytes = [UInt8](repeating: 0, count: 256)
         let count = read(reader, &bytes, bytes.count)
         return bytes.prefix(max(0, count))
@@ -86,7 +86,7 @@ struct Bell {
 /// Runs the jobs of `Loop`, and wakes sleepers when their socket is ready or their time has come.
 final class LoopThread: SerialExecutor, @unchecked Sendable {
     private let jobs = Mutex<[@Sendable () -> Void]>([])
-    private let bell = Bell()
+    private let wakeup = WakeupPipe()
     // Only the loop's thread touches the rest.
     /// Sleepers that are looked at in every turn: they have a socket, or were due at once.
     private var watchers: [Sleeper] = []
@@ -94,7 +94,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
     /// when their number has doubled.
     private var timers: [Sleeper] = []
     private var nextTimer = Double.infinity
-    private var mostTimers = 64
+    private var pruneThreshold = 64
 
     init() { Thread.detachNewThread { self.run() } }
 
@@ -108,7 +108,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
             $0.append(job)
             return $0.count == 1
         }
-        if isFirst { bell.ring() }
+        if isFirst { wakeup.wake() }
     }
 
     /// For the loop's thread only.
@@ -128,7 +128,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
         pthread_sigmask(SIG_BLOCK, &signals, nil)
         while true {
             wakeSleepers()
-            _ = bell.silence()
+            _ = wakeup.drain()
             for job in jobs.withLock({ exchange(&$0, with: []) }) { job() }
         }
     }
@@ -136,7 +136,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
     private func wakeSleepers() {
         watchers.removeAll { $0.continuation == nil }
         let polled = watchers.filter { $0.socket != nil }
-        var sockets = polled.compactMap(\.socket) + [bell.ringing]
+        var sockets = polled.compactMap(\.socket) + [wakeup.readable]
         let next = watchers.reduce(nextTimer) { min($0, $1.deadline) }
         // The time of `poll` stands still while the machine sleeps, so look at the clock often.
         let milliseconds = (min(1, max(0, next - now())) * 1000).rounded(.up)
@@ -144,10 +144,10 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
         for (sleeper, socket) in zip(polled, sockets) where socket.revents != 0 { sleeper.wake() }
         let time = now()
         for sleeper in watchers where sleeper.deadline <= time { sleeper.wake() }
-        guard nextTimer <= time || timers.count > mostTimers else { return }
+        guard nextTimer <= time || timers.count > pruneThreshold else { return }
         for sleeper in timers where sleeper.deadline <= time { sleeper.wake() }
         timers.removeAll { $0.continuation == nil }
         nextTimer = timers.reduce(.infinity) { min($0, $1.deadline) }
-        mostTimers = 64 + 2 * timers.count
+        pruneThreshold = 64 + 2 * timers.count
     }
 }

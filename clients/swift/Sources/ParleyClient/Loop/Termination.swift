@@ -4,19 +4,19 @@ import CParleyClient
 /// worker has ended.
 @Loop
 enum Termination {
-    private static let bell = Bell()
+    private static let wakeup = WakeupPipe()
     private static var listeners: [ObjectIdentifier: @Loop (_ signal: Int32) -> Void] = [:]
     private static var watch: Task<Void, any Error>?
 
     static func add(_ owner: AnyObject, _ listener: @escaping @Loop (_ signal: Int32) -> Void) {
         listeners[ObjectIdentifier(owner)] = listener
         guard watch == nil else { return }
-        _ = bell.silence()
-        parley_report_signals(bell.writer)
+        _ = wakeup.drain()
+        parley_report_signals(wakeup.writer)
         watch = spawn {
             while true {
-                try await Signal().sleep(until: .infinity, orFor: bell.ringing)
-                for signal in bell.silence() {
+                try await AsyncCondition().sleep(until: .infinity, orFor: wakeup.readable)
+                for signal in wakeup.drain() {
                     for listener in listeners.values { listener(Int32(signal)) }
                 }
             }

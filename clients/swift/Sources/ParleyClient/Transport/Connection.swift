@@ -2,7 +2,7 @@ import CParleyClient
 import Foundation
 
 /// A connection has failed. Callers try another node; programs never see this error.
-struct Broken: Error {
+struct ConnectionError: Error {
     let cause: String
     /// The status of a response that refused a WebSocket.
     let status: Int?
@@ -31,46 +31,49 @@ final class Connection {
     private static var scratch = [UInt8](repeating: 0, count: 65_536)
 
     private var stream: Stream?
-    private let changed = Signal()
+    private let changed = AsyncCondition()
     /// Why it is closed.
     private(set) var cause: String?
     /// Bytes that have arrived. Readers remove what they have used.
     var input: ArraySlice<UInt8> = []
 
     func open(
-        _ address: Address, ip: String?, authority: String?, until deadline: Double
+        _ address: Address, ip: String?, caFile: String?, until deadline: Double
     ) async throws {
         // Looking up a name and loading certificates block, so they get a thread.
         Thread.detachNewThread {
-            let result = Self.connect(address, ip: ip, authority: authority)
+            let result = Self.connect(address, ip: ip, caFile: caFile)
             spawn {
                 switch result {
                 case .success(let stream): if self.cause == nil { self.stream = stream }
-                case .failure(let broken): self.close(broken.cause)
+                case .failure(let failure): self.close(failure.cause)
                 }
                 self.changed.notify()
             }
         }
         try await changed.wait(until: deadline) { stream != nil || cause != nil }
-        guard stream != nil else { throw Broken(cause ?? "no connection in time") }
+        guard stream != nil else { throw ConnectionError(cause ?? "no connection in time") }
     }
 
     private nonisolated static func connect(
-        _ address: Address, ip: String?, authority: String?
-    ) -> Result<Stream, Broken> {
+        _ address: Address, ip: String?, caFile: String?
+    ) -> Result<Stream, ConnectionError> {
         var certificates: String?
-        if address.isEncrypted, let authority {
-            do { certificates = try Pasted.certificates(inFile: authority) } catch {
-                return .failure(Broken((error as? ParleyError)?.detail ?? "\(error)"))
+        if address.isEncrypted, let caFile {
+            do { certificates = try CredentialParser.certificates(inFile: caFile) } catch {
+                return .failure(ConnectionError((error as? ParleyError)?.detail ?? "\(error)"))
             }
         }
         var cause = [UInt8](repeating: 0, count: PARLEY_CAUSE_SIZE)
-        guard let handle = parley_connect(address.url, ip, authority, certificates, 5_000, &cause)
-        else { return .failure(Broken(String(decoding: cause.prefix { $0 != 0 }, as: UTF8.self))) }
+        guard let handle = parley_connect(address.url, ip, caFile, certificates, 5_000, &cause)
+        else {
+            return .failure(
+                ConnectionError(String(decoding: cause.prefix { $0 != 0 }, as: UTF8.self)))
+        }
         return .success(Stream(handle))
     }
 
-    /// Closes the socket at once. Reads and writes under way throw `Broken` with the cause.
+    /// Closes the socket at once. Reads and writes under way throw `ConnectionError` with the cause.
     func close(_ cause: String = "the connection was closed") {
         self.cause = self.cause ?? cause
         stream = nil
@@ -81,16 +84,16 @@ final class Connection {
     var isUsable: Bool { input.isEmpty && (try? readOnce()) == false }
 
     func write(_ bytes: [UInt8], until deadline: Double) async throws {
-        var rest = bytes[...]
-        while !rest.isEmpty {
-            let count = try rest.withUnsafeBytes {
+        var remaining = bytes[...]
+        while !remaining.isEmpty {
+            let count = try remaining.withUnsafeBytes {
                 parley_write(try openStream().handle, $0.baseAddress, $0.count)
             }
-            guard count != PARLEY_BROKEN else { throw Broken("the connection broke") }
+            guard count != PARLEY_BROKEN else { throw ConnectionError("the connection broke") }
             if count > 0 {
-                rest = rest.dropFirst(count)
+                remaining = remaining.dropFirst(count)
             } else {
-                guard now() < deadline else { throw Broken("the node does not read") }
+                guard now() < deadline else { throw ConnectionError("the node does not read") }
                 try await sleep(until: deadline, orFor: POLLOUT)
             }
         }
@@ -110,7 +113,9 @@ final class Connection {
     private func readOnce() throws -> Bool {
         let count = parley_read(try openStream().handle, &Self.scratch, 65_536)
         if count == PARLEY_AGAIN { return false }
-        guard count > 0 else { throw Broken(count == 0 ? Self.ended : "the connection broke") }
+        guard count > 0 else {
+            throw ConnectionError(count == 0 ? Self.ended : "the connection broke")
+        }
         input += Self.scratch[..<count]
         return true
     }
@@ -124,7 +129,7 @@ final class Connection {
     }
 
     private func openStream() throws -> Stream {
-        guard let stream else { throw Broken(cause ?? "not connected") }
+        guard let stream else { throw ConnectionError(cause ?? "not connected") }
         return stream
     }
 }

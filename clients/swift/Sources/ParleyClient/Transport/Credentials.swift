@@ -31,8 +31,8 @@ private final class TokenFile: Sendable {
     /// A file may be missing or empty while it is replaced. The last token serves meanwhile.
     func read() throws -> String {
         let origin = "The file \(path) of PARLEY_ACCESS"
-        let content = Result { try Pasted.text(ofFile: path, origin: origin) }
-        let token = try Pasted.token((try? content.get()) ?? "", origin: origin)
+        let content = Result { try CredentialParser.text(ofFile: path, origin: origin) }
+        let token = try CredentialParser.token((try? content.get()) ?? "", origin: origin)
         guard !token.isEmpty else {
             if let last = lastToken.withLock({ $0 }) { return last }
             _ = try content.get()
@@ -47,7 +47,7 @@ private final class TokenFile: Sendable {
 }
 
 /// Tokens and certificates as people paste them: indented, quoted, or with a header's name.
-enum Pasted {
+enum CredentialParser {
     private static let maxFileBytes = 4 << 20
 
     /// Blocks. Errors begin with `origin`.

@@ -4,7 +4,7 @@ import Foundation
 @Loop
 final class Node {
     /// A try that got no answer.
-    struct Unanswered: Error {
+    struct NoResponseError: Error {
         let cause: String
         /// False if the node cannot have the request.
         let wasSent: Bool
@@ -17,19 +17,19 @@ final class Node {
     nonisolated let address: Address
     /// Which address of the host name this is; nil to connect to the host as it is written.
     nonisolated let ip: String?
-    private let authority: String?
+    private let caFile: String?
     private var idle: [(connection: Connection, since: Double)] = []
     private var busy: [ObjectIdentifier: Connection] = [:]
     private var isClosed = false
     private var isRetired = false
-    private var lastHeard = -Double.infinity
+    private var lastResponseAt = -Double.infinity
     /// The question for `/health` that is under way. Waiting requests share it.
     private var probe: Task<Void, any Error>?
     /// Why the last try failed; nil if it did not.
-    var trouble: String?
+    var lastFailure: String?
 
-    nonisolated init(_ address: Address, ip: String?, authority: String?) {
-        (self.address, self.ip, self.authority) = (address, ip, authority)
+    nonisolated init(_ address: Address, ip: String?, caFile: String?) {
+        (self.address, self.ip, self.caFile) = (address, ip, caFile)
     }
 
     /// For errors.
@@ -39,11 +39,11 @@ final class Node {
 
     /// A new connection. Give it to `discard` in the end.
     func connect(until deadline: Double) async throws -> Connection {
-        guard !isClosed else { throw Broken("the client is closed") }
+        guard !isClosed else { throw ConnectionError("the client is closed") }
         let connection = Connection()
         busy[ObjectIdentifier(connection)] = connection
         do {
-            try await connection.open(address, ip: ip, authority: authority, until: deadline)
+            try await connection.open(address, ip: ip, caFile: caFile, until: deadline)
         } catch {
             discard(connection)
             throw error
@@ -73,41 +73,41 @@ final class Node {
     /// - Parameters:
     ///   - route: the method and the path, which decide what a node's answer looks like.
     ///   - patience: seconds for the connection, and seconds until the answer begins.
-    ///   - wait: seconds that the node may keep the request, on top of `patience` and `deadline`.
-    func ask(
+    ///   - wait: seconds that the node may keep the request, on top of `attemptTimeout` and `deadline`.
+    func send(
         _ request: [UInt8], to route: (method: String, path: String), until deadline: Double,
-        patience: Double = .infinity, wait: Double = 0, isWatched: Bool = true
+        attemptTimeout: Double = .infinity, wait: Double = 0, isWatched: Bool = true
     ) async throws -> Parley.Answer {
         let connection: Connection
         let start = now()
         do {
-            connection = try await idleOrNewConnection(until: min(deadline, start + patience))
-        } catch let broken as Broken {
-            throw Unanswered(cause: broken.cause, wasSent: false, aliveUntil: start)
+            connection = try await idleOrNewConnection(until: min(deadline, start + attemptTimeout))
+        } catch let failure as ConnectionError {
+            throw NoResponseError(cause: failure.cause, wasSent: false, aliveUntil: start)
         }
         let watch = isWatched ? spawn { try await self.watch(connection) } : nil
         defer { watch?.cancel() }
         do {
             // A node that refuses a large body answers and closes before it has read all of it.
-            let isWritten = (try? await connection.write(request, until: deadline)) != nil
-            let limit = min(deadline, now() + patience) + wait
+            let wasWritten = (try? await connection.write(request, until: deadline)) != nil
+            let limit = min(deadline, now() + attemptTimeout) + wait
             var answer = try await connection.readHead(from: address.url, until: limit)
             if route.method != "HEAD", answer.status != 101 {
                 answer.bytes = try await connection.readBody(after: answer, until: deadline + wait)
             }
             answer.isForeign = !answer.isFromNode(method: route.method, path: route.path)
-            if !answer.isForeign { lastHeard = now() }
+            if !answer.isForeign { lastResponseAt = now() }
             // A new connection may reach another instance of a proxy.
             let isLast =
                 answer.headers["connection"]?.lowercased() == "close" || answer.isForeign
                 || isRetired
-            if isLast || !isWritten { discard(connection) } else { keep(connection) }
+            if isLast || !wasWritten { discard(connection) } else { keep(connection) }
             return answer
         } catch {
             discard(connection)
-            guard let cause = (error as? Broken)?.cause else { throw error }
-            let aliveUntil = cause == Self.silent ? max(start, lastHeard) : now()
-            throw Unanswered(cause: cause, wasSent: true, aliveUntil: aliveUntil)
+            guard let cause = (error as? ConnectionError)?.cause else { throw error }
+            let aliveUntil = cause == Self.silent ? max(start, lastResponseAt) : now()
+            throw NoResponseError(cause: cause, wasSent: true, aliveUntil: aliveUntil)
         }
     }
 
@@ -125,34 +125,34 @@ final class Node {
     private func keep(_ connection: Connection) {
         busy[ObjectIdentifier(connection)] = nil
         idle.append((connection, now()))
-        if idle.count > Cluster.mostRequests { idle.removeFirst() }
+        if idle.count > Cluster.maxConcurrentRequests { idle.removeFirst() }
     }
 
     /// A paused node keeps its sockets open. Only `/health` tells it from one that lets us wait.
     private func watch(_ connection: Connection) async throws {
-        var (due, misses) = (now() + 5, 0)
-        while misses < 2 {
-            try await Signal().sleep(until: due)
-            if now() - lastHeard >= 5 {
-                probe = probe ?? spawn { try await self.askHealth() }
+        var (due, failures) = (now() + 5, 0)
+        while failures < 2 {
+            try await AsyncCondition().sleep(until: due)
+            if now() - lastResponseAt >= 5 {
+                probe = probe ?? spawn { try await self.probeHealth() }
                 _ = await probe?.result
             }
-            misses = now() - lastHeard < 5 ? 0 : misses + 1
-            due = lastHeard + 5
+            failures = now() - lastResponseAt < 5 ? 0 : failures + 1
+            due = lastResponseAt + 5
         }
         try Task.checkCancellation()
         connection.close(Self.silent)
     }
 
-    private func askHealth() async throws {
+    private func probeHealth() async throws {
         defer { probe = nil }
         // A proxy may hide the route, and refuse it by itself.
-        if try await check("/health").status < 500 { lastHeard = now() }
+        if try await check("/health").status < 500 { lastResponseAt = now() }
     }
 
     /// Gets `/health` or `/ready`, within two seconds.
     func check(_ path: String) async throws -> Parley.Answer {
         let request = try Connection.request("GET", path, to: address)
-        return try await ask(request, to: ("GET", path), until: now() + 2, isWatched: false)
+        return try await send(request, to: ("GET", path), until: now() + 2, isWatched: false)
     }
 }

@@ -17,13 +17,13 @@ final class NodeList {
     /// Nodes that a name no longer leads to, and that still have open requests.
     private var retired: [Node] = []
     private var lookups: [Address: Lookup] = [:]
-    private let authority: String?
-    private let changed = Signal()
+    private let caFile: String?
+    private let changed = AsyncCondition()
     private var isClosed = false
 
-    nonisolated init(_ addresses: [Address], authority: String?) {
-        all = Set(addresses).shuffled().map { Node($0, ip: nil, authority: authority) }
-        self.authority = authority
+    nonisolated init(_ addresses: [Address], caFile: String?) {
+        all = Set(addresses).shuffled().map { Node($0, ip: nil, caFile: caFile) }
+        self.caFile = caFile
     }
 
     /// The node in use. Waits until the deadline for the first lookup of its name. If that fails,
@@ -40,7 +40,7 @@ final class NodeList {
     }
 
     /// Many requests fail together when a node does. Only the first of them moves the client on.
-    func moveOn(from node: Node) {
+    func failOver(from node: Node) {
         guard all[index] === node else { return }
         index = (index + 1) % all.count
         lookUp(node.address)
@@ -76,7 +76,7 @@ final class NodeList {
         let known = all.filter { $0.address == address }
         let kept = known.filter { $0.ip.map(ips.contains) == true }
         let added = Self.ordered(ips.filter { ip in !kept.contains { $0.ip == ip } })
-            .map { Node(address, ip: $0, authority: authority) }
+            .map { Node(address, ip: $0, caFile: caFile) }
         let removed = known.filter { node in !kept.contains { $0 === node } }
         for node in removed { node.retire() }
         retired = (retired + removed).filter(\.isBusy)

@@ -3,7 +3,7 @@ import Foundation
 /// A request, and how it may be repeated.
 struct Request: Sendable {
     /// The longest wait of one request of the named methods. Proxies end longer ones.
-    static let longestWait = 240.0
+    static let maxWait = 240.0
 
     let route: Route
     private let path: String
@@ -12,7 +12,7 @@ struct Request: Sendable {
     var body: Data?
     let isRead: Bool
     /// Whether it is sent again after a lost answer.
-    var isRepeatable = true
+    var isRetryable = true
     /// It gets an `Idempotency-Key` when it is sent.
     private(set) var needsKey = false
     /// Seconds that the node may keep the request. Each try asks for the rest of them.
@@ -20,21 +20,21 @@ struct Request: Sendable {
     /// Seconds for all tries, if not those of the client.
     var timeout: Double?
     /// Seconds after which a request moves on, even if the node is healthy.
-    var patience = 10.0
+    var attemptTimeout = 10.0
     /// It keeps a lease, so it must not stand in line behind others.
-    var isUrgent = false
+    var keepsLease = false
 
     /// Parameters go where the table of routes says; nil leaves one out.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
         guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
-        if let place = route.path.firstRange(of: #/\{\w+\}/#) {
+        if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
             // The name of a file has the slashes of its folders.
             let parts = id == "node.file" ? name.components(separatedBy: "/") : [name]
             let text = parts.map(Self.escaped).joined(separator: "/")
-            path = route.path.replacingCharacters(in: place, with: text)
+            path = route.path.replacingCharacters(in: placeholder, with: text)
         } else {
             guard name == nil else { throw ParleyError("\(id) takes no name.") }
             path = route.path
@@ -72,9 +72,9 @@ struct Request: Sendable {
     }
 
     private mutating func set(_ key: String, to value: Any) {
-        func plain(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
+        func normalized(_ name: String) -> String { name.lowercased().filter(\.isLetter) }
         let text = (value as? Double).map(Self.text) ?? "\(value)"
-        if let header = route.headers.first(where: { plain($0) == plain(key) }) {
+        if let header = route.headers.first(where: { normalized($0) == normalized(key) }) {
             let isVersion = header.hasPrefix("If-") && UInt64(text) != nil
             headers[header] = isVersion ? "\"\(text)\"" : text
         } else if ["wait", "timeout"].contains(key), let seconds = Double(text), seconds > 0 {
@@ -93,10 +93,10 @@ struct Request: Sendable {
 
     /// Dots are escaped where they would mean a folder (RFC 3986, 5.2.4).
     private static func escaped(_ text: String) -> String {
-        let marks = text == "." || text == ".." ? "" : "-._~"
+        let unreserved = text == "." || text == ".." ? "" : "-._~"
         return text.utf8.map { byte in
             let character = Character(Unicode.Scalar(byte))
-            let isPlain = character.isLetter || character.isNumber || marks.contains(character)
+            let isPlain = character.isLetter || character.isNumber || unreserved.contains(character)
             return byte < 0x80 && isPlain ? String(character) : String(format: "%%%02X", byte)
         }.joined()
     }

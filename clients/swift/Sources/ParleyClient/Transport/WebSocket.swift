@@ -12,7 +12,7 @@ final class WebSocket {
     /// So many seconds later it is given up.
     private static let pongTimeout = 2.0
     private static let writeTimeout = 8.0
-    private static let longestMessage = 16 << 20
+    private static let maxMessageSize = 16 << 20
 
     let connection: Connection
     private var outbox: [[UInt8]] = []
@@ -30,7 +30,7 @@ final class WebSocket {
         // Foundation has no SHA-1 to check Sec-WebSocket-Accept. That check protects other servers
         // from web pages; a server that is no node fails at the first message.
         guard head.status == 101 else {
-            throw Broken(
+            throw ConnectionError(
                 "it answers a WebSocket handshake with \(head.status)", status: head.status)
         }
     }
@@ -50,22 +50,22 @@ final class WebSocket {
             case .pong: break
             case .close:
                 let code = payload.prefix(2).reduce(0) { $0 << 8 | Int($1) }
-                throw Broken("the node closed the WebSocket with \(code)")
+                throw ConnectionError("the node closed the WebSocket with \(code)")
             case .text, .continuation:
                 message += payload
-                guard message.count <= Self.longestMessage else { throw Self.malformed }
+                guard message.count <= Self.maxMessageSize else { throw Self.malformed }
                 if isLast { return message }
             }
         }
     }
 
-    private static let malformed = Broken("a WebSocket message is malformed or too long")
+    private static let malformed = ConnectionError("a WebSocket message is malformed or too long")
 
     private func readMore(until deadline: Double) async throws {
         if try await connection.read(until: min(deadline, now() + Self.pingInterval)) { return }
         post(.ping, [])
         if try await connection.read(until: min(deadline, now() + Self.pongTimeout)) { return }
-        throw Broken(now() < deadline ? "no answer to a ping" : "no answer in time")
+        throw ConnectionError(now() < deadline ? "no answer to a ping" : "no answer in time")
     }
 
     /// Nil until a whole frame has arrived (section 5.2).
@@ -78,7 +78,7 @@ final class WebSocket {
         let start = head[1] == 127 ? 10 : head[1] == 126 ? 4 : 2
         guard head.count >= start else { return nil }
         let length = head[(start == 2 ? 1 : 2)..<start].reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
-        guard length <= Self.longestMessage else { throw Self.malformed }
+        guard length <= Self.maxMessageSize else { throw Self.malformed }
         guard connection.input.count >= start + Int(length) else { return nil }
         let payload = Array(connection.input.dropFirst(start).prefix(Int(length)))
         connection.input.removeFirst(start + Int(length))
@@ -87,9 +87,10 @@ final class WebSocket {
 
     private func post(_ opcode: Opcode, _ payload: [UInt8]) {
         let count = payload.count
-        let (mark, lengthBytes) = count < 126 ? (count, 0) : count < 65_536 ? (126, 2) : (127, 8)
+        let (lengthField, lengthBytes) =
+            count < 126 ? (count, 0) : count < 65_536 ? (126, 2) : (127, 8)
         let mask = (0..<4).map { _ in UInt8.random(in: 0...255) }
-        var frame = [0x80 | opcode.rawValue, 0x80 | UInt8(mark)]
+        var frame = [0x80 | opcode.rawValue, 0x80 | UInt8(lengthField)]
         frame += (0..<lengthBytes).reversed().map { UInt8(truncatingIfNeeded: count >> (8 * $0)) }
         frame += mask
         frame += payload.enumerated().map { $1 ^ mask[$0 % 4] }
@@ -106,7 +107,7 @@ final class WebSocket {
             }
         } catch {
             outbox = []
-            connection.close((error as? Broken)?.cause ?? "\(error)")
+            connection.close((error as? ConnectionError)?.cause ?? "\(error)")
         }
     }
 }

@@ -2,19 +2,21 @@ import Dispatch
 
 /// Code of the program that runs outside the loop, while the loop waits for its result.
 @Loop
-final class Errand<Value: Sendable> {
+final class ExternalTask<Value: Sendable> {
     private(set) var result: Result<Value, any Error>?
     private var task: Task<Void, Never>?
 
     /// Notifies `done` when there is a result. Without an executor the work runs in Swift's pool.
     init(
-        on executor: (any TaskExecutor)? = nil, notifying done: Signal,
+        on executor: (any TaskExecutor)? = nil, notifying done: AsyncCondition,
         _ work: @escaping @Sendable () async throws -> Value
     ) {
         task = Task(executorPreference: executor) { await self.run(work, notifying: done) }
     }
 
-    private func run(_ work: @Sendable () async throws -> Value, notifying done: Signal) async {
+    private func run(_ work: @Sendable () async throws -> Value, notifying done: AsyncCondition)
+        async
+    {
         do { result = .success(try await work()) } catch { result = .failure(error) }
         task = nil
         done.notify()

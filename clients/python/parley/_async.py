@@ -9,10 +9,19 @@ from typing import Any, ParamSpec, Self, TypeVar, cast
 
 from . import _calls, _images, _queues, _rooms, _values
 from ._arguments import Duration, JSONDefault, check_has_run, seconds
-from ._client import Authority, BaseClient, BaseJob, BaseLock, BaseRoom, Core, Nodes, Progress
+from ._client import (
+    BaseClient,
+    BaseJob,
+    BaseLock,
+    BaseRoom,
+    CertificateAuthority,
+    Core,
+    Nodes,
+    Progress,
+)
 from ._cluster import Cluster
 from ._errors import ParleyError
-from ._guard import Guard
+from ._guard import LeaseGuard
 from ._locks import Hold
 from ._queues import Delivery, Worker
 from ._requests import Operation, Parameter
@@ -65,28 +74,28 @@ class _AsyncCore(Core):
 class AsyncLock(BaseLock):
     """A lock that you hold."""
 
-    def __init__(self, hold: Hold, guard: Guard) -> None:
+    def __init__(self, hold: Hold, guard: LeaseGuard) -> None:
         super().__init__(hold)
         self._guard = guard
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """A batch that is done only while you hold the lock; otherwise raises `LeaseLost`."""
-        with self._guard.postponed():
+        with self._guard.shielded():
             return await _run(self._hold.cluster, self._hold.commit, list(operations))
 
 
 class AsyncJob(BaseJob):
     """A message that a handler works on."""
 
-    def __init__(self, delivery: Delivery, guard: Guard) -> None:
+    def __init__(self, delivery: Delivery, guard: LeaseGuard) -> None:
         super().__init__(delivery)
         self._guard = guard
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
         """Does the operations and acknowledges the job in one batch, or raises `LeaseLost`."""
-        with self._guard.postponed():
+        with self._guard.shielded():
             answers = await _run(self._delivery.cluster, self._delivery.commit, list(operations))
-            self._guard.dismiss()
+            self._guard.disarm()
             return answers
 
 
@@ -165,13 +174,15 @@ class AsyncCache:
         if entry := await self.entry(key):
             return cast(T, entry.data)
         cluster = self._core.cluster
-        line = cluster.loading_line((asyncio.get_running_loop(), key), _values.Line(asyncio.Lock()))
-        outages = line.outages
-        async with line.lock:
-            if entry := await _run(cluster, line.entry, cluster, key, outages):
+        queue = cluster.load_queue(
+            (asyncio.get_running_loop(), key), _values.LoadQueue(asyncio.Lock())
+        )
+        outages = queue.outages
+        async with queue.lock:
+            if entry := await _run(cluster, queue.entry, cluster, key, outages):
                 return cast(T, entry.data)
             value = self._core.value(await _resolved(loader()))
-            return cast(T, await _run(cluster, _values.offer, cluster, key, value, ttl))
+            return cast(T, await _run(cluster, _values.set_if_absent, cluster, key, value, ttl))
 
 
 class AsyncRegisters:
@@ -205,7 +216,7 @@ class AsyncParley(BaseClient):
         *,
         token: str | Callable[[], str | Awaitable[str]] | None = None,
         timeout: Duration = 30,
-        ca: Authority = None,
+        ca: CertificateAuthority = None,
         json_default: JSONDefault | None = None,
     ) -> None:
         source = _TokenFunction(token, seconds(timeout)) if callable(token) else token
@@ -254,7 +265,7 @@ class AsyncParley(BaseClient):
                 cluster.start(hold.abandon)
             raise
         try:
-            with Guard(hold.lease) as guard:
+            with LeaseGuard(hold.lease) as guard:
                 yield AsyncLock(hold, guard)
         except BaseException:
             with contextlib.suppress(ParleyError):
@@ -298,7 +309,9 @@ class AsyncParley(BaseClient):
         worker = Worker(cluster, queue, concurrency, lease, grace)
         if stop and stop.is_set():
             return
-        tasks = [asyncio.create_task(_hand(cluster, worker, handler)) for _ in range(concurrency)]
+        tasks = [
+            asyncio.create_task(_run_handlers(cluster, worker, handler)) for _ in range(concurrency)
+        ]
         if stop:
             tasks.append(asyncio.create_task(_stop_on(stop, worker)))
         with on_stop_signals(worker.on_signal), cluster.unless_closed():
@@ -308,7 +321,7 @@ class AsyncParley(BaseClient):
                 worker.stop()
                 for task in tasks:
                     task.cancel()
-                await asyncio.shield(asyncio.wrap_future(cluster.start(worker.give_up)))
+                await asyncio.shield(asyncio.wrap_future(cluster.start(worker.abort)))
                 # Time for the `finally` blocks of handlers; one that hangs must not keep us.
                 await asyncio.wait(tasks, timeout=1)
 
@@ -367,13 +380,13 @@ class AsyncParley(BaseClient):
         await self.close()
 
 
-async def _hand(
+async def _run_handlers(
     cluster: Cluster, worker: Worker, handler: Callable[[AsyncJob], Awaitable[object]]
 ) -> None:
     with cluster.unless_closed():
         while delivery := await _run(cluster, worker.take):
             try:
-                with Guard(delivery.lease) as guard:
+                with LeaseGuard(delivery.lease) as guard:
                     result = handler(AsyncJob(delivery, guard))
                     if inspect.isawaitable(result):
                         await result

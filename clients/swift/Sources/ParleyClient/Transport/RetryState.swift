@@ -1,22 +1,22 @@
 /// Pauses that double from 0.1 to 2 seconds. The jitter keeps clients from returning together.
 struct Backoff {
-    private var longest = 0.1
+    private var limit = 0.1
 
     mutating func next() -> Double {
-        longest = min(2, longest * 2)
-        return .random(in: longest / 2...longest)
+        limit = min(2, limit * 2)
+        return .random(in: limit / 2...limit)
     }
 }
 
 /// The tries of one request: where the next one goes, when, and what to say if none succeeds.
 @Loop
-struct Tries {
+struct RetryState {
     private let cluster: Cluster
     private var backoff = Backoff()
     private var failures = 0
     private var lastNode: Node?
     var deadline: Double
-    var longestPause = Double.infinity
+    var maxBackoff = Double.infinity
     /// The status of the last answer.
     var status: Int?
     /// A try may have been done.
@@ -40,19 +40,21 @@ struct Tries {
     /// The next pause is short again.
     mutating func resetBackoff() { backoff = Backoff() }
 
-    mutating func doubt() {
+    mutating func markInDoubt() {
         // The cluster forgets a `dedup` after five minutes, and would then do the request again.
         if !isInDoubt { deadline = min(deadline, now() + 240) }
         isInDoubt = true
     }
 
     /// Moves on, and pauses after every round of the nodes. Throws when the time is over.
-    mutating func failed(at node: Node, retryAfter: Double = 0, stays: Bool = false) async throws {
+    mutating func recordFailure(at node: Node, retryAfter: Double = 0, keepNode: Bool = false)
+        async throws
+    {
         lastNode = node
         failures += 1
-        if !stays { cluster.moveOn(from: node) }
-        if try stays || failures.isMultiple(of: cluster.allNodes().count) {
-            let pause = min(longestPause, max(backoff.next(), retryAfter))
+        if !keepNode { cluster.failOver(from: node) }
+        if try keepNode || failures.isMultiple(of: cluster.allNodes().count) {
+            let pause = min(maxBackoff, max(backoff.next(), retryAfter))
             try await cluster.sleep(until: min(deadline, now() + pause))
         }
         // A try that has no time for its answer could only turn "not done" into "unknown".
@@ -62,7 +64,7 @@ struct Tries {
     var failure: ParleyError {
         if cluster.isClosed, !isInDoubt { return .closed }
         let causes = ((try? cluster.allNodes()) ?? []).compactMap { node in
-            node.trouble.map { "\(node.label): \($0)" }
+            node.lastFailure.map { "\(node.label): \($0)" }
         }
         let summary = isInDoubt ? "The request may have been done" : "No node served the request"
         let cause = causes.isEmpty ? "no answer in time" : causes.joined(separator: "; ")

@@ -2,7 +2,7 @@ import Foundation
 
 /// Lets tasks of the loop wait for a change. All waits throw when their task is cancelled.
 @Loop
-final class Signal {
+final class AsyncCondition {
     private var sleepers: [ObjectIdentifier: Sleeper] = [:]
 
     nonisolated init() {}
@@ -47,29 +47,32 @@ final class Signal {
 
 /// Lets a limited number of tasks in, in the order in which they came.
 @Loop
-final class Gate {
+final class AsyncSemaphore {
     private var free: Int
-    private var line: [Signal] = []
+    private var waiters: [AsyncCondition] = []
 
-    nonisolated init(places: Int) { free = places }
+    nonisolated init(permits: Int) { free = permits }
 
-    /// False if the deadline came first. After true, call `leave`.
-    func enter(until deadline: Double) async throws -> Bool {
-        let turn = Signal()
-        line.append(turn)
+    /// False if the deadline came first. After true, call `release`.
+    func acquire(until deadline: Double) async throws -> Bool {
+        let waiter = AsyncCondition()
+        waiters.append(waiter)
         defer {
-            if let place = line.firstIndex(where: { $0 === turn }) { line.remove(at: place) }
-            if free > 0 { line.first?.notify() }
+            if let index = waiters.firstIndex(where: { $0 === waiter }) {
+                waiters.remove(at: index)
+            }
+            if free > 0 { waiters.first?.notify() }
         }
-        guard try await turn.wait(until: deadline, for: { free > 0 && line.first === turn }) else {
+        guard try await waiter.wait(until: deadline, for: { free > 0 && waiters.first === waiter })
+        else {
             return false
         }
         free -= 1
         return true
     }
 
-    func leave() {
+    func release() {
         free += 1
-        line.first?.notify()
+        waiters.first?.notify()
     }
 }
