@@ -1,4 +1,4 @@
-# deploy.sh lays this over docker-compose.prod.yml: the nodes read their keys from a secret.
+# deploy.sh merges this into docker-compose.prod.yml, so that the nodes read their keys from a secret.
 version: "3.8"
 
 x-keys: &keys

@@ -1,6 +1,6 @@
 # Three nodes on three machines of a Docker Swarm; node N runs where node_type=nodeN.
 #
-# scripts/deploy.sh deploys this with a key for the members' links. Without it, to look around:
+# scripts/deploy.sh deploys this with a key for the peer links. To try it without a key:
 #   docker stack deploy -c docker-compose.prod.yml chat-system
 # Every ${VARIABLE} is explained in .env.example.
 version: "3.8"
@@ -11,7 +11,7 @@ x-node: &node
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
-  # A node needs 8 seconds at the most to hand over and let its clients go.
+  # A node needs at most 8 seconds to transfer leadership and drain its clients.
   stop_grace_period: 30s
   logging:
     driver: json-file
@@ -19,7 +19,7 @@ x-node: &node
 
 x-settings: &settings
   PEERS: 1=node1:7000,2=node2:7000,3=node3:7000
-  # deploy.sh sets 0 and gives a key.
+  # deploy.sh sets this to 0 and provides a key.
   INSECURE: "1"
   # closed needs that key, so it works only with deploy.sh.
   ACCESS: ${ACCESS:-open}
@@ -35,11 +35,11 @@ x-settings: &settings
 
 x-deploy: &deploy
   replicas: 1
-  # A name leads to the container itself; nothing in between forgets a quiet connection.
+  # A service name resolves directly to the container, so no load balancer drops idle connections.
   endpoint_mode: ${ENDPOINT_MODE:-dnsrr}
-  # For ever: a node that was away an hour is as welcome as one that was away a second.
+  # No limit on restarts: a node can rejoin after any length of downtime.
   restart_policy: {condition: any, delay: 2s}
-  # Two processes must never share a data directory. What fails within the monitor's time is undone.
+  # Two processes must never share a data directory. An update that fails within `monitor` is rolled back.
   update_config: &update {order: stop-first, failure_action: rollback, monitor: 20s}
   rollback_config: {order: stop-first, monitor: 20s}
   resources:

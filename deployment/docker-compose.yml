@@ -1,5 +1,5 @@
 # Three nodes on this machine: docker-compose up -d
-# With a Redis that has a copy of all queues: REDIS_HOST=redis docker-compose --profile redis up -d
+# To mirror all queues to Redis: REDIS_HOST=redis docker-compose --profile redis up -d
 version: "3.8"
 
 x-node: &node
@@ -15,8 +15,8 @@ x-node: &node
 
 x-settings: &settings
   PEERS: 1=node1:7000,2=node2:7000,3=node3:7000
-  # The members' links stay on a network of their own within this machine. Clients need no tokens, because only this
-  # machine reaches the ports.
+  # The peer links stay on a private network within this machine. Clients need no tokens, because only this machine
+  # can reach the ports.
   INSECURE: "1"
   PUBLIC_URLS: 127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003
   LOG_LEVEL: ${LOG_LEVEL:-info}

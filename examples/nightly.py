@@ -24,14 +24,14 @@ async def output_of(command: list[str]) -> str:
     try:
         output, _ = await process.communicate()
     except asyncio.CancelledError:
-        # The lock is lost, or we are told to stop. The command and its children must stop too.
+        # The lock was lost, or a signal arrived. The command and its children must stop too.
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         await process.wait()
         raise
     if process.returncode:
         raise ChildProcessError(f"{command[0]} has ended with code {process.returncode}")
-    # A message has up to 1 MiB, and in JSON one byte may become six.
+    # A message is limited to 1 MiB, and JSON may escape one byte as six.
     return output[-150_000:].decode(errors="replace")
 
 
@@ -40,14 +40,14 @@ async def run_once(day: str, command: list[str]) -> None:
         if (task := asyncio.current_task()) and signal.getsignal(number) != signal.SIG_IGN:
             asyncio.get_running_loop().add_signal_handler(number, task.cancel)
     async with AsyncParley() as parley, parley.lock("nightly", ttl=10) as lock:
-        # The lock keeps two hosts from running at the same time. The register keeps a host
-        # from running after another, however late it starts.
+        # The lock keeps two hosts from running at the same time. The register keeps a host from
+        # repeating the job, however late it starts.
         last = await parley.registers.get("nightly")
         if last and last.value >= day:
             print(f"The report of {day} is made already.")
             return
         report = {"day": day, "host": socket.gethostname(), "text": await output_of(command)}
-        # Both or neither, and only while we hold the lock: each day gets exactly one report.
+        # Atomic, and only while we hold the lock, so each day gets exactly one report.
         await lock.commit(
             [
                 parley.operation("queue.send", "reports", report),

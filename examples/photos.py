@@ -31,16 +31,16 @@ def shrink(photo: bytes) -> bytes:
 
 
 def make_thumbnail(job: Job, room: Room) -> None:
-    """If this raises, or the process dies, the job goes to a worker again."""
+    """If this raises, or the process dies, the job is redelivered."""
     name = job.data["name"]
     try:
         small = shrink(parley.download(job.data["image"]))
     except OSError:
-        # Pillow cannot read it. Another try would not help. Returning ends the job.
+        # Pillow cannot read it, so a retry would not help. Returning acknowledges the job.
         room.send(f"{name} is not a photo")
         return
     thumbnail = parley.upload(small, f"{Path(name).stem}-small.jpg")
-    # The result is written and the job ends in one step, and only if the job is still ours.
+    # Stores the result and acknowledges the job atomically, and only if the job is still ours.
     job.commit([parley.operation("cache.set", f"thumbnail:{name}", {"data": thumbnail})])
     room.send(f"{name} has a thumbnail")
 

@@ -29,14 +29,14 @@ class Shop:
     @contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
         with closing(sqlite3.connect(self.database, timeout=60)) as db, db:
-            # This waits for open changes. In PostgreSQL, lock the item's row instead.
+            # This waits for open transactions. In PostgreSQL, lock the item's row instead.
             db.execute("BEGIN IMMEDIATE")
             yield db
 
     def change_price(self, item: str, cents: int) -> None:
         with self.transaction() as db:
             db.execute("REPLACE INTO prices VALUES (?, ?)", (item, cents))
-            # If this raises, the price stays as it was.
+            # If this raises, the transaction is rolled back.
             self.cache.delete(f"price:{item}")
 
     def price(self, item: str) -> int | None:

@@ -1,12 +1,12 @@
-// The token of this tab. It is kept in sessionStorage only, and never stays in the address.
+// This tab's token. It is stored only in sessionStorage, and removed from the URL.
 
 import { ParleyError } from "../javascript/index.js";
 
 export const access = Object.assign(new EventTarget(), {
   token: stored("token"),
   /**
-   * Why the nodes refuse all requests. Nothing is asked until there is another token, because
-   * the nodes count and log refusals.
+   * Why the nodes refuse all requests. No requests are sent until the token changes, because the
+   * nodes count and log refusals.
    * @type {string | undefined}
    */
   refusal: undefined,
@@ -30,7 +30,7 @@ export function store(key, value) {
     if (value) sessionStorage.setItem(key, value);
     else sessionStorage.removeItem(key);
   } catch {
-    // The browser is set to store nothing. The value lasts until the page is loaded again.
+    // The browser blocks storage. The value lasts until the page is reloaded.
   }
 }
 
@@ -42,7 +42,7 @@ export function useToken(token) {
   access.dispatchEvent(new Event("token"));
 }
 
-/** Takes `#token=eyJ...` or `#eyJ...` out of the address. Returns false if there is none. */
+/** Consumes `#token=eyJ...` or `#eyJ...` from the URL. Returns false if there is none. */
 export function takeTokenFromAddress() {
   const found = location.hash.match(/^#token=([\w.-]+)|^#([\w-]+\.[\w-]+\.[\w-]+)$/);
   if (!found) return false;
@@ -51,7 +51,7 @@ export function takeTokenFromAddress() {
   return true;
 }
 
-/** Whom a node has said that a token stands for. */
+/** The user that a node has reported for a token. */
 let confirmed = { token: "", user: "" };
 
 /** The user that the token names, or "". The nodes verify it. */
@@ -61,7 +61,7 @@ export function tokenUser() {
 
 /**
  * Only the nodes know which claim of an identity provider names the user. Their own tokens are
- * signed with HS256, and use `sub`. If the node does not answer, the next call asks again.
+ * signed with HS256, and use `sub`. If the node does not respond, the next call retries.
  * @param {string} node
  */
 export async function confirmUser(node) {
@@ -99,9 +99,9 @@ function tokenPart(index) {
 export const statusOf = (error) => (error instanceof ParleyError ? error.status : undefined);
 
 /**
- * Asks for a token if that is why a request failed.
+ * Prompts for a token if a request failed with 401.
  * @param {unknown} error
- * @param {string} token The one that was sent. A late refusal of an earlier token does not count.
+ * @param {string} token The token that was sent. A late 401 for an earlier token is ignored.
  */
 export function checkUnauthorized(error, token = access.token) {
   if (!(error instanceof ParleyError) || error.status !== 401 || token !== access.token) return;

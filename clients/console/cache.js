@@ -72,7 +72,7 @@ function oneValue(key) {
     async load(signal) {
       const entry = await listed(key, signal);
       if (!entry) return null;
-      // A value may have 1 MiB, so it is read again only after a change.
+      // A value can be up to 1 MiB, so it is only refetched after a change.
       if (value?.version === entry.version) return value = { ...value, ...entry };
       try {
         const { data, version } = await read("cache.get", key, { signal });
@@ -118,7 +118,7 @@ async function write(key, form) {
   await parley.call("cache.set", key, {
     body: new TextEncoder().encode(`{"data":${asJSON(formValue(form, "value"))}}`),
     ttl: formValue(form, "ttl") || undefined,
-    // The write fails if somebody else has written since.
+    // The write fails if someone else has written in the meantime.
     ...(old ? { ifMatch: `"${old.version}"` } : { ifNoneMatch: "*" }),
   });
   form.reset();
@@ -126,7 +126,7 @@ async function write(key, form) {
 }
 
 /**
- * JSON stays as it was typed, so that numbers keep their digits. Anything else is a text.
+ * Valid JSON is sent as typed, so that numbers keep their digits. Anything else becomes a string.
  * @param {string} text
  */
 function asJSON(text) {

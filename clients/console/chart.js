@@ -9,12 +9,12 @@ import { timeline, WINDOW } from "./metrics.js";
  * @param {string} label
  * @param {Series[]} series
  * @param {(value: number) => string} format
- * @param {number} minScale The scale reaches at least so far.
+ * @param {number} minScale The lowest value for the top of the y axis.
  */
 export function chart(label, series, format, minScale) {
   const values = series.flatMap((value) => timeline.map((rates) => value(rates) ?? 0));
   const top = roundUp(Math.max(minScale, ...values));
-  // The lines stretch with the card. The labels are outside of the SVG, so that they do not.
+  // The lines stretch with the card. The labels are outside the SVG, so that they do not.
   const frame = { viewBox: "0 0 600 100", preserveAspectRatio: "none" };
   return h("div.chart", { role: "img", "aria-label": `${label}, over the last minute` },
     h("div.scale", {}, [format(top), format(top / 2), "0"].map((text) => h("span", {}, text))),
@@ -25,14 +25,14 @@ export function chart(label, series, format, minScale) {
         const areas = runs.map((run) => `M${run[0][0]},100L${run.join(" ")}V100Z`);
         return h("g", { class: `line${index}` },
           index === 0 && h("path.area", { d: areas.join("") }),
-          // "h0" makes a dot of a run with one point.
+          // "h0" draws a single-point run as a dot.
           h("path.line", { d: runs.map((run) => `M${run.join(" ")}h0`).join("") }));
       })),
     h("div.times", {}, ["60 s ago", "30 s", "now"].map((text) => h("span", {}, text))));
 }
 
 /**
- * The points of a series. A line ends where values are missing.
+ * Splits a series into runs of points. A run ends where values are missing.
  * @param {Series} value
  * @param {number} top
  */

@@ -15,12 +15,12 @@ import { badge, card, empty, field, listCard, nodeOption, table } from "./parts.
  */
 
 const ROOMS_PER_PAGE = 50;
-/** Seconds between two loads of the list, for each so many rooms. */
+/** The list is reloaded every 5 seconds, plus 5 more for every 2,000 rooms. */
 const [LIST_INTERVAL, ROOMS_PER_INTERVAL] = [5, 2000];
 const MEMBERS_SHOWN = 100;
 
 let chosenName = stored("user");
-/** The room that the form has named. An address alone creates no room. */
+/** The room entered in the form. Opening a URL alone never creates a room. */
 let roomToCreate = "";
 
 const userName = () => tokenUser() || chosenName;
@@ -28,7 +28,7 @@ const userName = () => tokenUser() || chosenName;
 /** @param {Route} route */
 export const chatView = (route) => (route.name ? oneRoom(route) : allRooms(route));
 
-/** @param {string} [room] Missing if the form asks for it. */
+/** @param {string} [room] If omitted, the form asks for it. */
 function joinForm(room) {
   const onsubmit = action((form) => {
     if (!tokenUser()) store("user", chosenName = formValue(form, "user").trim());
@@ -61,7 +61,7 @@ function allRooms(route) {
     title: "Chat",
     // Nodes list rooms in the order of creation, so sorting by name needs all pages.
     interval: LIST_INTERVAL,
-    // Not cancelled: browsers log a warning about a WebSocket that is closed while it connects.
+    // Not cancellable: browsers log a warning if a WebSocket is closed while connecting.
     async load() {
       await confirmUser(parley.node);
       discountRequest();
@@ -149,7 +149,7 @@ function room(conversation) {
 }
 
 /**
- * The style sheet keeps the log at its end, unless the user has scrolled up.
+ * The style sheet keeps the log scrolled to the bottom, unless the user has scrolled up.
  * @param {Conversation} conversation
  */
 function log(conversation) {
@@ -172,7 +172,7 @@ const calendar = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeS
 const described = new WeakMap();
 
 /**
- * A busy room is drawn in every frame. `render` skips a description that it has drawn before.
+ * A busy room is redrawn every frame. `render` skips a description that it has already drawn.
  * @param {Message} message
  */
 function describeOnce(message) {
@@ -187,7 +187,7 @@ function describe({ id, username, content, timestamp, gap }) {
   return h("div", { key: id },
     gap && h("p.gap", {}, "Messages before this one are no longer kept."),
     messageView(username,
-      // Another cluster may send any text as the time.
+      // A federated cluster may send any string as the timestamp.
       h("time", {}, Number.isNaN(time.getTime()) ? timestamp : format.format(time)),
       content));
 }

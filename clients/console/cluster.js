@@ -14,7 +14,7 @@ import { drawTopology, readTopology } from "./topology.js";
 /** @typedef {import("./metrics.js").Rates} Rates */
 
 /**
- * The page asks the nodes all the time, so this view sends no requests of its own.
+ * The page polls the nodes continuously, so this view sends no requests of its own.
  * @param {import("./page.js").Route} route
  * @returns {import("./page.js").View<Topology>}
  */

@@ -1,4 +1,4 @@
-// One user's stay in a room: the messages that are shown, and the lines on their way.
+// One user's session in a room: the displayed messages, and the lines not yet confirmed.
 
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { parley } from "./nodes.js";
@@ -9,10 +9,10 @@ import { errorMessage, redraw } from "./page.js";
  * @typedef {{key: number, text: string, error?: string, isRefused?: boolean}} Line
  */
 
-/** The nodes recognise a repeated line for ten minutes. */
+/** In seconds. The nodes deduplicate a resent line for ten minutes. */
 const RETRY_TIMEOUT = 540;
 
-/** How many messages come first, and with each step back. */
+/** How many messages are loaded at first, and by each `loadEarlier`. */
 const PAGE_SIZE = 100;
 const MAX_MESSAGES = 2000;
 
@@ -42,7 +42,7 @@ export class Conversation {
     this.user = user;
   }
 
-  /** Joins, after the last message that is shown. The library reconnects by itself. */
+  /** Joins after the last displayed message. The library reconnects automatically. */
   join(create = false) {
     const last = this.messages.at(-1);
     this.#listen(
@@ -50,7 +50,7 @@ export class Conversation {
     );
   }
 
-  /** Going back joins anew, which would lose the lines on their way. */
+  /** Loading earlier messages rejoins the room, which would lose unsent lines. */
   get canLoadEarlier() {
     const [first] = this.messages;
     const fits = this.messages.length + PAGE_SIZE <= MAX_MESSAGES;
@@ -89,7 +89,7 @@ export class Conversation {
     redraw();
   }
 
-  /** Joins again if the room has refused an earlier token. */
+  /** Rejoins if the room refused an earlier token. */
   resume() {
     if (this.room?.error && this.#token !== access.token) this.join();
   }
@@ -111,7 +111,7 @@ export class Conversation {
       this.discard(line);
     } catch (error) {
       line.error = errorMessage(error);
-      // Nothing was done, so the line can go out with the next token.
+      // The line was not applied, so it can be resent with the next token.
       line.isRefused = statusOf(error) === 401;
     }
     unsentCount -= 1;
@@ -125,7 +125,7 @@ export class Conversation {
     redraw();
   }
 
-  /** Lines on their way are still sent, unless the token was forgotten. */
+  /** Pending lines are still sent, unless the token was forgotten. */
   leave() {
     this.#hasLeft = true;
     const isForgotten = this.#token !== "" && access.token === "";

@@ -1,6 +1,6 @@
-// Views describe their content anew on each refresh, and `render` changes only what differs.
-// Elements stay, so they keep focus, selection, scroll position and typed text.
-// Texts become text nodes: nothing here parses HTML.
+// A minimal virtual DOM. Views describe their content on each refresh, and `render` patches only
+// the differences, so elements keep their focus, selection, scroll position and input. Strings
+// become text nodes: nothing here parses HTML.
 
 /**
  * Attributes, handlers such as `onclick`, `key` (the identity of a list item), and `created`
@@ -41,7 +41,7 @@ export function render(parent, content) {
   const desired = new Map(flatten(content, ""));
   /** @type {Map<string, ChildNode>} */
   const kept = new Map();
-  // Remove first. Then the others need not move, which would cost them the focus.
+  // Remove first, so that the other nodes need not move, which would lose the focus.
   for (const child of [...parent.childNodes]) {
     const key = drawn.get(child)?.key;
     if (key !== undefined && desired.has(key)) kept.set(key, child);
@@ -63,7 +63,7 @@ export function render(parent, content) {
 }
 
 /**
- * An item without a key is known by its place. Absent items count, so they shift nothing.
+ * An item without a key is identified by its path. Absent items count, so they shift nothing.
  * @param {Content} content
  * @param {string} path
  * @returns {[string, Description | string][]}

@@ -1,4 +1,4 @@
-// Numbers as people read them. A missing value is a dash.
+// Human-readable formatting. A missing value is shown as a dash.
 
 /** @typedef {number | null | undefined} Value */
 
@@ -34,7 +34,7 @@ export function duration(seconds) {
 }
 
 /**
- * A name as one word of a shell command.
+ * Quotes a string as one shell word.
  * @param {string} text
  */
 export const shellQuote = (text) =>

@@ -14,11 +14,11 @@ import { Previews } from "./previews.js";
  * @typedef {{key: number, file: File, done: number, id?: string, error?: string}} Upload
  */
 
-/** A download passes through the memory of the page. */
+/** A download is buffered in the page's memory. */
 const MAX_DOWNLOAD_SIZE = 256 << 20;
 
 /**
- * Uploads go on while you look at other views.
+ * Uploads continue while other views are open.
  * @type {Upload[]}
  */
 let uploads = [];
@@ -93,7 +93,7 @@ function dropZone() {
 }
 
 /**
- * Uploads one file after the other, which leaves the browser connections for the rest.
+ * Uploads files one at a time, which leaves browser connections for other requests.
  * @param {File[]} files
  */
 function upload(files) {

@@ -111,7 +111,7 @@ const nameList = (names, count) => [
 async function release({ lock_name: name, owners, fence }) {
   const text = `${owners.at(-1)} may still be working, and learns of it only at its next renewal.`;
   if (!await confirmed(`Release ${name}?`, text, "Release")) return;
-  // With the fence, a holder that came while the question was open keeps the lock.
+  // Passing the fence protects a holder that acquired the lock while the dialog was open.
   await parley.call("lock.release", name, { token: fence });
   return `Released ${name}.`;
 }

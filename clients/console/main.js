@@ -1,5 +1,5 @@
-// The frame of the console: it opens the view that the address names, and keeps it fresh.
-// All modules are imported here at the start, because the page's own node may die later.
+// The console's shell: it opens the view that the URL names, and refreshes it. All modules are
+// imported up front, because the node that served the page may fail later.
 
 import {
   access, checkUnauthorized, statusOf, takeTokenFromAddress, tokenUser, useToken,
@@ -28,7 +28,7 @@ const views = new Map([
   ["chat", { label: "Chat", open: chatView }],
 ]);
 
-/** A token, perhaps in quotes or after "Authorization: Bearer". The group is the token. */
+/** A token, optionally quoted or after "Authorization: Bearer". Group 1 is the token. */
 const PASTED_TOKEN = String.raw`[\s"']*(?:[\w\-]+:\s*)?(?:[Bb]earer\s+)?["']?` +
   String.raw`([\w\-]+\.[\w\-]+\.[\w\-]+)[\s"']*`;
 
@@ -67,7 +67,7 @@ class Screen {
     this.#loading?.abort();
     const { signal } = this.#loading = new AbortController();
     const token = access.token;
-    // Half a tick early, or a tick that comes a moment too soon would be missed.
+    // Half a tick early, or a tick that fires slightly too soon would skip the load.
     this.#dueAt = performance.now() + 1000 * (this.view.interval ?? 1) - 500;
     const outcome = await this.view.load(signal).then(
       (data) => ({ data, error: undefined }),
@@ -97,7 +97,7 @@ function open() {
   draw();
 }
 
-/** Many changes within one frame, such as the history of a room, are drawn once. */
+/** Coalesces all changes within one frame, such as a room's history, into one draw. */
 function redraw() {
   if (isDrawDue) return;
   isDrawDue = true;
@@ -128,7 +128,7 @@ function draw() {
       ? !needsToken && !screen.error && h("p.loading", {}, "Loading …")
       : h("div.view", { key: location.hash }, view.draw(data)),
   ]);
-  // The element with the focus may be gone, such as the button of a deleted item.
+  // The focused element may be gone, such as the button of a deleted item.
   if (focused && !focused.isConnected && document.activeElement === document.body) focusTitle();
 }
 
@@ -159,7 +159,7 @@ function notice() {
   if (address?.state === "not ready") {
     const why = address.status?.leader === null ? "There is no leader. " : "No node is ready. ";
     const name = address.name || "this node";
-    // After its start, a node shows its copy only when it has caught up.
+    // After a restart, a node serves stale reads only once it has caught up.
     const what = screen.error && screen.data === undefined
       ? `The copy of ${name} cannot be read yet. `
       : `You see the copy that ${name} has, which may be out of date. `;
@@ -172,7 +172,7 @@ function notice() {
 
 function tokenForm() {
   const isRefused = access.refusal !== undefined;
-  // Without a token the node explains a header field, which is of no use here.
+  // Without a token, the node's error explains an HTTP header, which is no help here.
   const why = isRefused ? access.token && access.refusal : errorMessage(screen.error);
   return h("div.gate", {}, card(
     isRefused ? "Enter a token" : "Your token does not allow this view",
@@ -224,13 +224,13 @@ access.addEventListener("refusal", redraw);
 page.addEventListener("redraw", redraw);
 page.addEventListener("refresh", () => screen.load());
 addEventListener("hashchange", (event) => {
-  // A token in the address of an open page is no reason to leave the view.
+  // Pasting a token URL into an open page should not leave the current view.
   if (takeTokenFromAddress()) return history.replaceState(null, "", event.oldURL);
   open();
   scrollTo(0, 0);
   focusTitle();
 });
-// A file that is dropped beside its target would replace the console.
+// A file dropped outside the drop zone would replace the console.
 for (const type of ["dragover", "drop"]) {
   addEventListener(type, (event) => {
     const types = /** @type {DragEvent} */ (event).dataTransfer?.types;

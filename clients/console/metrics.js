@@ -1,8 +1,8 @@
-// Throughput and latency: the differences between two readings of a node's `/metrics`.
+// Throughput and latency, computed from consecutive scrapes of a node's `/metrics`.
 
 /**
- * What happened in one second. `buckets` has the number of HTTP requests that took at most so
- * many seconds.
+ * Rates per second. `buckets` maps a duration in seconds to the number of HTTP requests that took
+ * at most that long.
  * @typedef {object} Rates
  * @property {number} time In milliseconds, as `performance.now()`.
  * @property {number} requests
@@ -11,10 +11,10 @@
  * @property {Map<number, number>} buckets
  */
 
-/** How much of the past the charts show, in milliseconds. */
+/** The time span of the charts, in milliseconds. */
 export const WINDOW = 60_000;
 
-/** The readings of one node. */
+/** The metrics of one node. */
 export class Meter {
   text = "";
   /** @type {Map<string, number>} */
@@ -22,15 +22,15 @@ export class Meter {
   /** @type {Rates | undefined} */
   rates;
   #time = 0;
-  /** When the console sent requests that no reading has shown yet. */
+  /** The send times of the console's own requests that no scrape has counted yet. */
   #ownRequests = /** @type {number[]} */ ([]);
 
   discount() {
-    // With a token that may not read the metrics, no reading ever empties the list.
+    // Bounded, because nothing drains the list if the token may not read the metrics.
     this.#ownRequests = [...this.#ownRequests.slice(-99), performance.now()];
   }
 
-  /** @param {string} text In the format of Prometheus. */
+  /** @param {string} text In the Prometheus text format. */
   add(text) {
     const [before, then] = [this.samples, this.#time];
     const lines = [...text.matchAll(/^parley_(\S+) (\S+)$/gm)];
@@ -41,10 +41,10 @@ export class Meter {
     const delta = (name) => (this.samples.get(name) ?? 0) - (before.get(name) ?? NaN);
     const requests = delta("client_requests_total");
     const ownCount = this.#ownRequests.splice(0, Math.max(0, requests)).length;
-    // A request that two readings have not shown never arrived.
+    // A request that two scrapes have not counted never arrived.
     this.#ownRequests = this.#ownRequests.filter((time) => time > then);
     const seconds = (this.#time - then) / 1000;
-    // After a restart the counters begin anew. After a long silence the difference is no "now".
+    // A restart resets the counters. After a long gap, the difference is not a current rate.
     if (!(requests >= 0 && delta("steps_total") >= 0) || seconds > 5) {
       this.rates = undefined;
       return;
@@ -75,7 +75,7 @@ export function record(meters) {
   const time = performance.now();
   const fresh = meters.flatMap(({ rates }) => (rates && time - rates.time < 2000 ? rates : []));
   if (fresh.length > 0) {
-    // All nodes commit the same entries. The slowest rate is not that of a node that catches up.
+    // All nodes commit the same entries. Taking the minimum ignores a node that is catching up.
     const entries = Math.min(...fresh.map((rates) => rates.entries).filter((rate) => rate > 0));
     timeline.push({ ...sum(fresh), time, entries: entries === Infinity ? 0 : entries });
   }
@@ -106,8 +106,8 @@ function sum(all, weight = 1) {
 }
 
 /**
- * The seconds within which this share of the requests was answered; undefined without requests.
- * Within a bucket it assumes an even spread.
+ * Estimates a latency quantile in seconds, interpolating linearly within a bucket. Returns
+ * undefined if there were no requests.
  * @param {Rates} rates
  * @param {number} quantile
  */

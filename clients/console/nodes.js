@@ -1,11 +1,11 @@
-// Asks every node for its status, and keeps the client on a node that serves.
+// Polls every node for its status, and keeps the client on a node that is ready.
 
 import { Parley } from "../javascript/index.js";
 import { access, checkUnauthorized, statusOf } from "./access.js";
 import { Meter } from "./metrics.js";
 
 /**
- * The answer to `GET /cluster`.
+ * The response to `GET /cluster`.
  * @typedef {object} Status
  * @property {string} node
  * @property {string} role
@@ -24,14 +24,14 @@ import { Meter } from "./metrics.js";
 
 const token = () => access.token || undefined;
 
-/** The client of all views. */
+/** The client shared by all views. */
 export const parley = new Parley(location.origin, { token, shuffle: false, timeout: 15 });
 
-/** One address of a node. A node may have two: the page's own, and the one in `urls`. */
+/** One address of a node. A node may have two: the page's origin, and the one in `urls`. */
 export class Address {
   /** @type {Status | undefined} */
   status;
-  /** The node that answered here last. */
+  /** The node that last responded at this address. */
   name = "";
   /** @type {"connecting" | "serves" | "not ready" | "silent"} */
   state = "connecting";
@@ -78,7 +78,7 @@ export class Address {
     this.meter.add(new TextDecoder().decode(text));
   }
 
-  /** `/ready` needs no right. */
+  /** `/ready` needs no permission. */
   async #pollReady() {
     await this.client.call("node.ready");
     this.state = "serves";
@@ -101,10 +101,10 @@ export class Address {
   }
 }
 
-/** The page's own address is the first. */
+/** The page's origin comes first. */
 export let addresses = [new Address(location.origin)];
 
-/** One address for each node that answers. */
+/** One address for each responding node. */
 export function answering() {
   const all = addresses.filter((each) => each.answers);
   return all.filter((one) => !one.name || one === all.find((each) => each.name === one.name));
@@ -115,7 +115,7 @@ export const statuses = () => answering().flatMap((each) => each.status ?? []);
 /** The address that the views use. */
 export const addressInUse = () => addresses.find((each) => each.url === parley.node);
 
-/** Asks all nodes. A node that hangs does not hold up the others. */
+/** Polls all nodes. A hung node does not delay the others. */
 export async function pollNodes() {
   const timeout = new Promise((resolve) => setTimeout(resolve, 800));
   await Promise.race([Promise.all(addresses.map((each) => each.poll())), timeout]);
@@ -137,7 +137,7 @@ function learnAddresses() {
 }
 
 /**
- * Nothing for an entry that is no address, so that one wrong setting hides only one node.
+ * Returns nothing for an invalid URL, so that one wrong setting hides only one node.
  * @param {string} url
  */
 function originOf(url) {
@@ -154,8 +154,8 @@ access.addEventListener("token", () => {
 });
 
 /**
- * Reads for a view, from the node's own copy. That works without a leader, costs the other nodes
- * nothing, and does not enter the node's figures for latency.
+ * Performs a stale read for a view. That works without a leader, costs the other nodes nothing, and
+ * is not counted in the node's latency metrics.
  * @param {string} id
  * @param {string | undefined} name
  * @param {import("../javascript/index.js").RouteOptions} options
@@ -165,7 +165,7 @@ export function read(id, name, options) {
   return parley.call(id, name, { consistency: "stale", timeout: 4, ...options });
 }
 
-/** The next request is the console's own, and no load of users. */
+/** Excludes the console's next request from the displayed throughput. */
 export function discountRequest() {
   addressInUse()?.meter.discount();
 }

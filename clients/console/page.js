@@ -1,4 +1,4 @@
-// What views need from the page around them: addresses, redrawing, questions and messages.
+// What views need from the surrounding page: routing, redrawing, confirmation dialogs and toasts.
 
 import { ParleyError } from "../javascript/index.js";
 import { checkUnauthorized } from "./access.js";
@@ -10,13 +10,13 @@ import { element, h, render } from "./dom.js";
  */
 
 /**
- * The page calls `load` again and again, and `draw` with its last result.
+ * The page calls `load` periodically, and `draw` with its latest result.
  * @template T
  * @typedef {object} View
  * @property {string} title
  * @property {(signal: AbortSignal) => Promise<T>} load
  * @property {(data: T) => import("./dom.js").Content} draw
- * @property {number} [interval] Seconds between two loads; 1 if missing.
+ * @property {number} [interval] Seconds between loads. Default: 1.
  * @property {() => void} [close]
  */
 
@@ -31,7 +31,7 @@ function decode(text) {
   try {
     return decodeURIComponent(text);
   } catch {
-    // A name that was typed into the address may have a bare percent sign.
+    // A name typed into the URL may contain a bare percent sign.
     return text;
   }
 }
@@ -46,7 +46,7 @@ export function link(view, name = "", query = {}) {
 }
 
 export const page = new EventTarget();
-/** Draws the view again with the data that it has. */
+/** Redraws the view with its current data. */
 export const redraw = () => void page.dispatchEvent(new Event("redraw"));
 /** Loads the view's data now. */
 export const refresh = () => void page.dispatchEvent(new Event("refresh"));
@@ -60,7 +60,7 @@ export function errorMessage(error) {
 let toastTimer = 0;
 
 /**
- * Tells the result of an action. An error stays until it is dismissed.
+ * Shows the result of an action. An error stays until it is dismissed.
  * @param {string} text
  */
 function toast(text, isError = false) {
@@ -73,7 +73,7 @@ function toast(text, isError = false) {
 }
 
 /**
- * Asks before something that cannot be undone.
+ * Asks for confirmation of an irreversible action.
  * @param {string} title
  * @param {string} text
  * @param {string} verb
@@ -96,7 +96,7 @@ export function confirmed(title, text, verb) {
 }
 
 /**
- * Makes the handler of a button or form. It runs one `work` at a time, and shows the text that
+ * Creates the handler of a button or form. It runs one `work` at a time, and shows the string that
  * it returns or the error that it throws.
  * @param {(target: any) => Promise<string | void> | string | void} work
  * @returns {(event: Event) => Promise<void>}

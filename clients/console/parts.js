@@ -1,4 +1,4 @@
-// The pieces that views are made of.
+// UI components shared by the views.
 
 import { h } from "./dom.js";
 import { number } from "./format.js";
@@ -32,7 +32,7 @@ export const tiles = (items) =>
 export const badge = (text, tone = "plain") => h("span.badge", { class: tone }, text);
 
 /**
- * A column whose title begins with "#" has numbers. The first column names the row.
+ * A column whose title starts with "#" is numeric. The first column is the row header.
  * @param {string[]} columns
  * @param {{key: string, cells: Content[]}[]} rows
  */
@@ -50,7 +50,7 @@ export function table(columns, rows) {
 }
 
 /**
- * Says that there is nothing, and shows the command that would change that.
+ * An empty state, with a command that would fill it.
  * @param {string} title
  * @param {string} advice
  * @param {string} [command]
@@ -107,7 +107,7 @@ export async function readPage({ id, items, key, name, size = 50 }, { query }, s
 }
 
 /**
- * The nodes list only forwards. The browser's Back button leads to the page before.
+ * Nodes only page forward. The browser's Back button returns to the previous page.
  * @param {Route} route
  * @param {Page<unknown>} page
  */

@@ -10,10 +10,10 @@ import { redraw } from "./page.js";
 
 const MAX_BYTES = 16 << 20;
 const MAX_PIXELS = 64e6;
-/** A browser has six connections to a node, and the status needs some too. */
+/** A browser opens six connections per node, and status polling needs some of them. */
 const MAX_CONCURRENT_DOWNLOADS = 2;
 
-/** The previews of one view. Each is fetched when it first comes into sight. */
+/** The previews of one view. Each is fetched when it first scrolls into view. */
 export class Previews {
   /** @type {Map<string, {url?: string, placeholder?: string}>} */
   #previews = new Map();
@@ -34,7 +34,7 @@ export class Previews {
     this.resume();
   }, { rootMargin: "200px" });
 
-  /** @param {number} side The most pixels of a preview in each direction. */
+  /** @param {number} side The maximum width and height of a preview, in pixels. */
   constructor(side) {
     this.side = side;
   }
@@ -56,7 +56,7 @@ export class Previews {
       url ? h("img", { src: url, alt }) : isLarge ? "Too large for a preview" : placeholder);
   }
 
-  /** Goes on with the previews that are missing. The bytes of an image need a leader. */
+  /** Starts loading the missing previews. Downloading an image needs a leader. */
   resume() {
     if (access.refusal !== undefined || addressInUse()?.state !== "serves") return;
     while (this.#running < MAX_CONCURRENT_DOWNLOADS && !this.#end.signal.aborted) {

@@ -77,7 +77,7 @@ function allQueues(route) {
 function oneQueue(route) {
   const { name } = route;
   const dead = { id: "queue.dead", name, items: "messages", key: "id", size: 20 };
-  /** Only the letters that are open are laid out: each may have 1 MiB. */
+  /** Only expanded dead letters are rendered, because each can be up to 1 MiB. */
   const opened = new Set();
   return {
     title: name,
@@ -141,7 +141,7 @@ function deadLetter({ id, message, deliveries }, opened) {
  * @param {HTMLFormElement} form
  */
 async function send(name, form) {
-  // The text goes as it was typed, so numbers keep their digits. The node checks it.
+  // Sent as typed, so that numbers keep their digits. The node validates it.
   const body = new TextEncoder().encode(formValue(form, "message"));
   const { id } = await parley.call("queue.send", name, { body });
   form.reset();
@@ -149,8 +149,8 @@ async function send(name, form) {
 }
 
 /**
- * The node handles 1,000 dead letters a request. This ends at the number that the user saw, also
- * if workers make new ones all the time.
+ * The node handles 1,000 dead letters per request. This stops at the count that the user saw, even
+ * if workers keep producing new ones.
  * @param {string} id
  * @param {Queue} queue
  */

@@ -1,4 +1,4 @@
-// Puts together what the nodes say about each other, and draws it.
+// Combines what the nodes report about each other, and draws it.
 
 import { h } from "./dom.js";
 import { number } from "./format.js";
@@ -8,7 +8,7 @@ import { addresses, statuses } from "./nodes.js";
  * @typedef {import("./nodes.js").Status} Status
  * @typedef {object} Member
  * @property {string} name
- * @property {Status | undefined} status Undefined if the browser does not reach the node.
+ * @property {Status | undefined} status Undefined if the browser cannot reach the node.
  * @property {import("./nodes.js").Address | undefined} address
  * @property {boolean} isLeader
  * @property {string} state
@@ -19,7 +19,7 @@ import { addresses, statuses } from "./nodes.js";
  */
 
 /**
- * The last members are still shown when no node answers.
+ * The last known members, which are still shown when no node responds.
  * @type {string[]}
  */
 let names = [];
@@ -76,7 +76,7 @@ function stateOf(status, isLinked, anyNodeAnswers) {
 }
 
 /**
- * A link is up only if no end denies it.
+ * A link is up only if neither end reports it down.
  * @param {Member} a
  * @param {Member} b
  */
@@ -86,7 +86,7 @@ function linkState(a, b) {
 }
 
 /**
- * The members on a circle, with a line for each pair.
+ * Draws the members on a circle, with a line between each pair.
  * @param {Topology} topology
  * @param {boolean} isBusy Entries flow from the leader to the others.
  */
@@ -98,7 +98,7 @@ export function drawTopology({ members }, isBusy) {
       ? { x: 230 + 160 * across, y: 196 - 122 * up }
       : { x: 230 + 170 * across, y: 166 - 100 * up };
   });
-  // More members leave room for fewer words. The table of nodes has the rest.
+  // More members leave less room for labels. The node table has the details.
   const isCrowded = members.length > 3;
   const pairs = members.flatMap((_, a) => members.slice(0, a).map((_, b) => [b, a]))
     .map(([a, b]) => (members[b].isLeader ? [b, a] : [a, b]));

@@ -1,4 +1,4 @@
-// Checks what callers pass, so that nothing is ignored or altered silently.
+// Validates arguments, so that nothing is silently ignored or altered.
 
 /** @typedef {(message: string, error: unknown) => void} Log */
 
@@ -28,10 +28,12 @@ const OPTIONS = {
   "deleteImage": CALL,
 };
 
-/** No option can make these methods do harm, so they only warn. */
+/** No option can make these methods harmful, so they only warn. */
 const READS = ["cache.get", "cache.entry", "registers.get", "room.joined", "rooms", "download"];
 
-/** A name with one of these words may change the meaning of a call. The nodes have a like list. */
+/**
+ * An option name with one of these words may change a call's meaning. Nodes have a similar list.
+ */
 const SIGNIFICANT = new Set([
   // Conditions
   ..."if unless only when condition expect expected cas nx xx fence idempotency dryrun".split(" "),
@@ -46,7 +48,7 @@ const SIGNIFICANT = new Set([
   ..."host port url urls nodes prefix namespace token auth password tls ssl cert".split(" "),
 ]);
 
-/** These begin names that only describe the caller, such as `clientVersion`. */
+/** Prefixes of names that only describe the caller, such as `clientVersion`. */
 const CALLER_PREFIXES = [
   "api", "app", "application", "browser", "client", "library", "schema", "sdk",
 ];
@@ -56,7 +58,7 @@ const FLAGS = ["shuffle", "shared", "create", "stale"];
 const warned = new WeakMap();
 
 /**
- * Logs a mistake that does no harm, but not on every call.
+ * Logs a harmless mistake once.
  * @param {Log} log
  * @param {string} message
  */
@@ -141,7 +143,7 @@ function isSignificant(name, known) {
 }
 
 /**
- * True if the two are equal but for one letter, or for two neighbors that are swapped.
+ * True if the two differ by at most one letter, or by one swap of adjacent letters.
  * @param {string} a
  * @param {string} b
  */
@@ -154,7 +156,7 @@ function isMisspelling(a, b) {
 }
 
 /**
- * The body of a generator function would run later, without the lock or the job.
+ * The body of a generator function would run later, without holding the lock or the job.
  * @param {string} method
  * @param {unknown} value
  */
@@ -175,8 +177,8 @@ export function checkUnicode(what, text) {
 }
 
 /**
- * `JSON.stringify`, but it refuses what that would drop or replace. It does honor `toJSON`, and
- * leaves out properties that are `undefined`.
+ * Like `JSON.stringify`, but throws for values that it would drop or replace. It still honors
+ * `toJSON`, and omits `undefined` properties.
  * @param {unknown} root
  */
 export function toJSON(root) {
@@ -215,7 +217,7 @@ function isRecord(value) {
 }
 
 /**
- * Such as "Map". Unlike `instanceof`, it works for values of another realm.
+ * Returns a tag such as "Map". Unlike `instanceof`, this works across realms.
  * @param {unknown} value
  */
 function tagOf(value) {

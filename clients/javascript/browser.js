@@ -1,4 +1,4 @@
-// The platform of browsers: fetch and WebSocket.
+// The browser platform: fetch and WebSocket.
 
 import { AttemptError, describe } from "./errors.js";
 import { blobSource } from "./images.js";
@@ -17,7 +17,7 @@ export function create() {
         cache: "no-store",
         redirect: "manual",
       });
-      // A page cannot tell a refused connection from a lost answer.
+      // A page cannot distinguish a refused connection from a lost response.
       attempt.sent = true;
       try {
         const response = await fetch(request);
@@ -46,7 +46,7 @@ export function create() {
     readText: () => Promise.reject(new TypeError("A page cannot read a file.")),
 
     async spool(next) {
-      // Browsers move large Blobs to the disk.
+      // Browsers spill large Blobs to disk.
       const parts = [];
       for (let chunk; (chunk = await next());) parts.push(new Blob([chunk]));
       return blobSource(new Blob(parts));

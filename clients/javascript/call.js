@@ -1,4 +1,4 @@
-// Any route by its operation id, and batches.
+// Calls to any route by operation ID, and batches.
 
 import { kindOf, requireObject } from "./arguments.js";
 import { MAX_WAIT } from "./client.js";
@@ -26,7 +26,7 @@ export async function call(client, id, name, options) {
   const { signal, timeout, ...parameters } = requireObject("call", options);
   // With `index` and without `wait`, a node waits for a minute.
   const { wait: given = parameters.index === undefined ? 0 : 60, ...others } = parameters;
-  // Each try adds the rest of the wait to the query.
+  // Each attempt adds the remaining wait time to the query.
   const wait = routes[id]?.query?.includes("wait") ? checkSeconds("wait", Number(given ?? 0)) : 0;
   const request = build(id, name, wait > 0 ? others : parameters);
   const isMutation = !["GET", "HEAD"].includes(request.method) || id === "queue.take";
@@ -49,7 +49,7 @@ export async function call(client, id, name, options) {
  * @param {Client} client
  * @param {readonly Operation[]} operations
  * @param {CallOptions} options
- * @param {Operation} [guard] Goes first and proves a lease. The caller sees nothing of it.
+ * @param {Operation} [guard] Runs first and checks a lease. It is hidden from the caller.
  * @returns {Promise<import("./index.js").Json[]>}
  */
 export async function batch(client, operations, { signal, timeout }, guard) {
@@ -67,7 +67,7 @@ export async function batch(client, operations, { signal, timeout }, guard) {
   if (guard && json.operation === 0 && [404, 409].includes(json.answer.status)) {
     throw new LeaseLost(json.answer.detail, { status, node, answer: json.answer });
   }
-  // An index of -1 would name no operation of the caller.
+  // Do not report the guard's failure as operation -1.
   if (guard && json.operation === 0) throw refusal({ ...json.answer, node, json: json.answer });
   if (guard) json.operation -= 1;
   throw refusal(answer);

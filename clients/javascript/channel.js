@@ -1,4 +1,4 @@
-// One WebSocket to one node: requests and their answers, the token, and signs of life.
+// A WebSocket connection to one node: requests, responses, authentication and keepalive.
 
 import { probeInterval } from "./client.js";
 import { AttemptError, ParleyError, refusal } from "./errors.js";
@@ -20,7 +20,7 @@ const ANSWERS = {
   delete_room: ["delete_room_success", "delete_room_failed"],
 };
 
-/** @type {Record<string, number>} The HTTP status that means the same as an error code. */
+/** @type {Record<string, number>} The equivalent HTTP status of each error code. */
 const STATUSES = {
   UNAUTHENTICATED: 401,
   UNAUTHORIZED: 403,
@@ -40,13 +40,13 @@ const STATUSES = {
   STATE_FULL: 507,
 };
 
-/** A silent node is pinged after so many seconds, and has twice `PONG_TIMEOUT` to answer. */
+/** A silent node is pinged after this many seconds, and has twice `PONG_TIMEOUT` to respond. */
 const PING_AFTER = 1.5;
 const PONG_TIMEOUT = 1;
 
 /**
- * How many connections of a client in a row have ended in silence. If all nodes seem silent, the
- * network is probably slow, and the client allows more time.
+ * How many consecutive connections of a client have timed out. If all nodes seem silent, the
+ * network is probably slow, so the client allows more time.
  * @type {WeakMap<Client, number>}
  */
 const silentCounts = new WeakMap();
@@ -68,7 +68,7 @@ export class Channel {
   /**
    * @param {Client} client
    * @param {import("./platform.js").Target} target
-   * @param {Listener} [listener] Gets every message, before the request that it answers does.
+   * @param {Listener} [listener] Receives every message, before a request that it answers resumes.
    */
   constructor(client, { node, addresses }, listener) {
     this.#client = client;
@@ -86,7 +86,7 @@ export class Channel {
    */
   async open(signal, timeout = this.#client.timeout) {
     const platform = await this.#client.platform();
-    // Before the connection, because a closed node takes no ping until it has the token.
+    // Get the token first, because a closed cluster accepts no ping before authentication.
     const token = await race(this.#client.token.get(), signal);
     signal.throwIfAborted();
     const socket = this.#socket = platform.connect(this, {
@@ -121,11 +121,11 @@ export class Channel {
    */
   async request(type, data, signal) {
     const text = JSON.stringify({ type, data });
-    // The node would close the connection, which looks like a reason to try again.
+    // The node would close the connection, which would look like a retryable failure.
     if (new TextEncoder().encode(text).length > 1 << 20) {
       throw new ParleyError("A request has 1 MiB at the most.", { status: 413 });
     }
-    // The node's refusal of such JSON would not name the request.
+    // The node's error for such JSON would not identify the request.
     if (Object.values(data).some((value) => /\p{Surrogate}/u.test(String(value)))) {
       throw new ParleyError("A text has half a character, such as a cut emoji.", { status: 400 });
     }
@@ -173,7 +173,7 @@ export class Channel {
     this.#leaderlessSince = data.has_leader === false ? this.#leaderlessSince ?? now() : undefined;
     for (const { types, id, answer } of this.#pending) {
       const isAnswer = types.includes(type) && (data.client_message_id ?? id) === id;
-      // An `error` does not say which request it refuses. Older nodes answer a ping with one that
+      // An `error` does not identify its request. Older nodes answer a ping with an `error` that
       // has no code.
       if (isAnswer || (type === "error" && data.error_code)) answer(data);
     }
@@ -181,8 +181,8 @@ export class Channel {
   }
 
   /**
-   * Ends the connection if the node is paused, or cut off from us or from its leader.
-   * @param {number} limit Makes the times shorter for calls with a short timeout.
+   * Closes the connection if the node is paused, or partitioned from us or from its leader.
+   * @param {number} limit Caps the intervals, for calls with a short timeout.
    */
   async #watch(limit) {
     const client = this.#client;
@@ -194,7 +194,7 @@ export class Channel {
       const isSilent = () => this.#lastReceivedAt === receivedAt && !this.signal.aborted;
       await sleep(receivedAt + pingAfter - now(), this.signal);
       if (isSilent() && this.#isOpen) this.#socket?.send('{"type":"ping"}');
-      // In two steps, so that a process that was blocked reads its socket before it gives up.
+      // Wait in two steps, so that a process that was blocked reads its socket before timing out.
       for (let step = 0; step < 2 && isSilent(); step++) await sleep(pongTimeout, this.signal);
       if (isSilent()) {
         silentCounts.set(client, (silentCounts.get(client) ?? 0) + 1);
@@ -208,7 +208,7 @@ export class Channel {
   /**
    * @param {string | undefined} token
    * @param {AbortSignal} signal
-   * @returns {Promise<number | null | undefined>} how long the token lasts
+   * @returns {Promise<number | null | undefined>} The token's remaining lifetime in seconds.
    */
   async #authenticate(token, signal) {
     return token ? (await this.request("authenticate", { token }, signal)).expires_in : undefined;
@@ -220,7 +220,7 @@ export class Channel {
       expiresIn /= 2;
       await sleep(Math.max(1, expiresIn), this.signal);
       if (this.signal.aborted) return;
-      // If all tries fail, the node closes the connection, and the next one reports the cause.
+      // If all attempts fail, the node closes the connection, and the next one reports the cause.
       expiresIn = await race(this.#client.token.get(), this.signal)
         .then((token) => this.#authenticate(token, this.signal))
         .catch(() => undefined) ?? expiresIn;

@@ -1,4 +1,4 @@
-// What all services share: the nodes, the token, and trying again until the time is over.
+// Shared by all services: node selection, the token, and retries until the timeout.
 
 import { checkOptions, toJSON } from "./arguments.js";
 import {
@@ -19,12 +19,12 @@ import { Token } from "./token.js";
  * @typedef {object} Policy
  * @property {AbortSignal} [signal]
  * @property {number} [timeout]
- * @property {number} [wait] Comes on top of `timeout`, as long as a node is alive.
- * @property {boolean} [isMutation] A lost answer leaves the outcome unknown.
- * @property {boolean} [needsKey] All tries get one `Idempotency-Key`, unless the request has one.
- * @property {boolean} [once] A try that may have arrived is not repeated.
- * @property {AbortSignal} [until] Ends it as the timeout does. `closing` if missing.
- * @property {boolean} [hasChannel] It uses a WebSocket, which chooses and watches its own node.
+ * @property {number} [wait] Added to `timeout`, as long as a node is alive.
+ * @property {boolean} [isMutation] A lost response leaves the outcome unknown.
+ * @property {boolean} [needsKey] All attempts share an `Idempotency-Key`, generated if missing.
+ * @property {boolean} [once] An attempt that may have arrived is not retried.
+ * @property {AbortSignal} [until] Ends the call like a timeout. Defaults to `closing`.
+ * @property {boolean} [hasChannel] Uses a WebSocket, which selects and monitors its own node.
  *
  * @typedef {import("./platform.js").Incoming & {
  *   node: string, json: import("./index.js").Json, sentAt: number
@@ -32,13 +32,13 @@ import { Token } from "./token.js";
  */
 
 const LOCAL_NODES = "127.0.0.1:8001,127.0.0.1:8002,127.0.0.1:8003";
-/** Browsers and proxies give up on a request after five minutes. */
+/** Browsers and proxies time out a request after five minutes. */
 export const MAX_WAIT = 240;
-/** A node remembers `dedup` for five minutes. A later try could count twice. */
+/** A node remembers `dedup` for five minutes. A later retry could be applied twice. */
 const MAX_IN_DOUBT_TIME = 240;
-/** More requests stand in line. Each needs a socket, and a burst must leave some for renewals. */
+/** Further requests are queued. Each needs a socket, and a burst must leave some for renewals. */
 const MAX_CONCURRENT_REQUESTS = 64;
-/** A request with `wait` that was open for longer has probably waited at a node. */
+/** A long poll that stayed open for this many seconds was probably accepted by a node. */
 const ACCEPTED_AFTER = 1;
 const PROBE_TIMEOUT = 2;
 export const CLOSE_TIMEOUT = 2;
@@ -54,7 +54,7 @@ export class Client {
   #platform;
   /** Aborted when `close` is called. */
   closing = this.#closing.signal;
-  /** Aborted a moment later, when there is no more time to give back locks and jobs. */
+  /** Aborted shortly afterwards, when the time to release locks and jobs is up. */
   closed = this.#closed.signal;
 
   /**
@@ -63,7 +63,7 @@ export class Client {
    */
   constructor(nodes, options) {
     this.log = options?.log ?? console.error;
-    // In `new Parley(config.nodes, config)` nothing is ignored.
+    // Do not treat `nodes` in `new Parley(config.nodes, config)` as an unknown option.
     const repeatsNodes = nodes !== undefined && Reflect.get(Object(options), "nodes") === nodes;
     const given = repeatsNodes ? { ...options, nodes: undefined } : options;
     const { token, timeout = 30, shuffle = true, ca } = this.check("new Parley", given);
@@ -87,7 +87,7 @@ export class Client {
   }
 
   /**
-   * Lets `close` wait for a task that has a lock or jobs to give back.
+   * Makes `close` wait for a task that has a lock or jobs to release.
    * @template T
    * @param {Promise<T>} task
    */
@@ -106,7 +106,7 @@ export class Client {
   }
 
   /**
-   * Sends a request until a node gives a final answer. Throws if that is a refusal, unless its
+   * Retries a request until a node gives a final response. Throws if that is an error, unless its
    * status is in `expected`.
    * @param {Request} request
    * @param {Policy} policy
@@ -120,9 +120,9 @@ export class Client {
     let slot;
     try {
       return await this.withRetries(policy, async (attempt) => {
-        // Not earlier: the calls that stand in line would each need a slot.
+        // Take the key only now, or every queued call would occupy a slot.
         if (policy.needsKey) headers["Idempotency-Key"] ??= (slot = takeKey()).key;
-        // A request that has only one try should not spend it on a dead node.
+        // A request that gets only one attempt should not waste it on a dead node.
         if (policy.once && !await this.#isAlive(attempt, probeTimeout(this.timeout))) {
           throw new AttemptError("no answer to /health");
         }
@@ -134,7 +134,7 @@ export class Client {
   }
 
   /**
-   * One exchange within a try.
+   * Performs one HTTP exchange within an attempt.
    * @param {Attempt} attempt
    * @param {Request} request
    * @param {number[]} [expected]
@@ -160,7 +160,7 @@ export class Client {
   }
 
   /**
-   * Runs `action` at one node after the other, as long as it throws `AttemptError` and there is time.
+   * Runs `action` against one node after another, while it throws `AttemptError` and time remains.
    * @template T
    * @param {Policy} policy
    * @param {(attempt: Attempt) => Promise<T>} action
@@ -169,7 +169,7 @@ export class Client {
   async withRetries(policy, action) {
     const { signal, timeout = this.timeout } = policy;
     const deadline = now() + checkSeconds("timeout", timeout);
-    // A wait would keep its place for minutes. What has `until` serves a lease or a room.
+    // A long poll would hold a permit for minutes. Calls with `until` serve a lease or a room.
     if (policy.wait || policy.until) return this.#tryNodes(policy, action, deadline);
     if (!await this.#permits.acquire(timeout - minAttemptTime(timeout), signal, this.closing)) {
       signal?.throwIfAborted();
@@ -189,7 +189,7 @@ export class Client {
   async #tryNodes(policy, action, deadline) {
     const { signal, timeout = this.timeout, wait = 0, until: end = this.closing } = policy;
     const waitUntil = now() + wait;
-    // A connection can die silently while its node is well. Leave time for another one.
+    // A connection to a healthy node can die silently. Leave time for another attempt.
     const attemptTimeout = policy.once || policy.hasChannel
       ? Infinity
       : Math.max(3, timeout * 2 / 3);
@@ -217,7 +217,7 @@ export class Client {
       const status =
         failure instanceof AttemptError || failure instanceof ParleyError ? failure.status : 0;
       const isAfterWait = hasWaited(attempt, startedAt);
-      // A token may have expired in its cache, or during the wait.
+      // A token may have expired while cached, or during the wait.
       const isFirst401 = status === 401 && (!wasUnauthorized || isAfterWait);
       wasUnauthorized = status === 401;
       if (wasUnauthorized) this.token.invalidate();
@@ -227,7 +227,7 @@ export class Client {
         continue;
       }
       if (!(failure instanceof AttemptError)) throw isInDoubt ? asOutcomeUnknown(failure) : failure;
-      // A try that the deadline cuts short knows less than the one before it.
+      // If the deadline cut this attempt short, the previous failure is more informative.
       if (attempts === 1 || now() < deadline) {
         last = { cause: failure.message, node: attempt.node, status: failure.status };
       }
@@ -236,13 +236,13 @@ export class Client {
         deadline = policy.once ? 0 : Math.min(deadline, startedAt + MAX_IN_DOUBT_TIME);
       }
       if (!failure.keepNode && !policy.hasChannel) this.nodes.failOver(attempt);
-      // A proxy that cuts off long waits says nothing about the node behind it.
+      // A proxy that cuts off long polls says nothing about the node behind it.
       const mayBeCut = isAfterWait && !policy.once && failure.isForeign;
       if (mayBeCut && await this.#isAlive({ ...attempt, signal }, PROBE_TIMEOUT, end)) {
         onAlive();
         continue;
       }
-      // The next node is asked at once. The pause comes when all have failed.
+      // Fail over immediately, and back off only after every node has been tried.
       const round = failure.keepNode ? attempts : attempts / this.nodes.count;
       if (Number.isInteger(round)) {
         const pause = Math.max(backoff(round - 1), failure.retryAfter);
@@ -276,8 +276,8 @@ export class Client {
   }
 
   /**
-   * Ends a try whose node is paused or cut off. A short timeout, such as the rest of a lease,
-   * makes it less patient, so that there is time for another node.
+   * Aborts an attempt whose node is paused or partitioned. A short timeout, such as the rest of a
+   * lease, makes it probe sooner, which leaves time for another node.
    * @param {Attempt} attempt
    * @param {Scope} scope
    * @param {number} timeout
@@ -304,7 +304,7 @@ export class Client {
     try {
       const platform = await this.platform();
       scope.signal.throwIfAborted();
-      // Any sender counts, because a proxy may hide this route.
+      // Any responder counts, because a proxy may hide this route.
       const probe = { ...attempt, signal: scope.signal };
       return (await platform.exchange(probe, build("node.health"))).status < 500;
     } catch {
@@ -316,7 +316,7 @@ export class Client {
 }
 
 /**
- * How long a node may be silent before it is asked whether it is alive.
+ * How long a node may be silent before it is probed.
  * @param {number} timeout
  */
 export function probeInterval(timeout) {
@@ -337,7 +337,7 @@ function hasWaited({ wait }, sentAt) {
 }
 
 /**
- * A try with less time than this would only turn "nothing was done" into "unknown".
+ * An attempt with less time than this would only turn `Unavailable` into `OutcomeUnknown`.
  * @param {number} timeout
  */
 function minAttemptTime(timeout) {
@@ -351,7 +351,7 @@ function encode(body) {
 }
 
 /**
- * These refusals come before the node looks for an earlier try, so they say nothing about that.
+ * The node sends these refusals before it checks whether an earlier attempt was applied.
  * @param {unknown} error
  */
 function asOutcomeUnknown(error) {

@@ -1,4 +1,4 @@
-// The errors that callers see, and the failure of one try, which they do not see.
+// The public error types, and the internal `AttemptError`.
 
 export class ParleyError extends Error {
   name = "ParleyError";
@@ -16,7 +16,7 @@ export class ParleyError extends Error {
   }
 }
 
-// The names are written out because minifiers rename classes.
+// The names are spelled out because minifiers rename classes.
 export class Unavailable extends ParleyError {
   name = "Unavailable";
 }
@@ -36,15 +36,15 @@ export class Full extends ParleyError {
   name = "Full";
 }
 
-/** One try has failed, and another one may succeed. */
+/** One attempt failed, and a retry may succeed. */
 export class AttemptError extends Error {
   /**
    * @param {string} cause
    * @param {object} details
    * @param {number} [details.status]
-   * @param {boolean} [details.refused] The node has said that it did nothing.
-   * @param {boolean} [details.keepNode] Another node would do no better.
-   * @param {boolean} [details.isForeign] A proxy or another server has answered.
+   * @param {boolean} [details.refused] The request is known not to have been applied.
+   * @param {boolean} [details.keepNode] Failing over to another node would not help.
+   * @param {boolean} [details.isForeign] The response came from a proxy or another server.
    * @param {number} [details.retryAfter]
    */
   constructor(
@@ -64,11 +64,11 @@ export class AttemptError extends Error {
 const kinds = { 409: Conflict, 412: Conflict, 423: Locked, 429: Full, 507: Full };
 
 /**
- * The error for an answer that another try would not change.
+ * Returns the error for a response that is not retryable.
  * @param {{status: number, node: string, json?: import("./index.js").Json}} answer
  */
 export function refusal({ status, node, json }) {
-  // A batch has the refusal of the operation that stopped it in `answer`.
+  // For a batch, `answer` holds the error of the operation that failed.
   const inner = json?.answer;
   const detail = inner
     ? `Operation ${json.operation} could not be done, so none was: ${inner.detail}`
@@ -79,7 +79,7 @@ export function refusal({ status, node, json }) {
 
 /** @param {unknown} error */
 export function describe(error) {
-  // If a host has several addresses, Node.js has the causes in `errors` and no message.
+  // If a host has several addresses, Node.js puts the causes in `errors` and sets no message.
   if (error instanceof AggregateError) error = error.errors[0];
   return error instanceof Error ? error.message.trim() : String(error);
 }

@@ -1,4 +1,4 @@
-// Uploads with tus 1.0, and downloads. Both go in pieces and resume at any node.
+// Uploads with tus 1.0, and downloads. Both work in pieces and can resume at any node.
 
 import { checkUnicode, kindOf } from "./arguments.js";
 import { IMAGE_BYTES, TUS } from "./call.js";
@@ -41,7 +41,7 @@ export async function upload(client, image, given) {
       uploadLength: source.size,
       uploadMetadata: name ? `filename ${base64(checkUnicode("name", name))}` : undefined,
     });
-    // If the answer is lost, it begins another upload. The cluster removes the unused one.
+    // After a lost response, this starts another upload. The cluster removes the unused one.
     const { header, node } = await client.request(withHeaders(request, TUS), { signal, timeout });
     const id = header("location")?.split("/").pop();
     if (!id) throw new ParleyError("The answer to a new upload has no Location.", { node });
@@ -63,7 +63,7 @@ export async function upload(client, image, given) {
 }
 
 /**
- * Sends a piece, and returns how many bytes of the image are safe then.
+ * Sends a piece, and returns how many bytes of the image are then durable.
  * @param {Client} client
  * @param {string} id
  * @param {number} offset
@@ -92,7 +92,7 @@ function append(client, id, offset, body, policy) {
  * @param {string} id
  */
 async function getProgress(client, attempt, id) {
-  // Without Tus-Resumable the node says 503 or 401, where it would say 423 for both.
+  // Omit Tus-Resumable, so that the node responds with 503 or 401 instead of 423 for both.
   const answer = await client.send({ ...attempt }, build("image.progress", id), [404, 423]);
   const { status, header } = answer;
   if (status === 404) throw new ParleyError(`There is no image ${id}.`, answer);
@@ -119,7 +119,7 @@ export async function download(client, id, { signal, timeout }) {
   for (let done = 0; done < size;) {
     const range = `bytes=${done}-${Math.min(size, done + DOWNLOAD_PIECE_SIZE) - 1}`;
     const answer = await client.request(build("image.get", id, { range, accept: "*/*" }), policy);
-    // A proxy may ignore the range and send all.
+    // A proxy may ignore the range and send the whole image.
     if (answer.status === 200) done = 0;
     bytes.set(answer.bytes, done);
     done += answer.bytes.length;

@@ -1,6 +1,5 @@
-// The types of parley-client. All times are seconds.
+// The types of parley-client. All durations are in seconds.
 
-/** The version of this library. */
 export const version: string;
 
 /** Stored values are JSON. Give a type argument, as in `cache.get<User>(key)`, to narrow it. */
@@ -9,38 +8,38 @@ export type Json = any;
 
 export interface ParleyOptions {
   /**
-   * If missing, `PARLEY_ACCESS` or the file that it names. A function is called for each request,
-   * and once more after a 401: let it cache its token.
+   * Defaults to `PARLEY_ACCESS` or the file that it names. A function is called for each request,
+   * and once more after a 401, so it should cache its token.
    */
   token?: string | (() => string | undefined | Promise<string | undefined>);
-  /** The time for one call with all its tries. 30 if missing. */
+  /** The time limit for one call, including retries. Default: 30. */
   timeout?: number;
-  /** False: begin with the first node instead of a random one. */
+  /** If false, start with the first node instead of a random one. */
   shuffle?: boolean;
-  /** Node.js only: the certificate of your own authority, as PEM. */
+  /** Node.js only: the certificate of your own CA, as PEM. */
   ca?: string | Uint8Array;
-  /** Gets warnings, and errors without a caller, such as a job's. `console.error` if missing. */
+  /** Receives warnings and background errors, such as a job's. Default: `console.error`. */
   log?: (message: string, error: unknown) => void;
 }
 
 export interface CallOptions {
-  /** Ends the call, which then throws the signal's reason. A change may have been done. */
+  /** Cancels the call, which throws the signal's reason. A change may still be applied. */
   signal?: AbortSignal;
-  /** Replaces the client's `timeout`. */
+  /** Overrides the client's `timeout`. */
   timeout?: number;
 }
 
-/** Parameters go to the query or a header. `ifMatch`, `if_match` and `If-Match` are the same. */
+/** Query parameters and headers. `ifMatch`, `if_match` and `If-Match` are equivalent. */
 export interface RouteParameters {
-  /** Sent as JSON, or as it is if it is a `Uint8Array`. */
+  /** Sent as JSON, or unchanged if it is a `Uint8Array`. */
   body?: unknown;
   [parameter: string]: unknown;
 }
 
 export interface RouteOptions extends CallOptions, RouteParameters {
-  /** "stale": a node without a leader may answer from its own copy. */
+  /** "stale": a node without a leader may respond from its local state. */
   consistency?: "stale";
-  /** The `Accept` header. JSON if missing. */
+  /** The `Accept` header. Default: JSON. */
   accept?: string;
 }
 
@@ -53,31 +52,31 @@ export interface Operation {
 }
 
 export class Parley {
-  /** @param nodes A list, or a text with commas. `PARLEY_HTTP_NODES` if missing. */
+  /** @param nodes An array or a comma-separated string. Default: `PARLEY_HTTP_NODES`. */
   constructor(nodes?: string | readonly string[], options?: ParleyOptions);
 
   readonly version: string;
   /** The node in use, such as "http://a:8000". */
   readonly node: string;
-  /** All nodes. If you assign a list that has the node in use, the client stays with it. */
+  /** All nodes. If you assign a list that contains the current node, the client keeps using it. */
   get nodes(): readonly string[];
   set nodes(nodes: string | readonly string[]);
   readonly cache: Cache;
   readonly registers: Registers;
 
-  /** Calls any route. Returns the answer's JSON, or else a `Uint8Array` (empty for a 304). */
+  /** Calls any route. Returns the decoded JSON, or else a `Uint8Array` (empty for a 304). */
   call<T = Json>(id: string, name?: string, options?: RouteOptions): Promise<T>;
   call<T = Json>(id: string, options: RouteOptions): Promise<T>;
-  /** Makes an operation for `batch` or `commit`. Nothing is sent. */
+  /** Creates an operation for `batch` or `commit`. Nothing is sent. */
   operation(id: string, name?: string, parameters?: RouteParameters): Operation;
-  /** Does all operations or none, and returns their answers. */
+  /** Applies all operations or none, and returns their results. */
   batch(operations: readonly Operation[], options?: CallOptions): Promise<Json[]>;
 
-  /** Runs `body` while it holds the lock, and returns its result. */
+  /** Runs `body` while holding the lock, and returns its result. */
   lock<T>(name: string, body: (lock: Lock) => T, options?: LockOptions): Promise<Awaited<T>>;
   lock<T>(name: string, options: LockOptions, body: (lock: Lock) => T): Promise<Awaited<T>>;
 
-  /** Puts a JSON object into a queue, and returns the id of the message. */
+  /** Enqueues a JSON object and returns the message ID. */
   send(queue: string, data: object, options?: SendOptions): Promise<string>;
   /** Runs `handler` for each message, until SIGTERM, SIGINT, `signal` or `close()`. */
   work<T = Json>(
@@ -86,12 +85,12 @@ export class Parley {
     options?: WorkOptions,
   ): Promise<void>;
 
-  /** Joins a room in the background, and creates it if there is none with this name. */
+  /** Joins a room in the background, and creates it if it does not exist. */
   room(name: string, options: RoomOptions): Room;
-  /** With `stale`, a node without a leader may answer from its own copy. */
+  /** With `stale`, a node without a leader may respond from its local state. */
   rooms(options?: CallOptions & { stale?: boolean }): Promise<RoomInfo[]>;
 
-  /** Uploads an image and returns its id. A text is the path of a file (Node.js only). */
+  /** Uploads an image and returns its ID. A string is a file path (Node.js only). */
   upload(
     image: string | Blob | ArrayBuffer | ArrayBufferView | ByteStream,
     options?: UploadOptions,
@@ -99,15 +98,15 @@ export class Parley {
   download(id: string, options?: CallOptions): Promise<Uint8Array>;
   /** The image with its content type, for `URL.createObjectURL`. */
   downloadBlob(id: string, options?: CallOptions): Promise<Blob>;
-  /** Succeeds also if there is no such image. */
+  /** Succeeds even if the image does not exist. */
   deleteImage(id: string, options?: CallOptions): Promise<void>;
 
-  /** Ends all calls, rooms and workers within 2 s. Frees each lock whose body ends by then. */
+  /** Stops all calls, rooms and workers within 2 s. Releases each lock whose body ends by then. */
   close(): Promise<void>;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Only if the value has this version; 0: only if there is none. Otherwise `Conflict`. */
+  /** Throw `Conflict` unless the value has this version; 0 means absent. */
   version?: number;
 }
 
@@ -119,9 +118,9 @@ export interface Cache {
   ): Promise<{ data: T; version: number } | undefined>;
   /** Returns the new version. */
   set(key: string, value: unknown, options?: WriteOptions & { ttl?: number }): Promise<number>;
-  /** Without `version` it succeeds also if there is no value. */
+  /** Without `version`, succeeds even if the key is absent. */
   delete(key: string, options?: WriteOptions): Promise<void>;
-  /** Returns the value. If there is none, it stores and returns the result of `loader`. */
+  /** Returns the value. On a miss, stores and returns the result of `loader`. */
   load<T>(
     key: string,
     loader: () => T,
@@ -135,28 +134,28 @@ export interface Registers {
   set(key: string, text: string, options?: WriteOptions): Promise<number>;
 }
 
-/** A lock or a job while it is yours. */
+/** A lock or job that you hold. */
 export interface Leased {
-  /** True once the lease has ended. It reads the clock, so code that never awaits can use it. */
+  /** True once the lease is lost. It checks the clock, so code that never awaits can use it. */
   readonly lost: boolean;
   /** Aborted when the work should stop: with `LeaseLost`, or because you cancelled it. */
   readonly signal: AbortSignal;
 }
 
 export interface Lock extends Leased {
-  /** Greater than the fence of every earlier holder. */
+  /** The fencing token, greater than that of every earlier holder. */
   readonly fence: number;
-  /** A batch that is done only while the lock is held. Otherwise `LeaseLost`. */
+  /** Applies a batch only if the lock is still held; otherwise throws `LeaseLost`. */
   commit(operations: readonly Operation[], options?: CallOptions): Promise<Json[]>;
 }
 
 export interface LockOptions extends CallOptions {
-  /** The lease, which is renewed while the body runs. 30 if missing. */
+  /** The lease duration. The lease is renewed while the body runs. Default: 30. */
   ttl?: number;
-  /** How long to wait before `Locked` is thrown. For ever if missing. */
+  /** How long to wait before throwing `Locked`. Default: forever. */
   wait?: number;
   shared?: boolean;
-  /** At the end, hold the lock for so long instead of releasing it. */
+  /** After the body, hold the lock for this long instead of releasing it. */
   keep?: number;
 }
 
@@ -164,29 +163,29 @@ export interface SendOptions extends CallOptions {
   delay?: number;
   /** 0 to 9; the highest comes first. */
   priority?: number;
-  /** Messages with the same text here count once within five minutes. Must not be empty. */
+  /** Messages with the same key are deduplicated for five minutes. Must not be empty. */
   dedup?: string;
-  /** After so many deliveries the message is a dead letter. 5 if missing. */
+  /** After this many deliveries the message becomes a dead letter. Default: 5. */
   attempts?: number;
 }
 
 export interface Job<T = Json> extends Leased {
   readonly id: string;
   readonly data: T;
-  /** 1 at the first delivery. */
+  /** 1 on the first delivery. */
   readonly deliveries: number;
-  /** Does the operations and the acknowledgement in one batch. Otherwise `LeaseLost`. */
+  /** Applies the operations and acknowledges the job atomically, or throws `LeaseLost`. */
   commit(operations: readonly Operation[], options?: CallOptions): Promise<Json[]>;
 }
 
 export interface WorkOptions extends CallOptions {
   /** Stops the worker as SIGTERM does: `work` returns when the running jobs have ended. */
   signal?: AbortSignal;
-  /** 1 if missing. */
+  /** Default: 1. */
   concurrency?: number;
-  /** Extended while the handler runs. 30 if missing. */
+  /** The lease duration. The lease is extended while the handler runs. Default: 30. */
   lease?: number;
-  /** How long running jobs may go on after the stop. 25 if missing. */
+  /** How long running jobs may continue after a stop. Default: 25. */
   grace?: number;
 }
 
@@ -194,13 +193,13 @@ export interface RoomOptions extends CallOptions {
   /** Closes the room. */
   signal?: AbortSignal;
   user: string;
-  /** Begin after this `sequence`. */
+  /** Start after this `sequence`. */
   since?: number;
-  /** The `epoch` of the message that `since` names. */
+  /** The `epoch` of the message that `since` refers to. */
   epoch?: number;
-  /** How many earlier messages come first. All if missing. Ignored if there is `since`. */
+  /** How many earlier messages come first. Default: all. Ignored if `since` is set. */
   history?: number;
-  /** False: fail with status 404 if there is no such room. */
+  /** If false, fail with status 404 if the room does not exist. */
   create?: boolean;
   /** Used if the room is created. */
   description?: string;
@@ -208,24 +207,24 @@ export interface RoomOptions extends CallOptions {
   onChange?: (room: Room) => void;
 }
 
-/** "connecting" also after a lost connection. "deleted" and "closed" are final. */
+/** "connecting" also covers reconnecting. "deleted" and "closed" are final. */
 export type RoomState = "connecting" | "joined" | "deleted" | "closed";
 
 /**
- * Iterate for the messages, your own too. The loop ends when the room is closed or deleted, and
- * throws `error` if there is one. Leaving the loop closes the room.
+ * Iterate to receive messages, including your own. The loop ends when the room is closed or
+ * deleted, and throws `error` if it is set. Leaving the loop closes the room.
  */
 export interface Room extends AsyncIterable<Message> {
   readonly name: string;
   readonly state: RoomState;
   readonly members: readonly string[];
-  /** Why the room closed by itself: the first join timed out, or a node refused it for good. */
+  /** Why the room closed itself: the first join timed out, or a node refused it permanently. */
   readonly error: Error | undefined;
   /** Waits until `state` is "joined". */
   joined(options?: CallOptions): Promise<void>;
-  /** Returns the message's sequence number. Messages keep the order of the calls. */
+  /** Returns the message's sequence number. Messages are sent in call order. */
   send(text: string, options?: CallOptions): Promise<number>;
-  /** Deletes the room for everybody. Only its creator may. */
+  /** Deletes the room for everyone. Only its creator may do so. */
   delete(options?: CallOptions): Promise<void>;
   close(): void;
 }
@@ -251,42 +250,42 @@ export interface RoomInfo {
   memberCount: number;
 }
 
-/** A web stream, a stream of Node.js, or an async generator. `upload` reads and closes it. */
+/** A web stream, a Node.js stream, or an async generator. `upload` reads and closes it. */
 export type ByteStream = ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
 
 export interface UploadOptions extends CallOptions {
-  /** The time for each piece. */
+  /** The time limit for each piece. */
   timeout?: number;
-  /** The name of the file if missing. Its extension decides the content type. */
+  /** Defaults to the file name. Its extension determines the content type. */
   name?: string;
-  /** The length of a stream in bytes. If missing, the whole stream is first stored temporarily. */
+  /** The length of a stream in bytes. Without it, the whole stream is buffered first. */
   size?: number;
-  /** Called at the start and after each piece, with the bytes that are safe. */
+  /** Called at the start and after each piece, with the number of durable bytes. */
   progress?: (done: number, total: number) => void;
-  /** In bytes, 32 KiB at least. 1 MiB if missing. */
+  /** In bytes, at least 32 KiB. Default: 1 MiB. */
   pieceSize?: number;
 }
 
-/** Wrong arguments throw `TypeError`; all other failures throw this. */
+/** Invalid arguments throw `TypeError`; all other failures throw this. */
 export class ParleyError extends Error {
   constructor(detail: string, facts?: { status?: number; node?: string; answer?: Json });
-  /** The HTTP status, also for refusals in chat. Undefined if no node answered. */
+  /** The HTTP status, or its equivalent for chat errors. Undefined if no node responded. */
   readonly status: number | undefined;
-  /** The cause. `message` has the node too. */
+  /** The cause. `message` also includes the node. */
   readonly detail: string;
   readonly node: string | undefined;
-  /** The JSON of the refusal, such as `operation` and `answer` for a batch. */
+  /** The JSON of the error response, such as `operation` and `answer` for a batch. */
   readonly answer: Json;
 }
-/** Nothing was done. */
+/** No node could serve the request in time. Nothing was changed. */
 export class Unavailable extends ParleyError {}
-/** The change may have been done. */
+/** The change may or may not have been applied. */
 export class OutcomeUnknown extends ParleyError {}
-/** A version did not match, or an operation of a batch could not be done. */
+/** A version did not match, or an operation of a batch failed. */
 export class Conflict extends ParleyError {}
-/** Others hold the lock. */
+/** Someone else holds the lock. */
 export class Locked extends ParleyError {}
-/** The lock or the job is not yours any more. */
+/** You no longer hold the lock or job. */
 export class LeaseLost extends ParleyError {}
 /** The queue, the room or the cluster has reached its limit. */
 export class Full extends ParleyError {}

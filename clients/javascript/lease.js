@@ -1,4 +1,4 @@
-// Keeps a lock or a job, and tells when it is lost.
+// Renews the lease of a lock or job, and signals when it is lost.
 
 import { describe, LeaseLost } from "./errors.js";
 import { after, now, onAbort, Scope, sleep } from "./time.js";
@@ -7,18 +7,18 @@ import { after, now, onAbort, Scope, sleep } from "./time.js";
  * @typedef {import("./client.js").Client} Client
  *
  * @typedef {object} LeaseSpec
- * @property {string} what For messages, such as 'lock "report"'.
+ * @property {string} what Used in messages, such as 'lock "report"'.
  * @property {number} seconds
  * @property {import("./request.js").Request} renewal
  */
 
-/** The answers to a renewal or a release that comes too late. */
+/** The statuses of a renewal or release that comes too late. */
 export const STALE = [404, 409];
 
 /**
- * Returns the time from which a new lease counts, or undefined if it is lost already. A lease
- * counts from the sending of its request. After a long wait that leaves too little, so it is
- * renewed before the work begins.
+ * Returns the start time of a new lease, or undefined if it has already expired. A lease is
+ * measured from when its request was sent. After a long wait that leaves too little time, so the
+ * lease is renewed before the work starts.
  * @param {Client} client
  * @param {LeaseSpec} spec
  * @param {number} sentAt
@@ -39,7 +39,7 @@ export class Lease {
   #renewals = new Scope();
   #lastFailure = "it was not renewed in time";
   /**
-   * A request that ends the lease if it succeeds. Renewals that it overtakes prove no loss.
+   * An in-flight request that ends the lease. A renewal that it overtakes does not prove a loss.
    * @type {Promise<unknown> | undefined}
    */
   ending;
@@ -48,7 +48,7 @@ export class Lease {
    * @param {Client} client
    * @param {LeaseSpec} spec
    * @param {number} since
-   * @param {AbortSignal} [signal] Tells the work to stop. The lease is kept until it has.
+   * @param {AbortSignal} [signal] Tells the work to stop. The lease is renewed until it has.
    */
   constructor(client, spec, since, signal) {
     this.#client = client;
@@ -65,7 +65,7 @@ export class Lease {
     return this.#isLost;
   }
 
-  /** It is lost, or its holder has ended it. */
+  /** True if it is lost, or its holder has ended it. */
   get isOver() {
     return this.#renewals.signal.aborted;
   }
@@ -87,12 +87,11 @@ export class Lease {
     this.#work.abort(this.error(node));
   }
 
-  /** Stops the renewals. */
   stopRenewing() {
     this.#renewals.abort();
   }
 
-  /** The work is over: whatever it has left running gets the signal. */
+  /** Ends the lease, and aborts whatever the work has left running. */
   end() {
     this.stopRenewing();
     this.#work.abort(new LeaseLost(`The ${this.#spec.what} was given back.`));
@@ -109,7 +108,7 @@ export class Lease {
       await sleep(Math.max(seconds / 30, this.#expiresAt - seconds * 2 / 3 - now()), signal);
       if (signal.aborted || this.lost) return;
       try {
-        // Half of the rest, so that one lost answer does not use it up.
+        // Half of the remaining time, so that one lost response does not use it all.
         const timeout = Math.max(1, (this.#expiresAt - now()) / 2);
         const policy = { signal, timeout, until: this.#client.closed };
         const answer = await this.#client.request(renewal, policy, STALE);

@@ -1,4 +1,4 @@
-// Takes a lock, keeps it while the body runs, and gives it back.
+// Acquires a lock, renews it while the body runs, and releases it.
 
 import { checkFunction } from "./arguments.js";
 import { batch } from "./call.js";
@@ -25,7 +25,7 @@ export async function withLock(client, name, body, given) {
   checkFunction("lock", body);
   const options = client.check("lock", given);
   const { ttl = 30, keep = 0, signal, timeout = client.timeout } = options;
-  // The node would refuse it only when the work is done.
+  // The node would only refuse it after the work is done.
   if (checkSeconds("keep", keep) > 0 && (keep < 0.1 || keep > 86_400)) {
     throw new TypeError(`keep must be from 0.1 seconds to a day, not ${keep}.`);
   }
@@ -43,7 +43,7 @@ export async function withLock(client, name, body, given) {
       attempts += 1;
       return client.send(attempt, request, STALE);
     }).catch(report);
-    // A second try may be refused because the first one has released the lock.
+    // A retry may be refused because the first attempt released the lock.
     if (answer && answer.status >= 300 && attempts === 1) {
       throw new LeaseLost(`The ${spec.what} was lost before its release.`, answer);
     }
@@ -65,7 +65,7 @@ export async function withLock(client, name, body, given) {
       },
       async commit(operations, options) {
         if (lease.lost) throw lease.error();
-        // Its renewal would replace the time of `keep`.
+        // The commit's renewal would overwrite the duration set by `keep`.
         if (lease.isOver) throw new LeaseLost(`The ${spec.what} was given back.`);
         try {
           const limits = { timeout, ...client.check("commit", options) };
@@ -78,7 +78,7 @@ export async function withLock(client, name, body, given) {
     });
     if (lease.lost) throw lease.error(client.nodes.current);
   } catch (error) {
-    // The functions of Node.js wrap the reason of a signal in an AbortError.
+    // Node.js functions wrap a signal's reason in an AbortError.
     const isWrapped = error instanceof Error && error.name === "AbortError";
     const failure = isWrapped && lease.signal.aborted ? lease.signal.reason : error;
     lease.end();
@@ -98,7 +98,7 @@ export async function withLock(client, name, body, given) {
  */
 async function acquire(client, name, ttl, { wait = Infinity, shared, signal, timeout }) {
   const end = now() + checkSeconds("wait", wait);
-  /** @type {Set<string>} The owners of tries without an answer. Each try has its own. */
+  /** @type {Set<string>} The owners of unanswered attempts. Each attempt has a unique owner. */
   const unanswered = new Set();
   const id = uniqueId();
   let [attempts, losses] = [0, 0];
@@ -107,8 +107,8 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
   async function take(attempt) {
     if (unanswered.size > 0) {
       const { json } = await client.send({ ...attempt, wait: 0 }, build("lock.get", name));
-      // `fence` is that of the last owner. A share before it cannot be told, and runs out.
-      // Without a time of sending, the lease is renewed first, as the cluster demands here.
+      // `fence` belongs to the last owner. An earlier shared hold cannot be recovered, and expires.
+      // The unknown send time forces a renewal first, which the cluster requires here.
       if (unanswered.delete(json.owners.at(-1))) return { fence: json.fence, sentAt: -Infinity };
     }
     const owner = `${(await client.platform()).ownerPrefix}${id}-${++attempts}`;
@@ -123,13 +123,13 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
     });
     unanswered.delete(owner);
     if (answer.status < 300) return { fence: answer.json.fence, sentAt: answer.sentAt };
-    // 409: the lease ended before the node could answer.
+    // 409: the lease expired before the node could respond.
     if (answer.status === 409) return "ended";
     if (now() < end || unanswered.has(answer.json.owners.at(-1))) return undefined;
     throw refusal({ ...answer, json: { ...answer.json, detail: `${name} is held by others.` } });
   }
 
-  /** The caller has stopped waiting, perhaps just as the node sent the grant. */
+  /** Cleans up after a caller that stopped waiting, perhaps just as the lock was granted. */
   async function abandon() {
     const policy = { timeout: CLOSE_TIMEOUT, until: client.closed };
     const { json } = await client.request(build("lock.get", name), policy);

@@ -1,15 +1,15 @@
-// A WebSocket client (RFC 6455) for Node.js, which has none before version 22. Texts only.
+// A WebSocket client (RFC 6455) for Node.js, which has none before version 22. Text messages only.
 
 import { describe } from "./errors.js";
 
 /** @typedef {import("./node.js").Untyped} Untyped */
 
 const [CONTINUATION, TEXT, CLOSE, PING, PONG] = [0, 1, 8, 9, 10];
-/** The longest message of a node is a list of rooms, with about 1 MB. */
+/** The longest message from a node is a list of rooms, at about 1 MB. */
 const MAX_MESSAGE_SIZE = 16 << 20;
 
 /**
- * @param {(options: object) => Untyped} begin Makes the HTTP request.
+ * @param {(options: object) => Untyped} begin Starts the HTTP request.
  * @param {Untyped} crypto
  * @param {import("./platform.js").SocketEvents} events
  * @returns {import("./platform.js").Socket}
@@ -52,7 +52,7 @@ export function connect(begin, crypto, events) {
   return {
     send: (text) => write(TEXT, new TextEncoder().encode(text)),
     close() {
-      // It does not wait for the node's close frame: a paused node sends none.
+      // Do not wait for the node's close frame: a paused node sends none.
       if (socket?.writable) write(CLOSE, Uint8Array.of(1000 >> 8, 1000 & 255));
       (socket ?? request).destroy();
     },
@@ -79,7 +79,7 @@ function frame(opcode, payload, mask) {
 }
 
 /**
- * Returns a function that takes the bytes from the node, cut anywhere.
+ * Returns a function that parses the bytes from the node, however they are split.
  * @param {import("./platform.js").SocketEvents} events
  * @param {(payload: Uint8Array) => void} pong
  * @returns {(part: Uint8Array) => void}

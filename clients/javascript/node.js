@@ -1,5 +1,5 @@
-// The platform of Node.js. It uses node:http and not fetch, which takes no certificate authority,
-// does not tell whether a request was sent, and is refused where the node refuses browsers.
+// The Node.js platform. It uses node:http because fetch accepts no custom CA, does not report
+// whether a request was sent, and is rejected wherever the node rejects browsers.
 
 import { AttemptError, describe, ParleyError } from "./errors.js";
 import { connect } from "./node-socket.js";
@@ -8,7 +8,7 @@ import { concat } from "./request.js";
 import { onAbort } from "./time.js";
 
 /**
- * A value from a module of Node.js. Their types would be a dependency.
+ * A value from a Node.js module. Typing it would add a dependency.
  * @typedef {import("./index.js").Json} Untyped
  */
 
@@ -28,7 +28,7 @@ export async function create(ca) {
   const [http, https, dns, files, paths, crypto, os, { pid }] = await Promise.all(
     names.map(builtin),
   );
-  /** @type {unknown} It matters only for https. */
+  /** @type {unknown} Only thrown for https requests. */
   let caError;
   const authorities = await readAuthorities(ca, files, crypto).catch((error) => {
     caError = error;
@@ -65,7 +65,7 @@ export async function create(ca) {
       const path = paths.join(os.tmpdir(), `parley-upload-${crypto.randomUUID()}`);
       const file = await files.open(path, "wx+", 0o600);
       try {
-        // Without a name, the file goes away even if the process is killed.
+        // An unlinked file disappears even if the process is killed.
         await files.unlink(path);
         for (let chunk; (chunk = await next());) await file.appendFile(chunk);
         return await source(file, "The stream");
@@ -93,7 +93,7 @@ function byAddress(agent) {
 }
 
 /**
- * Replaces `dns.lookup` for one request. The host name stays for `Host`, SNI and the certificate.
+ * Replaces `dns.lookup` for one request. `Host`, SNI and the certificate check still use the name.
  * @param {string[]} addresses
  * @returns {(host: string, options: Untyped, done: Untyped) => void}
  */
@@ -107,8 +107,8 @@ function lookupOf(addresses) {
 }
 
 /**
- * The certificates of the option, or else of the file that PARLEY_CA names. Pasting may have
- * indented or quoted them, or turned their line breaks into `\n`.
+ * Reads the certificates from the option, or else from the file named by PARLEY_CA. Pasting may
+ * have indented or quoted them, or escaped their line breaks.
  * @param {string | Uint8Array | undefined} ca
  * @param {Untyped} files
  * @param {Untyped} crypto
@@ -124,7 +124,7 @@ async function readAuthorities(ca, files, crypto) {
     return blocks.map(([, label, body]) => {
       const lines = body.replace(/\\[nr]|[\s"']/g, "").replace(/.{1,64}/g, "$&\n");
       const pem = `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
-      // TLS would skip a damaged certificate without a word.
+      // TLS would silently skip a damaged certificate.
       try {
         new crypto.X509Certificate(pem);
       } catch {

@@ -1,4 +1,4 @@
-// The addresses of the nodes, and which one is in use.
+// Node selection and name resolution.
 
 import { kindOf } from "./arguments.js";
 import { AttemptError, describe } from "./errors.js";
@@ -12,7 +12,7 @@ export class Nodes {
   current = "";
   /** @type {string[]} */
   #order = [];
-  /** @type {Map<string, HostName>} By node, for those that are not named by an IP address. */
+  /** @type {Map<string, HostName>} Keyed by node, except for nodes given as IP addresses. */
   #names = new Map();
   #shuffles;
 
@@ -49,13 +49,13 @@ export class Nodes {
     }
   }
 
-  /** How many tries it takes to ask everywhere once. */
+  /** The number of attempts needed to try every address once. */
   get count() {
     return this.list.reduce((sum, node) => sum + (this.#names.get(node)?.count || 1), 0);
   }
 
   /**
-   * Where to connect for `node`, or undefined to leave that to the platform.
+   * The IP addresses to connect to for `node`, or undefined to let the platform resolve it.
    * @param {string} node
    * @param {import("./platform.js").Platform} platform
    */
@@ -64,8 +64,8 @@ export class Nodes {
   }
 
   /**
-   * Moves on to the next address of the node's name, and after the last to the next node. Ten
-   * requests that fail together move the client only once.
+   * Switches to the next address of the node's host name, or after the last one to the next node.
+   * Requests that fail together cause only one switch.
    * @param {Target} target
    */
   failOver({ node, addresses }) {
@@ -74,7 +74,7 @@ export class Nodes {
   }
 }
 
-/** The IP addresses behind a name. Each may be another node. */
+/** The IP addresses behind a host name. Each may be a different node. */
 class HostName {
   #host;
   #shuffles;
@@ -112,7 +112,7 @@ class HostName {
         this.#resolving = undefined;
       });
     }
-    // A name server that hangs must not hold up a client that knows addresses.
+    // An unresponsive name server must not delay a client that already has addresses.
     if (this.count === 0) await this.#resolving;
     if (this.count === 0) throw new AttemptError(this.#lastFailure);
     const [first] = this.#addresses;
@@ -121,7 +121,7 @@ class HostName {
   }
 
   /**
-   * Returns false if all addresses have had their turn.
+   * Returns false once every address has been tried.
    * @param {string | undefined} address
    */
   failOver(address) {
@@ -133,7 +133,7 @@ class HostName {
     return this.#failures > 0;
   }
 
-  /** @param {string[]} found The known ones keep their order, so that none is starved. */
+  /** @param {string[]} found Known addresses keep their order, so that none is starved. */
   #update(found) {
     const added = [...new Set(found)].filter((each) => !this.#addresses.includes(each));
     if (this.#shuffles) added.push(...added.splice(0, Math.floor(Math.random() * added.length)));
@@ -144,7 +144,7 @@ class HostName {
 
 /** @param {string} text */
 function parseAddress(text) {
-  // A page that came over https may not use plain http.
+  // A page served over https may not use plain http.
   const scheme = globalThis.location?.protocol === "https:" ? "https" : "http";
   let url;
   try {

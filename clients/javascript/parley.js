@@ -1,4 +1,4 @@
-// The face of the library. index.d.ts documents it.
+// The public API, documented in index.d.ts.
 
 import { requireObject } from "./arguments.js";
 import { batch, call } from "./call.js";
@@ -64,7 +64,7 @@ export class Parley {
    */
   operation(id, name, parameters) {
     const operation = build(id, name, requireObject("operation", parameters));
-    // Bytes are JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
+    // Bytes hold encoded JSON, as for `call`. Inside a batch they would become {"0": 123, ...}.
     if (isBytes(operation.body)) {
       operation.body = JSON.parse(new TextDecoder().decode(operation.body));
     }

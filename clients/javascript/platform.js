@@ -1,17 +1,17 @@
-// What differs between browsers and Node.js. The two sides are browser.js and node.js.
+// Abstracts over browsers and Node.js. The implementations are browser.js and node.js.
 
 /**
  * @typedef {object} Target
  * @property {string} node
- * @property {string[]} [addresses] Where the node's host name leads: the IP address to use, then
- *   one of the other family for the case that the first cannot be connected to.
+ * @property {string[]} [addresses] The resolved IP address to use, then a fallback from the other
+ *   address family.
  *
  * @typedef {object} Progress
  * @property {AbortSignal} signal
- * @property {boolean} sent The node may have got the request.
+ * @property {boolean} sent The node may have received the request.
  * @property {number} wait How long the node may wait for a lock or a message.
  *
- * @typedef {Target & Progress} Attempt One try at one node.
+ * @typedef {Target & Progress} Attempt One attempt at one node.
  *
  * @typedef {object} Outgoing
  * @property {string} method
@@ -21,7 +21,7 @@
  *
  * @typedef {object} Incoming
  * @property {number} status
- * @property {(name: string) => string | undefined} header The name is in lower case.
+ * @property {(name: string) => string | undefined} header Takes a lowercase name.
  * @property {Uint8Array} bytes
  *
  * @typedef {object} SocketEvents
@@ -39,7 +39,7 @@
  * @property {() => Promise<void> | void} [close]
  *
  * @typedef {object} Platform
- * @property {string} ownerPrefix Begins the names of owners, for people who look at `/locks`.
+ * @property {string} ownerPrefix Identifies this program to people who look at `/locks`.
  * @property {(attempt: Attempt, request: Outgoing) => Promise<Incoming>} exchange Throws
  *   `AttemptError` if the connection fails.
  * @property {(target: Target, events: SocketEvents) => Socket} connect
@@ -51,7 +51,7 @@
  * @property {() => void} close
  */
 
-// A page can have an element with the id "process", and bundlers add stand-ins.
+// A page can have an element with the ID "process", and bundlers add shims.
 const host = Reflect.get(globalThis, "process");
 const nodeProcess = host?.versions?.node ? host : undefined;
 

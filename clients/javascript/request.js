@@ -1,4 +1,4 @@
-// Makes HTTP requests from operation ids and the table of routes.
+// Builds HTTP requests from operation IDs and the route table.
 
 import { checkUnicode, kindOf } from "./arguments.js";
 import { routes } from "./routes.js";
@@ -9,7 +9,7 @@ import { routes } from "./routes.js";
  * @property {string} path with the query
  * @property {Record<string, string>} headers
  * @property {unknown} [body]
- * @property {boolean} [acceptsInvalidJSON] A success with broken JSON still counts as a node's.
+ * @property {boolean} [acceptsInvalidJSON] A success with invalid JSON still counts as a node's.
  */
 
 /**
@@ -48,7 +48,7 @@ export function build(id, name, { body, ...parameters } = {}) {
 }
 
 /**
- * `instanceof` misses bytes of another realm, such as a frame or the sandbox of a test runner.
+ * `instanceof` fails for bytes from another realm, such as a frame or a test runner's sandbox.
  * @param {unknown} value
  * @returns {value is Uint8Array}
  */
@@ -68,13 +68,13 @@ export function concat(parts) {
 }
 
 /**
- * The value of a parameter as a string.
+ * Converts a parameter value to a string.
  * @param {string} name
  * @param {unknown} value
  */
 function format(name, value) {
   const text = String(value);
-  // All such values would be the same `dedup` or `owner`.
+  // All such values would collapse into the same `dedup` or `owner`.
   const isOpaque = typeof value === "object" && text.includes("[object ");
   if (isOpaque || typeof value === "function" || Number.isNaN(value)) {
     throw new TypeError(`${name} must be a string or a number, not ${kindOf(value)}.`);

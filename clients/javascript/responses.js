@@ -1,4 +1,4 @@
-// Reads responses, and tells those of a node from those of a proxy or another server.
+// Decodes responses, and distinguishes a node's from those of a proxy or another server.
 
 import { AttemptError } from "./errors.js";
 
@@ -11,7 +11,10 @@ const JSON_TYPE = "application/json";
 const PROBLEM_TYPE = "application/problem+json";
 /** The routes whose successful responses are not JSON. */
 const NOT_JSON = /^\/(metrics|openapi\.yaml|backup|clients\/.*)(\?|$)/;
-/** A field that every success of a node has, by path. A proxy's `{"status": "ok"}` lacks it. */
+/**
+ * By path, a field in every successful response of a node. `{"status": "ok"}` from a proxy lacks
+ * it.
+ */
 const SIGNATURES = /** @type {const} */ ([
   [/^\/lock\/[^?]/, "lock_name"],
   [/^\/queue\/[^?]/, "queue"],
@@ -48,7 +51,7 @@ export function decode(incoming) {
 export function isFromNode({ method, path, headers, acceptsInvalidJSON }, incoming, json) {
   const { status, header } = incoming;
   const [type, isTus] = [mediaType(incoming), header("tus-resumable") !== undefined];
-  // A response to HEAD has no body to tell by.
+  // A response to HEAD has no body to identify it by.
   if (method === "HEAD" && path.startsWith("/images") && !isTus) return false;
   if (status >= 400) {
     const isProblem = method === "HEAD" || typeof json?.title === "string";
@@ -63,22 +66,22 @@ export function isFromNode({ method, path, headers, acceptsInvalidJSON }, incomi
 }
 
 /**
- * The failed try for a response that is not from a node.
+ * Returns the error for a response that is not from a node.
  * @param {Incoming} incoming
- * @param {boolean} hasWaited The request may have waited at a node before the proxy gave up.
+ * @param {boolean} hasWaited The request may have waited at a node before the proxy timed out.
  */
 export function foreignError({ status, header }, hasWaited) {
   return new AttemptError(`the answer with status ${status} is not from a Parley node`, {
     status,
     isForeign: true,
-    // Some proxies send even 503 after they have forwarded the request.
+    // Some proxies send 503 even after they have forwarded the request.
     refused: status >= 300 && status < 500 && !hasWaited,
     retryAfter: Number(header("retry-after")) || 0,
   });
 }
 
 /**
- * The failed try for a node's refusal, or undefined if another try would not help.
+ * Returns the error for a node's refusal, or undefined if a retry would not help.
  * @param {import("./client.js").Answer} answer
  */
 export function retryableError({ status, json, header }) {

@@ -1,4 +1,4 @@
-// A chat room. It joins again after a lost connection, and misses nothing that the room still has.
+// A chat room. It rejoins after a lost connection, and catches up from the room's history.
 
 import { warnOnce } from "./arguments.js";
 import { Channel } from "./channel.js";
@@ -14,7 +14,7 @@ import { backoff, Condition, now, onAbort, race, Scope, sleep } from "./time.js"
  * @typedef {import("./index.js").Message} Message
  */
 
-/** Further messages are not kept. They are fetched again when the reader has caught up. */
+/** Further messages are dropped, and refetched once the reader has caught up. */
 const MAX_UNREAD = 1000;
 
 /**
@@ -38,7 +38,7 @@ export function listRooms(client, { signal, timeout, stale }) {
 }
 
 /**
- * All pages of the list of rooms. Older nodes ignore `name`, and send one page.
+ * Fetches all pages of the room list. Older nodes ignore `name`, and send one page.
  * @param {Channel} channel
  * @param {{name?: string, stale?: boolean}} options
  * @param {AbortSignal} signal
@@ -80,7 +80,7 @@ export class Room {
   #unread = [];
   #isSkipping = false;
   #hasGap = false;
-  /** The last message that was kept, or the place before the first. */
+  /** The sequence number of the last buffered message, or the one before the first expected. */
   #since;
   #epoch;
 
@@ -120,7 +120,7 @@ export class Room {
   async send(content, given = {}) {
     const options = this.#client.check("room.send", given);
     const message = { content, client_message_id: uniqueId() };
-    // One at a time, or a message that needs a second try would be overtaken.
+    // Send one at a time, or a message that needs a retry would be overtaken.
     const earlier = this.#lastSend;
     const sent = this.#whenJoined(options, true, async (channel, attempt) => {
       return (await this.#request(channel, "send_message", message, attempt)).sequence_number;
@@ -137,7 +137,7 @@ export class Room {
         return this.#request(channel, "delete_room", {}, attempt);
       });
     } catch (error) {
-      // The news for all members can come before the answer, and ends the connection.
+      // The `room_deleted` broadcast can arrive before the response, and closes the connection.
       if (this.state !== "deleted") throw error;
     }
     this.#end("deleted");
@@ -164,7 +164,7 @@ export class Room {
     }
   }
 
-  /** Joins, and joins again, until the room ends. */
+  /** Joins, and rejoins as needed, until the room is closed or deleted. */
   async #stayJoined() {
     const { signal } = this.#lifetime;
     const { timeout } = this.#options;
@@ -175,7 +175,7 @@ export class Room {
           await this.#client.withRetries({ signal, timeout }, (at) => this.#connect(at));
         await this.#listen(channel);
       } catch (error) {
-        // Only the first join gives up: then the address is probably wrong.
+        // Only the first join may time out: then the address is probably wrong.
         if (!(error instanceof Unavailable && this.#hasJoined)) throw error;
       }
       failures = now() - startedAt < 5 ? failures + 1 : 0;
@@ -236,7 +236,7 @@ export class Room {
    */
   async #find(channel, signal) {
     const { user, description, create = true } = this.#options;
-    // The list comes first: a token that may only read cannot create.
+    // Look it up first: a read-only token cannot create rooms.
     const rooms = await discover(channel, { name: this.name }, signal);
     const found = rooms.find((room) => room.room_name === this.name);
     if (found) return found.room_id;
@@ -274,12 +274,12 @@ export class Room {
   }
 
   /**
-   * Runs `action` with a connection on which the user is in the room, again if need be.
+   * Runs `action` on a connection that has joined the room, with retries.
    * @template T
    * @param {CallOptions} options
    * @param {boolean} isMutation
    * @param {(channel: Channel, attempt: Attempt) => Promise<T>} action
-   * @param {Promise<unknown>} [earlier] What must end first.
+   * @param {Promise<unknown>} [earlier] Must settle before `action` runs.
    */
   async #whenJoined({ signal, timeout = this.#options.timeout }, isMutation, action, earlier) {
     const policy = { signal, timeout, isMutation, until: this.#lifetime.signal, hasChannel: true };
@@ -315,10 +315,10 @@ export class Room {
     try {
       return await channel.request(type, data, attempt.signal);
     } catch (error) {
-      // The node has no leader, or has forgotten the user: join again at the next one.
+      // The node has no leader, or has forgotten the user: rejoin at the next node.
       const mustFailOver = error instanceof AttemptError && error.status && !error.keepNode;
       if (mustFailOver) channel.close(new AttemptError(error.message));
-      // The next connection asks for the token again.
+      // The next connection fetches a fresh token.
       if (isUnauthorized(error)) channel.close();
       throw error;
     }
@@ -389,7 +389,7 @@ export class Room {
     this.#lifetime.abort(new AttemptError("the room is closed", { keepNode: true }));
   }
 
-  /** Calls the user's function later, so that it meets the room in a settled state. */
+  /** Calls `onChange` asynchronously, so that it sees the room in a consistent state. */
   #emitChange() {
     Promise.resolve().then(() => this.#options.onChange?.(this)).catch((error) => {
       this.#client.log(`onChange of the room "${this.name}" failed.`, error);

@@ -1,12 +1,12 @@
 // Idempotency keys. The cluster remembers only the latest sequence number of a slot, so a process
-// costs it one key for each concurrent call, however many calls it makes.
+// costs it one key per concurrent call, however many calls it makes.
 
 import { uniqueId } from "./request.js";
 
 /** @type {{name: string, sequence: number}[]} */
 const free = [];
 
-/** A key for one call and its retries. Release it when the call has ended, however it ended. */
+/** Returns a key for one call and its retries. Always release it when the call ends. */
 export function takeKey() {
   const slot = free.pop() ?? { name: uniqueId(), sequence: 0 };
   slot.sequence += 1;

@@ -27,7 +27,7 @@ export async function openStream(client, stream, size, signal) {
   const name = typeof path === "string" ? path.split(/[/\\]/).pop() : undefined;
   if (size !== undefined) {
     const read = reader(next, size);
-    // An empty image has no piece whose reading would find further bytes.
+    // An empty image has no pieces, so check here that the stream has no extra bytes.
     if (size === 0) await read(0, 0).finally(close);
     return { name, size, read, close };
   }
@@ -41,8 +41,8 @@ export async function openStream(client, stream, size, signal) {
 }
 
 /**
- * `next` returns undefined at the end. The first read starts at once, because a stream of Node.js
- * that fails without a reader ends the process.
+ * `next` returns undefined at the end. The first read starts immediately, because a Node.js stream
+ * that fails without a reader crashes the process.
  * @param {Stream} stream
  * @param {(AbortSignal | undefined)[]} signals
  */
@@ -77,7 +77,7 @@ function chunksOf(stream, [signal, closing]) {
 }
 
 /**
- * Keeps the bytes from the last `from` on, because a node may take only a part of a piece.
+ * Buffers the bytes from the last `from` onward, because a node may accept only part of a piece.
  * @param {() => Promise<Uint8Array | undefined>} next
  * @param {number} size
  * @returns {import("./platform.js").Source["read"]}

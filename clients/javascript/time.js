@@ -1,4 +1,4 @@
-// Clocks, timers and cancellation. All times are seconds.
+// Clocks, timers and cancellation. All durations are in seconds.
 
 export function now() {
   return performance.now() / 1000;
@@ -10,12 +10,12 @@ export function now() {
  * @returns {() => void} cancels it
  */
 export function after(seconds, action) {
-  // Beyond 2^31 ms, which are 24 days, a timer would fire at once.
+  // Beyond 2^31 ms (24 days), a timer would fire immediately.
   const timer = setTimeout(action, Math.min(Math.max(0, seconds * 1000), 2 ** 31 - 1));
   return () => clearTimeout(timer);
 }
 
-/** @param {number} failures How many pauses came before this one. */
+/** @param {number} failures The number of earlier backoffs. */
 export function backoff(failures) {
   return Math.min(2, 0.1 * 2 ** failures * (1 + Math.random()));
 }
@@ -33,8 +33,8 @@ export function checkSeconds(name, value) {
 const actionsOf = new WeakMap();
 
 /**
- * Runs `action` when `signal` is aborted, or now if it is. A signal gets one listener for all
- * actions, because Node.js warns of more than ten.
+ * Runs `action` when `signal` is aborted, or immediately if it already is. All actions share one
+ * listener per signal, because Node.js warns about more than ten.
  * @param {AbortSignal | undefined} signal
  * @param {() => void} action
  * @returns {() => void} cancels it
@@ -51,7 +51,7 @@ export function onAbort(signal, action) {
   return () => void actions.delete(action);
 }
 
-/** A signal that follows its parents. Always abort it in the end: that frees its timers. */
+/** An abort signal that follows its parents. Always abort it when done, to free its timers. */
 export class Scope {
   #controller = new AbortController();
   signal = this.#controller.signal;
@@ -69,7 +69,7 @@ export class Scope {
     else this.#cleanups.push(cleanup);
   }
 
-  /** @param {unknown} [reason] The default saves the stack trace of a new error. */
+  /** @param {unknown} [reason] The default avoids capturing the stack trace of a new error. */
   abort(reason = "ended") {
     this.#controller.abort(reason);
     for (const cleanup of this.#cleanups.splice(0)) cleanup();
@@ -126,7 +126,7 @@ export class Condition {
   }
 }
 
-/** Has so many places. Further tasks wait, and get one in the order in which they came. */
+/** A counting semaphore. Waiters are served in FIFO order. */
 export class Semaphore {
   #free;
   /** @type {Set<Scope>} */
@@ -138,7 +138,7 @@ export class Semaphore {
   }
 
   /**
-   * True if the caller has a place, and must `release`. False if the time or a signal came first.
+   * True if the caller got a permit and must `release` it. False on timeout or abort.
    * @param {number} seconds
    * @param {(AbortSignal | undefined)[]} signals
    */

@@ -1,11 +1,11 @@
-// The token of a client: from the option, from PARLEY_ACCESS, or from the file that this names.
+// A client's token: from the option, from PARLEY_ACCESS, or from the file that PARLEY_ACCESS names.
 
 import { kindOf } from "./arguments.js";
 import { AttemptError, describe, ParleyError } from "./errors.js";
 import { getEnv } from "./platform.js";
 import { now } from "./time.js";
 
-/** Mounted secrets rotate, so a file is read again after so many seconds. */
+/** Mounted secrets rotate, so a file is read again after this many seconds. */
 const FILE_MAX_AGE = 1;
 
 export class Token {
@@ -30,7 +30,7 @@ export class Token {
     this.#origin = isOption ? "The option token" : "PARLEY_ACCESS";
     this.#platform = platform;
     if (/^[/@]/.test(setting)) this.#path = setting.replace(/^@/, "");
-    /** Asking again may give another token. */
+    /** Fetching again may return a different token. */
     this.canChange = this.#path !== undefined || typeof option === "function";
   }
 
@@ -47,13 +47,13 @@ export class Token {
     try {
       result = await this.#given();
     } catch (error) {
-      // A backend that is away for a moment must not end workers and rooms.
+      // A brief outage of the token backend must not stop workers and rooms.
       throw new AttemptError(`the token function failed: ${describe(error)}`, { keepNode: true });
     }
     return clean(result ?? "", "The result of the token function");
   }
 
-  /** The token was refused. */
+  /** Called when the token was refused. */
   invalidate() {
     this.#reading = undefined;
   }
@@ -81,7 +81,7 @@ export class Token {
 }
 
 /**
- * Removes what people paste along with a token. Errors never show the token.
+ * Strips whitespace, quotes and `Bearer` from a token. Errors never contain the token.
  * @param {unknown} text
  * @param {string} origin
  */

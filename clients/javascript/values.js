@@ -44,7 +44,7 @@ export function createCache(client) {
       const { ttl, signal, timeout } = client.check("cache.load", options);
       const found = await read(client, "cache.get", key, { signal, timeout });
       if (found) return found.data;
-      // The load has no signal: one caller that gives up must not end it for the others.
+      // The shared load has no signal: one caller's abort must not cancel it for the others.
       const load = loads.get(key) ??
         fill(key, loader, { ttl, timeout }).finally(() => loads.delete(key));
       loads.set(key, load);
@@ -58,12 +58,12 @@ export function createCache(client) {
    * @param {{ttl?: number, timeout?: number}} options
    */
   async function fill(key, loader, options) {
-    // Another load may have ended while the caller's read was on its way.
+    // Another load may have finished while the caller's read was in flight.
     const found = await read(client, "cache.get", key, options);
     if (found) return found.data;
     const data = await loader();
     if (data === undefined) throw new TypeError(`The loader for "${key}" returned undefined.`);
-    // It needs no Idempotency-Key: a second try meets the value of the first, and reads it.
+    // No Idempotency-Key is needed: a retry conflicts with the first write, and reads its value.
     const request = build("cache.set", key, { body: { data }, ttl: options.ttl, ifNoneMatch: "*" });
     try {
       return (await client.request(request, { ...options, isMutation: true })).json.new_data;
@@ -96,7 +96,7 @@ export function createRegisters(client) {
 }
 
 /**
- * `keys.map(cache.get)` passes an index and the array, which are no options.
+ * `keys.map(cache.get)` passes an index and the array, which are not options.
  * @template T
  * @param {T} options
  * @param {unknown[]} rest
@@ -127,7 +127,7 @@ async function read(client, id, key, { signal, timeout } = {}) {
 async function write(client, id, key, parameters, { version, signal, timeout }, expected) {
   const condition = version === 0 ? { ifNoneMatch: "*" } : { ifMatch: version };
   const request = build(id, key, { ...parameters, ...condition });
-  // Without a key, the second try of a conditional write would conflict with the first.
+  // Without a key, the retry of a conditional write would conflict with its first attempt.
   const policy = { signal, timeout, isMutation: true, needsKey: version !== undefined };
   return (await client.request(request, policy, expected)).json;
 }

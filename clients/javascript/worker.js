@@ -1,4 +1,4 @@
-// Takes jobs from a queue and runs a handler for each.
+// Receives jobs from a queue and runs a handler for each.
 
 import { checkFunction } from "./arguments.js";
 import { batch } from "./call.js";
@@ -11,7 +11,7 @@ import { after, backoff, checkSeconds, Condition, onAbort, race, Scope, sleep } 
 
 /** @typedef {{id: string, message: unknown, receipt: string, deliveries: number}} Delivery */
 
-/** A node hands out no more messages at once. */
+/** The maximum number of messages that a node delivers in one response. */
 const MAX_BATCH_SIZE = 100;
 const MAX_RETRY_DELAY = 60;
 
@@ -26,9 +26,9 @@ export class Worker {
   #signal;
   #running = 0;
   #jobEnded = new Condition();
-  /** Aborted when the grace is over. */
+  /** Aborted when the grace period ends. */
   #handlers = new Scope();
-  /** Aborted a moment later, when there is no more time to give jobs back. */
+  /** Aborted shortly afterwards, when the time to requeue jobs is up. */
   #requests = new Scope();
 
   /**
@@ -86,7 +86,7 @@ export class Worker {
       const request = build("queue.receive", this.#queue, { max, visibility: this.#lease });
       request.acceptsInvalidJSON = true;
       try {
-        // A message whose answer is lost comes again by itself.
+        // If the response is lost, the message is redelivered when its lease expires.
         const policy = { signal, wait, timeout: this.#timeout };
         const { status, json, sentAt, node } = await this.#client.request(request, policy, [404]);
         if (status === 404) continue;
@@ -95,7 +95,7 @@ export class Worker {
         for (const delivery of deliveries) this.#start(delivery, sentAt);
         if (deliveries.length > 0) undecodable = 0;
         if (deliveries.length > 0 && deliveries.length === received.length) continue;
-        // It cannot be given back without its receipt, and becomes a dead letter in the end.
+        // It cannot be requeued without its receipt, and eventually becomes a dead letter.
         const error = new ParleyError("The answer has no job in valid JSON.", { status, node });
         this.#client.log(`Parley skips a job of "${this.#queue}" that it cannot decode.`, error);
         await sleep(backoff(undecodable++), signal);
@@ -178,7 +178,7 @@ export class Worker {
       const delay = isStopped ? 0 : Math.min(MAX_RETRY_DELAY, 2 ** (deliveries - 1));
       end = () => this.#nack(build("queue.nack", queue, { body, delay }), isStopped, policy);
     }
-    // The lease is kept meanwhile: the acknowledgement may need several tries.
+    // Keep renewing meanwhile: the acknowledgement may need several attempts.
     const ended = isCommitted ? undefined : end();
     lease.ending = ended;
     try {

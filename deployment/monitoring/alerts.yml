@@ -1,4 +1,4 @@
-# What somebody should know. severity is page (users notice) or ticket (look today).
+# Alerting rules. severity is page (users are affected) or ticket (investigate today).
 # docs/Troubleshooting.md has a section for each.
 groups:
   - name: parley
@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has started {{ $value }} times in an hour."
 
-      # The nodes are asked at different moments, so what was committed a minute ago is compared.
+      # The nodes are scraped at different times, so compare with the commit index of a minute ago.
       - alert: ParleyNodeBehind
         expr: scalar(max(parley_raft_commit_index offset 1m)) - parley_raft_applied_index > 10000
         for: 5m
@@ -78,7 +78,8 @@ groups:
         annotations:
           summary: "The copy of the queues in Redis is {{ $value | humanizeDuration }} old."
 
-      # Each node counts the same letters. If there are too many queues to show all, the second part tells of the rest.
+      # Every node reports the same dead letters. The second term covers queues that are omitted from the per-queue
+      # metric because there are too many.
       - alert: ParleyDeadLetters
         expr: >-
           max by (queue) (parley_queue_dead_letters) > 0

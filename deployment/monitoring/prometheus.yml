@@ -1,18 +1,18 @@
-# What Prometheus needs to watch three nodes: prometheus --config.file=prometheus.yml
+# Monitors three nodes: prometheus --config.file=prometheus.yml
 global:
   scrape_interval: 15s
 
 rule_files: [alerts.yml]
 
-# Nobody is told of an alert before an Alertmanager is named here.
+# Alerts notify nobody until an Alertmanager is configured here.
 # alerting:
 #   alertmanagers: [{static_configs: [{targets: ["localhost:9093"]}]}]
 
 scrape_configs:
   - job_name: parley
-    # Nodes with ACCESS=closed want a token. On one of their servers, as root:
+    # Nodes with ACCESS=closed require a token. On one of their servers, as root:
     #   parley access token --user prometheus --read 'node*:' --for 365d
-    # Open nodes want none: leave these two lines out.
+    # For open nodes, remove these two lines.
     authorization:
       credentials_file: parley.token
     static_configs:

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Usage: backup.sh [options]
 #
-# Writes one archive with the state of the running cluster, as it is at one moment, and with the
-# settings of the stack. It holds the keys: keep it as safe as the servers. restore.sh takes it.
+# Writes one archive with a consistent snapshot of the running cluster and the settings of the stack. It contains the
+# keys, so protect it like the servers. Restore it with restore.sh.
 #
 #   -o, --output DIR   where to put the archive (backups, in the directory of the stack)
 #   -s, --stack NAME   the stack (chat-system)
@@ -34,7 +34,7 @@ for file in .env.prod configs docker-compose.prod.yml; do
     [[ ! -e $deployment/$file ]] || cp -r "$deployment/$file" "$work"
 done
 archive=$output/$stack-$(date -u +%Y%m%d-%H%M%S).tar.gz
-# Without the directory itself, whose mode tar would give to the one where the archive is unpacked.
+# Omit the directory itself, or tar would apply its mode to the directory that the archive is unpacked in.
 (cd "$work" && find . -mindepth 1 -maxdepth 1 -print0 | tar -czf - --null -T -) >"$work.tar.gz"
 mv "$work.tar.gz" "$archive"
 say "$archive ($(du -h "$archive" | cut -f 1))"

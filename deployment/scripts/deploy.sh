@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Usage: deploy.sh [options]
 #
-# Deploys the stack. If it runs, the nodes are updated one after the other, each when the one before
-# serves again; what does not come up is rolled back.
+# Deploys the stack. If it is already running, the nodes are updated one at a time, each after the previous one is
+# ready again. A node that does not come up is rolled back.
 #
 #   -e, --env FILE     the settings (.env.prod; .env.example explains them)
 #   -s, --stack NAME   the stack (chat-system)
@@ -49,7 +49,7 @@ main() {
                 die "$node runs with another CLUSTER_KEY than $file has, or with none. Put that key into $file," \
                     "or stop all nodes first: docker stack rm $stack"
         done
-        # Those that do not serve come first, for until they do the others are needed.
+        # Update the nodes that are not ready first: until they are, the others are needed for a majority.
         for node in "${others[@]}" "${serving[@]}"; do update "$node"; done
     else
         wait_for_removal
@@ -62,7 +62,7 @@ main() {
     [[ -z $verify ]] || "$deployment/scripts/health-check.sh" -s "$stack"
 }
 
-# The older chat system has a stack of the same name. Its nodes have no port for HTTP, and cannot be updated to these.
+# The legacy chat system has a stack of the same name. Its nodes have no HTTP port, and cannot be upgraded in place.
 need_our_stack() {
     local name port ports wanted
     if ports=$(service_field node1 '{{range .Spec.EndpointSpec.Ports}}{{.TargetPort}} {{end}}' 2>/dev/null) &&
@@ -71,7 +71,7 @@ need_our_stack() {
             "it stops: when its users have finished, say docker stack rm $stack, and deploy again. To have both," \
             "deploy with -s NAME, and with other ports in $file (NODE1_WS_PORT and so on)"
     fi
-    # A port has one service on each machine; the second would wait for it without a word.
+    # Only one service per machine can publish a port; a second one would silently wait for it.
     wanted=" ${NODE1_WS_PORT:-8081} ${NODE2_WS_PORT:-8082} ${NODE3_WS_PORT:-8083} ${NODE1_HTTP_PORT:-8001}"
     wanted+=" ${NODE2_HTTP_PORT:-8002} ${NODE3_HTTP_PORT:-8003} ${NODE1_XMLRPC_PORT:-9091}"
     wanted+=" ${NODE2_XMLRPC_PORT:-9092} ${NODE3_XMLRPC_PORT:-9093} "
@@ -86,7 +86,8 @@ need_our_stack() {
         '{{.Spec.Name}}{{with .Spec.EndpointSpec}}{{range .Ports}} {{.PublishedPort}}{{end}}{{end}}')
 }
 
-# All nodes are started at once if none serves. One that serves, and does not answer this machine, must not be among them.
+# If no node is ready, all are started at once. That must not restart a node that is running but merely unreachable
+# from this machine.
 need_answer() {
     local state
     state=$(docker service ps --filter desired-state=running --format '{{.CurrentState}}' "${stack}_$1" 2>/dev/null) || return 0
@@ -106,7 +107,7 @@ wait_for_removal() {
     done
 }
 
-# A path counts from here, from the directory of the stack, or from the one above.
+# A relative path is tried against the current directory, the stack's directory, and its parent.
 read_settings() {
     local directory text line name found=""
     for directory in . "$deployment" "$deployment/.."; do
@@ -132,7 +133,7 @@ read_settings() {
     done
     if [[ -z ${CLUSTER_KEY:-} ]]; then
         CLUSTER_KEY=$(openssl rand -hex 32)
-        # What is added must have the encoding of the rest.
+        # The appended key must have the same encoding as the rest of the file.
         if ! iconv -f UTF-8 "$found" >/dev/null 2>&1; then printf '%s\n' "$text" >"$found"; fi
         sed -i -E '/^(\xef\xbb\xbf)?CLUSTER_KEY=[[:space:]]*$/d' "$found"
         printf '\n# Made by deploy.sh. Who has it can read and write everything.\nCLUSTER_KEY=%s\n' \
@@ -156,8 +157,8 @@ need_labels() {
 build_image() {
     local node old name=${REGISTRY:-localhost}/chat-node:${VERSION:-latest}
     old=$(docker image inspect --format '{{.Id}}' "$name" 2>/dev/null) || true
-    # Those without a value are taken from the settings, if they are there.
-    # Without attestations, whose time gives the same content another id.
+    # Build arguments without a value are taken from the settings, if present. Attestations are disabled, because
+    # their timestamp gives the same content a different ID.
     BUILDX_NO_DEFAULT_ATTESTATIONS=1 docker build --file "$deployment/../Dockerfile.node" --build-arg "VERSION=${VERSION:-latest}" \
         --build-arg SWIFT_IMAGE --build-arg BASE_IMAGE --build-arg PROGRAMS \
         --tag "$name" "$deployment/.."
@@ -177,7 +178,7 @@ build_image() {
     fi
 }
 
-# A secret cannot be changed, so each set of keys has a name of its own.
+# Secrets are immutable, so each set of keys gets its own name.
 make_secret() {
     local text
     text=$(printf '{"cluster_key": "%s", "encryption_key": "%s"}' "$CLUSTER_KEY" "${ENCRYPTION_KEY:-}")
@@ -189,11 +190,11 @@ make_secret() {
 
 key_mark() { sha256sum <<<"$CLUSTER_KEY" | cut -c 1-8; }
 
-# One node with another CLUSTER_KEY than the others would be alone.
+# A node with a different CLUSTER_KEY would be isolated from the others.
 has_our_key() {
     local names
     names=$(service_field "$1" '{{range .Spec.TaskTemplate.ContainerSpec.Secrets}}{{.SecretName}} {{end}}')
-    # The names that earlier versions gave have no mark.
+    # Secret names from earlier versions do not include the key's fingerprint.
     [[ $names == *_keys_"$(key_mark)"_* || $names =~ _keys_[0-9a-f]{8}\  ]]
 }
 
@@ -201,8 +202,8 @@ has_our_key() {
 deploy() {
     local resolve=always
     [[ ${REGISTRY:-localhost} != localhost ]] || resolve=never
-    # Standard input must be the first file: then paths in it count from the current directory.
-    # Newer engines say at length that they do not wait.
+    # Standard input must be the first file, so that paths in it are relative to the current directory. Newer engines
+    # print a long notice about --detach, which is filtered out.
     (
         cd "$deployment" || exit
         only "$1" docker-compose.prod.yml | docker stack deploy --with-registry-auth \
@@ -222,7 +223,7 @@ update() {
     local node=$1 before state end=$((SECONDS + 300))
     before=$(container "$node")
     deploy "$node"
-    # Swarm says nothing of an update that changes nothing.
+    # Swarm reports no status for an update that changes nothing.
     for _ in 1 2 3 4 5; do
         state=$(service_field "$node" '{{with .UpdateStatus}}{{.State}}{{end}}')
         [[ -z $state ]] || break

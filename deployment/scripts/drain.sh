@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # Usage: drain.sh -n NODE [options]
 #
-# Stops one node, to work on its machine: it hands over what it leads, lets its clients go to the
-# others, and ends. It is refused if the others could not go on alone. scale.sh -n NODE -r 1 starts
-# the node again.
+# Stops one node for maintenance: it transfers leadership, moves its clients to the other nodes, and exits. Refuses
+# unless the other nodes are ready. To start the node again: scale.sh -n NODE -r 1
 #
 #   -n, --node NODE    the node, such as node1
 #   -s, --stack NAME   the stack (chat-system)

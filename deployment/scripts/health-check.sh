@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: health-check.sh [options]
 #
-# Says of each node whether it serves, and if not, why. Exit status 1 if one does not.
+# Reports whether each node is ready, and if not, why. Exits with status 1 if any is not.
 #
 #   -s, --stack NAME   the stack (chat-system)
 #   -n, --node NODE    only this node, such as node1

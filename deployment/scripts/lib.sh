@@ -1,6 +1,5 @@
 # shellcheck shell=bash
-# What the scripts in this directory share.
-# Some names are for the scripts that source it.
+# Shared by the scripts in this directory. Some variables are only used by the scripts that source it.
 # shellcheck disable=SC2034
 
 set -euo pipefail
@@ -16,7 +15,7 @@ die() {
     exit 1
 }
 
-# The comment at the top of a script is its help.
+# The comment at the top of a script is its help text.
 help() {
     sed -n '2,/^$/s/^# \{0,1\}//p' "$0"
     exit 0
@@ -32,15 +31,15 @@ unknown() { die "there is no option $1; --help says what there is"; }
 
 # --- Settings --------------------------------------------------------------------------------
 
-# A file with lines NAME=value as bash reads it, however it was saved: with CR LF or a byte order mark, as UTF-16, with
-# `export`, with spaces around = or in a value, or with the quotation marks of a word processor.
+# Normalizes a file of NAME=value lines for bash. Accepts CR LF, a byte order mark, UTF-16, `export`, spaces around =
+# or in a value, and typographic quotation marks.
 plain_settings() {
     local name='[A-Za-z_][A-Za-z0-9_]*' kind=cat
     case $(head -c 3 "$1" | od -An -tx1) in
         *"ff fe"* | *"fe ff"*) kind="iconv -f UTF-16 -t UTF-8" ;;
         *"ef bb bf"*) kind="tail -c +4" ;;
     esac
-    # A value without anything that bash would look into is quoted, so that a space or & in it does no harm.
+    # Quote values that have no quotes or expansions of their own, so that a space or & in them is harmless.
     $kind "$1" | sed 's/\r$//' | tr '\r' '\n' | LC_ALL=C sed -E \
         -e 's/\xc2\xa0/ /g; s/\xe2\x80(\x9c|\x9d|\x9e)/"/g; s/^[[:space:]]+//; s/[[:space:]]+$//' \
         -e "s/^(export[[:space:]]+)?($name)[[:space:]]*=/\\2=/" \
@@ -76,35 +75,35 @@ service_field() { docker service inspect "${stack}_$1" --format "$2"; }
 # The address of a node's HTTP port; fails if no machine has the node's label.
 address() {
     local machine host port
-    # A machine that is gone for good may still be in the list.
+    # A permanently removed machine may still be listed.
     machine=$(docker node ls --filter "node.label=node_type=$1" --format '{{.Status}} {{.ID}}' |
         awk '{ id = $2 } $1 == "Ready" && !ready { ready = $2 } END { print ready ? ready : id }')
     [[ -n $machine ]] || return 1
-    # A manager that was given no address has 0.0.0.0 as its status once it leads the swarm.
+    # A manager without an advertised address reports 0.0.0.0 in its status once it leads the swarm.
     host=$(docker node inspect "$machine" \
         --format '{{with .ManagerStatus}}{{.Addr}}{{else}}{{.Status.Addr}}:{{end}}')
     host=${host%:*}
-    # So says one that is alone.
+    # The manager of a single-machine swarm reports 0.0.0.0 here too.
     [[ $host != 0.0.0.0 ]] || host=127.0.0.1
     port=$(service_field "$1" \
         '{{range .Spec.EndpointSpec.Ports}}{{if eq .TargetPort 8000}}{{.PublishedPort}}{{end}}{{end}}')
     printf 'http://%s:%s' "$host" "$port"
 }
 
-# The addresses of all nodes, with commas between them, as `parley --node` takes them.
+# The comma-separated addresses of all nodes, as `parley --node` takes them.
 addresses() {
     local node list=""
     for node in "${nodes[@]}"; do list+="${list:+,}$(address "$node")" || true; done
     printf '%s' "$list"
 }
 
-# What a node answers to a GET; the answer counts even if its status is an error.
+# Prints a node's response to a GET, even if its status is an error.
 ask() {
     local url
     url=$(address "$1") && curl --silent --max-time 3 "$url$2"
 }
 
-# One field of a flat JSON object on the standard input.
+# Prints one field of the flat JSON object on standard input.
 json_field() {
     grep -oE "\"$1\":(\"[^\"]*\"|[^,}]*)" | head -n 1 | sed -E 's/^"[^"]*"://; s/^"(.*)"$/\1/' ||
         true
@@ -112,7 +111,7 @@ json_field() {
 
 serves() { [[ $(ask "$1" /ready | json_field status) == ready ]]; }
 
-# Why a node does not serve, in a few words.
+# Prints a short reason why a node is not ready.
 why_not() {
     local detail
     if [[ $(service_field "$1" '{{.Spec.Mode.Replicated.Replicas}}') == 0 ]]; then
@@ -130,8 +129,8 @@ why_not() {
     printf '%s' "$detail"
 }
 
-# Runs `parley`, or another program, in the image of the nodes. `parley` makes its own token with the key in .env.prod,
-# and shows it only to the nodes in PARLEY_HTTP_NODES.
+# Runs `parley`, or another program, in the node image. `parley` signs its own token with the key in .env.prod, and
+# sends it only to the nodes in PARLEY_HTTP_NODES.
 in_image() {
     local file=$deployment/.env.prod
     (

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: logs.sh [options]
 #
-# Prints the logs of all nodes in one order of time.
+# Prints the logs of all nodes, merged in chronological order.
 #
 #   -s, --stack NAME   the stack (chat-system)
 #   -n, --node NODE    only this node, such as node1
@@ -33,8 +33,8 @@ for node in "${nodes[@]}"; do
     service_field "$node" '' >/dev/null 2>&1 || die "stack $stack has no $node"
 done
 
-# Docker writes its time and the container's name before each line; the node's name is enough. It fails when a
-# machine is away, and the other nodes' lines are wanted all the same.
+# Replaces the container name in Docker's line prefix with the node name. Docker fails if a machine is down, which is
+# ignored so that the other nodes' lines are still shown.
 lines_of() {
     docker service logs --timestamps --tail "$lines" "${@:2}" "${stack}_$1" 2>&1 |
         sed -uE "s/^([^ ]+) [^|]*\| /\1 $1 | /" || true
@@ -47,7 +47,7 @@ if [[ -n $follow ]]; then
     for node in "${nodes[@]}"; do lines_of "$node" --follow | sed -u 's/^[^ ]* //' & done
     wait
 else
-    # Docker counts the lines of each container that the node ever had.
+    # Docker applies --tail to each container that the node has ever had.
     last=$lines
     [[ $lines != all ]] || last=+1
     for node in "${nodes[@]}"; do lines_of "$node" | in_order | tail -n "$last"; done |

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Usage: restore.sh -n NODE BACKUP [options]
 #
-# Gives a node the state of a backup. All nodes must get it, while none of them runs:
+# Restores a backup to one node. Every node must be restored, while all of them are stopped:
 #
 #   1. on the manager: docker stack rm chat-system
 #   2. on the machine of each node: restore.sh -n node1 BACKUP, and so on
 #   3. on the manager: deploy.sh
 #
-# What the node had is kept in its volume, as node.before-DATE. The settings of the stack are in the
-# archive as well; tar -xzf takes them out.
+# The node's previous data is kept in its volume, as node.before-DATE. The archive also contains the settings of the
+# stack; extract them with tar -xzf.
 #
 #   -n, --node NODE    the node of this machine, such as node1
 #   -s, --stack NAME   the stack (chat-system)
@@ -53,7 +53,7 @@ while [[ -n $(docker ps --quiet --filter "volume=$volume") ]]; do
     sleep 1
 done
 
-# The archive goes through a pipe, for the user in the container may not read it.
+# Pipe the state in, because the container's user may not be allowed to read the archive.
 tar -xzOf "$backup" ./state | docker run --rm --interactive --volume "$volume:/data" "$image" sh -c '
     set -e
     trap "rm -rf /data/backup /data/restored" EXIT

@@ -3,8 +3,8 @@
 #
 # Stops a node (0, as drain.sh does) or starts it (1).
 #
-# More than one copy of a node cannot be: a node is one member with one data directory, and two
-# processes that vote under its name could both acknowledge what the other does not know.
+# A node cannot have more than one replica: it is one member with one data directory, and two processes voting under
+# its name could each acknowledge entries that the other lacks.
 #
 #   -n, --node NODE        the node, such as node1
 #   -r, --replicas COUNT   0 or 1

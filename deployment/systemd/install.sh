@@ -1,6 +1,6 @@
 #!/bin/sh
-# Installs Parley on a Debian machine, or a newer version over an older one: sh install.sh
-# Settings and data stay as they are. Run it as root.
+# Installs or upgrades Parley on a Debian machine: sh install.sh
+# Settings and data are preserved. Run it as root.
 set -eu
 cd "$(dirname "$0")"
 

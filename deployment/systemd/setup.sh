@@ -1,20 +1,20 @@
 #!/bin/sh
-# Makes the user, the directories and the settings of a server, as far as they are missing. The archive's install.sh
-# and the Debian package both run this. Settings hold the key, so they cannot be a file of the package.
+# Creates the user, directories and settings of a server if they are missing. Both the archive's install.sh and the
+# Debian package run this. The settings contain the key, so they cannot be shipped in the package.
 set -eu
 cd "$(dirname "$0")"
 
 getent passwd parley >/dev/null ||
     useradd --system --user-group --no-create-home --home-dir /var/lib/parley \
         --shell /usr/sbin/nologin parley
-# So that users can pass, whoever puts something there first, such as a backup.
+# Keep it traversable, even if something else, such as a restore, writes there first.
 install -d -m 755 /var/lib/parley
 if [ -e /etc/parley/parley.env ]; then
     echo "A node that runs goes on with the old program. One machine after the other: systemctl restart parley@node1"
     exit
 fi
 install -d -m 755 /etc/parley
-# Only root may read the key. `echo` is the shell's own, so that no list of processes shows it either.
+# Only root may read the key. `echo` is a shell builtin, so the key does not appear in the process list either.
 umask 077
 key=$(od -An -v -N 32 -t x1 /dev/urandom | tr -d ' \n')
 { cat parley.env && echo "CLUSTER_KEY=$key"; } >/etc/parley/parley.env.new

@@ -13,7 +13,7 @@ static inline CURLcode parley_curl_set_string(CURL *curl, CURLoption option, con
     return (curl_easy_setopt)(curl, option, value);
 }
 
-// Trusts the authorities in these PEM bytes, and no others.
+// Trusts only the certificate authorities in these PEM bytes.
 static inline CURLcode parley_curl_trust_only(CURL *curl, const void *pem, size_t length)
 {
     struct curl_blob blob = {(void *)pem, length, CURL_BLOB_COPY};

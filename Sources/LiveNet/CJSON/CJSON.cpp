@@ -8,10 +8,10 @@
 
 using namespace simdjson;
 
-// The first buffers are small and grow with the documents seen.
+// The buffers start small and grow with the documents.
 static constexpr size_t first_capacity = 4096;
-// Buffers take about 15 times the document's length. Those for a document longer than this are freed when
-// a shorter one follows.
+// Buffers take about 15 times the document's length. After a document longer than this, they are
+// freed as soon as one of at most this length follows.
 static constexpr size_t kept_capacity = 64 * 1024;
 
 struct cjson_parser {
@@ -20,7 +20,7 @@ struct cjson_parser {
           max_depth(max_depth) {}
 
     dom::parser parser;
-    // The document, or the element of an array that is visited.
+    // The document, or the array element that is being visited.
     dom::element root;
     size_t max_bytes;
     size_t max_depth;

@@ -12,20 +12,20 @@
 #include <unistd.h>
 #include <wchar.h>
 
-// term.h has a macro for each capability, among them these words.
+// term.h defines a macro for each capability, including these.
 #undef columns
 #undef lines
 
-// The terminal's settings at the start, and the escape sequences that restore its screen.
+// The terminal's original settings, and the escape sequences that restore its screen.
 static struct termios found;
 static char leave[256];
 
-// How long the rest of a key's sequence or of a character may take, in milliseconds.
+// How long to wait for the rest of an escape sequence or multibyte character, in milliseconds.
 enum { patience = 100 };
 
 static const int faults[] = {SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV};
 
-// Restores the terminal, then lets the signal end the process. Makes only calls that are allowed in a signal handler.
+// Restores the terminal, then lets the signal end the process. Async-signal-safe.
 static void on_fault(int number) {
     ssize_t written = write(STDOUT_FILENO, leave, strlen(leave));
     (void)written;
@@ -57,7 +57,7 @@ int screen_open(void) {
     note("cnorm");
     note("rmcup");
     handle_faults(on_fault);
-    // Signals stay on: Ctrl-C and Ctrl-Z mean what they always mean.
+    // Not raw mode, so that Ctrl-C and Ctrl-Z still raise signals.
     cbreak();
     noecho();
     nonl();
@@ -77,8 +77,8 @@ void screen_resize(int rows, int columns) {
 }
 
 int32_t screen_key(void) {
-    // ncurses drops the first bytes of a character whose last ones have not come, so it may wait for
-    // them. Even without new bytes it may hold characters that it has read before.
+    // ncurses drops an incomplete multibyte character, so let it wait for the remaining bytes. Even
+    // without new input, it may have characters buffered.
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     bool has_bytes = poll(&input, 1, 0) > 0 && (input.revents & POLLIN);
     wtimeout(stdscr, has_bytes ? patience : 0);

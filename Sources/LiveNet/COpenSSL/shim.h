@@ -1,4 +1,4 @@
-// libcrypto's envelope interface, TLS, and the kernel's random numbers, which Glibc's Swift module leaves out.
+// libcrypto's EVP interface, TLS, and getrandom, which Swift's Glibc module omits.
 #pragma once
 #include <openssl/core_names.h>
 #include <openssl/evp.h>
@@ -8,8 +8,8 @@
 #include <openssl/ssl.h>
 #include <sys/random.h>
 
-// HKDF with SHA-256, extract and expand (RFC 5869); 1 on success. In C, because a parameter list keeps
-// pointers to names and values, which Swift lends for the length of one call only.
+// HKDF with SHA-256, extract and expand (RFC 5869); returns 1 on success. Written in C because the
+// parameter list keeps pointers, which Swift only guarantees for the duration of one call.
 static inline int parley_hkdf_sha256(
     EVP_KDF *kdf, const unsigned char *key, size_t key_length, const unsigned char *salt,
     size_t salt_length, const unsigned char *info, size_t info_length, unsigned char *out,

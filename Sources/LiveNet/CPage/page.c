@@ -1,6 +1,6 @@
 #include "page.h"
 
-// #embed came with C23; the compiler has it for every C.
+// #embed is a C23 feature, but Clang supports it in every C mode.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 #define BEGIN(path) {path, (const unsigned char[]){

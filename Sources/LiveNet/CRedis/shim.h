@@ -1,3 +1,3 @@
-// hiredis: its reader of replies and its writer of commands, and none of its connections.
+// hiredis. Only its reply parser and command formatter are used, not its connections.
 #pragma once
 #include <hiredis/hiredis.h>

@@ -1,5 +1,5 @@
-// zlib's deflate without its container (RFC 1951). The functions that begin a stream are macros, which
-// Swift does not import.
+// zlib's raw deflate (RFC 1951). The functions that initialize a stream are macros, which Swift
+// does not import.
 #pragma once
 #include <zlib.h>
 
@@ -9,5 +9,5 @@ static inline int parley_deflate_init(z_stream *stream, int level, int window_bi
     return deflateInit2(stream, level, Z_DEFLATED, -window_bits, memory_level, Z_DEFAULT_STRATEGY);
 }
 
-// A decompressor for any window.
+// A decompressor for any window size.
 static inline int parley_inflate_init(z_stream *stream) { return inflateInit2(stream, -MAX_WBITS); }

@@ -1,6 +1,6 @@
 #include "report.h"
 
-// #embed came with C23; the compiler has it for every C.
+// #embed is a C23 feature, but Clang supports it in every C mode.
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
 static const unsigned char page[] = {

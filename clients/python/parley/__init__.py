@@ -1,4 +1,4 @@
-"""The client of a Parley cluster: `Parley` blocks, `AsyncParley` is for asyncio."""
+"""Clients for a Parley cluster: `Parley` is blocking, `AsyncParley` is for asyncio."""
 
 from ._async import AsyncCache, AsyncJob, AsyncLock, AsyncParley, AsyncRegisters, AsyncRoom
 from ._blocking import Cache, Job, Lock, Parley, Registers, Room

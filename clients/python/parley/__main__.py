@@ -1,4 +1,4 @@
-"""`python -m parley --version` says which version is installed."""
+"""`python -m parley --version` prints the installed version."""
 
 import argparse
 

@@ -1,4 +1,4 @@
-"""Addresses of nodes, as people type them."""
+"""Parses node addresses."""
 
 import ipaddress
 import os
@@ -15,7 +15,7 @@ class Address(NamedTuple):
     host: str
     port: int
     is_encrypted: bool
-    #: The path under which a proxy serves the node, such as "/parley"; no slash at its end.
+    #: The path under which a proxy serves the node, such as "/parley", without a trailing slash.
     prefix: str
 
     @property
@@ -35,7 +35,7 @@ class Address(NamedTuple):
 
 
 def parse_addresses(nodes: str | Iterable[str] | None) -> list[Address]:
-    """Reads addresses with commas, semicolons or white space between them."""
+    """Parses addresses separated by commas, semicolons or whitespace."""
     if nodes is None:
         nodes = os.environ.get("PARLEY_HTTP_NODES", "").strip() or _LOCAL_NODES
     words = re.findall(r"[^\s,;]+", nodes if isinstance(nodes, str) else ",".join(nodes))

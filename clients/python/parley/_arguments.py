@@ -1,4 +1,4 @@
-"""Converts the caller's arguments, and reports those that would not arrive as they were given."""
+"""Converts the caller's arguments, and reports those that encoding would alter."""
 
 import functools
 import inspect
@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 log = logging.getLogger("parley")
 
 Duration = float | timedelta
-#: Like `default` of `json.dumps`: makes something that JSON can represent, or raises `TypeError`.
+#: Like `default` of `json.dumps`: returns a serializable value, or raises `TypeError`.
 JSONDefault = Callable[[Any], object]
 T = TypeVar("T")
 
@@ -26,7 +26,7 @@ def warn_once(message: str) -> None:
 
 
 def json_value(value: object, default: JSONDefault | None) -> Any:
-    """Applies the caller's hook. For the caller's thread, because the hook may block."""
+    """Applies the caller's hook. Runs on the caller's thread, because the hook may block."""
     _check_keys(value)
     if not default:
         return value
@@ -39,12 +39,12 @@ def json_value(value: object, default: JSONDefault | None) -> Any:
 
 
 def json_body(body: object, default: JSONDefault | None) -> object:
-    """The body of a request. Bytes are sent as they are."""
+    """Like `json_value`, but passes bytes through unchanged."""
     return body if isinstance(body, bytes | bytearray | memoryview) else json_value(body, default)
 
 
 def _check_keys(value: object) -> None:
-    """`json` turns the key 1 into "1", also if the dict has both."""
+    """`json` converts the key 1 to "1", even if the dict has both."""
     pending, seen = [value], set()
     while pending:
         item = pending.pop()
@@ -61,7 +61,7 @@ def _check_keys(value: object) -> None:
 
 
 def check_has_run(result: object, what: str) -> None:
-    """Raises if a function has only made a coroutine or a generator, so its body has not run."""
+    """Raises if a function returned a coroutine or a generator, so its body has not run."""
     if inspect.iscoroutine(result):
         result.close()
         raise TypeError(f"An async {what} needs AsyncParley.")

@@ -1,4 +1,4 @@
-"""The client for asyncio. It has the methods of the blocking client."""
+"""The asyncio client. It has the same methods as the blocking client."""
 
 import asyncio
 import contextlib
@@ -44,7 +44,7 @@ async def _resolved(result: object) -> Any:
 
 
 class _TokenFunction:
-    """Is called in a thread. An async function belongs on the caller's loop, with its sockets."""
+    """Called on a helper thread. Runs an async function on the caller's loop, with its sockets."""
 
     def __init__(self, function: Callable[[], str | Awaitable[str]], timeout: float) -> None:
         self.callers_loop: asyncio.AbstractEventLoop | None = None
@@ -79,20 +79,20 @@ class AsyncLock(BaseLock):
         self._guard = guard
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
-        """A batch that is done only while you hold the lock; otherwise raises `LeaseLost`."""
+        """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
         with self._guard.shielded():
             return await _run(self._hold.cluster, self._hold.commit, list(operations))
 
 
 class AsyncJob(BaseJob):
-    """A message that a handler works on."""
+    """A queue message that a handler is processing."""
 
     def __init__(self, delivery: Delivery, guard: LeaseGuard) -> None:
         super().__init__(delivery)
         self._guard = guard
 
     async def commit(self, operations: Iterable[Operation]) -> list[Any]:
-        """Does the operations and acknowledges the job in one batch, or raises `LeaseLost`."""
+        """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
         with self._guard.shielded():
             answers = await _run(self._delivery.cluster, self._delivery.commit, list(operations))
             self._guard.disarm()
@@ -100,14 +100,14 @@ class AsyncJob(BaseJob):
 
 
 class AsyncRoom(BaseRoom):
-    """A chat room. It is joined by `await`, by `async with`, or when it is first used."""
+    """A chat room. It is joined by `await`, by `async with`, or on first use."""
 
     async def send(self, text: str) -> int:
-        """Returns the sequence number of the message."""
+        """Sends a message and returns its sequence number."""
         return await _run(self._membership.cluster, self._membership.send, text)
 
     async def close(self) -> None:
-        """Leaves the room. A loop over its messages ends."""
+        """Leaves the room, which ends any iteration over its messages."""
         self._membership.leave()
 
     def __aiter__(self) -> Self:
@@ -144,33 +144,33 @@ class AsyncCache:
         self._core = core
 
     async def get(self, key: str) -> Any:
-        """The value, or None if there is none."""
+        """Returns the value, or None if the key is absent."""
         entry = await self.entry(key)
         return entry.data if entry else None
 
     async def entry(self, key: str) -> Entry | None:
-        """The value with its version."""
+        """Returns the value with its version, or None if the key is absent."""
         cluster = self._core.cluster
         return await _run(cluster, _values.entry, cluster, key)
 
     async def set(
         self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
     ) -> int:
-        """Returns the new version. Raises `Conflict` unless the value has `version` (0: none)."""
+        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
         return await _run(
             cluster, _values.set_value, cluster, key, self._core.value(value), ttl, version
         )
 
     async def delete(self, key: str, *, version: int | None = None) -> None:
-        """Removes the value if there is one. Raises `Conflict` unless it has `version`."""
+        """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
         cluster = self._core.cluster
         await _run(cluster, _values.delete_value, cluster, key, version)
 
     async def load(
         self, key: str, loader: Callable[[], Awaitable[T]], *, ttl: Duration | None = None
     ) -> T:
-        """The value. If there is none, one caller runs `loader` while the others wait."""
+        """Returns the value. On a miss, one caller runs `loader` while the others wait."""
         if entry := await self.entry(key):
             return cast(T, entry.data)
         cluster = self._core.cluster
@@ -186,28 +186,28 @@ class AsyncCache:
 
 
 class AsyncRegisters:
-    """Texts by key. A register's version counts its writes."""
+    """Strings by key. A register's version counts its writes."""
 
     def __init__(self, core: Core) -> None:
         self._core = core
 
     async def get(self, key: str) -> Register | None:
-        """The text with its version, or None if it was never written."""
+        """Returns the string with its version, or None if it was never written."""
         cluster = self._core.cluster
         return await _run(cluster, _values.register, cluster, key)
 
     async def set(self, key: str, text: str, *, version: int | None = None) -> int:
-        """Returns the new version. Raises `Conflict` unless the text has `version` (0: none)."""
+        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
         return await _run(cluster, _values.set_register, cluster, key, text, version)
 
 
 class AsyncParley(BaseClient):
-    """A client of one cluster. It connects when it is first used.
+    """A client for one cluster. It connects on first use.
 
     `nodes` defaults to PARLEY_HTTP_NODES and `token` to PARLEY_ACCESS. `timeout` covers all
-    tries of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
-    `json_default` is like `default` of `json.dumps`. Times are seconds or `timedelta`.
+    attempts of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
+    `json_default` is like `default` of `json.dumps`. Durations are seconds or `timedelta`.
     """
 
     def __init__(
@@ -232,13 +232,13 @@ class AsyncParley(BaseClient):
         body: object = None,
         **parameters: Parameter,
     ) -> Any:
-        """Any route of /openapi.yaml. Returns the answer's JSON, or its bytes if it is no JSON."""
+        """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
         body = self._core.body(body)
         cluster = self._cluster
         return await _run(cluster, _calls.call, cluster, operation_id, name, body, parameters)
 
     async def batch(self, operations: Iterable[Operation]) -> list[Any]:
-        """Does all operations or none, and returns their answers."""
+        """Applies all operations or none, and returns their results."""
         return await _run(self._cluster, _calls.batch, self._cluster, list(operations))
 
     @contextlib.asynccontextmanager
@@ -251,10 +251,11 @@ class AsyncParley(BaseClient):
         shared: bool = False,
         keep: Duration | None = None,
     ) -> AsyncIterator[AsyncLock]:
-        """Holds a lock during `async with`. If it is lost, the block is cancelled: `LeaseLost`.
+        """Holds a lock for an `async with` block.
 
-        Raises `Locked` after `wait` seconds; None waits for ever. With `keep`, the lock stays
-        held for so long after the block.
+        If the lock is lost, the block is cancelled and raises `LeaseLost`. Raises `Locked` after
+        `wait` seconds; None waits forever. With `keep`, the lock stays held for that long after the
+        block.
         """
         cluster = self._cluster
         hold = Hold(cluster, name, ttl, wait, shared, keep)
@@ -283,7 +284,7 @@ class AsyncParley(BaseClient):
         dedup: str | None = None,
         attempts: int | None = None,
     ) -> str:
-        """Puts a JSON object into a queue, and returns the id of the message."""
+        """Enqueues a JSON object and returns the message ID."""
         options = {"delay": delay, "priority": priority, "attempts": attempts}
         body = self._core.body(data)
         return await _run(self._cluster, _queues.send, self._cluster, queue, body, dedup, options)
@@ -300,8 +301,8 @@ class AsyncParley(BaseClient):
     ) -> None:
         """Runs `handler` for each job, in `concurrency` tasks, until SIGTERM, Ctrl-C or `stop`.
 
-        Returning acknowledges the job; an exception gives it back. At the end, running handlers
-        have `grace` seconds to finish. Cancelling, or a second Ctrl-C, gives their jobs back.
+        Returning acknowledges the job; an exception requeues it. On shutdown, running handlers have
+        `grace` seconds to finish. Cancellation or a second Ctrl-C requeues their jobs.
         """
         if isinstance(stop, threading.Event):
             raise TypeError("stop must be an asyncio.Event. A threading.Event blocks the loop.")
@@ -322,7 +323,7 @@ class AsyncParley(BaseClient):
                 for task in tasks:
                     task.cancel()
                 await asyncio.shield(asyncio.wrap_future(cluster.start(worker.abort)))
-                # Time for the `finally` blocks of handlers; one that hangs must not keep us.
+                # Let the handlers run their `finally` blocks, but do not wait for one that hangs.
                 await asyncio.wait(tasks, timeout=1)
 
     def room(
@@ -334,15 +335,15 @@ class AsyncParley(BaseClient):
         epoch: int | None = None,
         history: int | None = None,
     ) -> AsyncRoom:
-        """A chat room, which is created if there is none.
+        """Returns a chat room, which is created if it does not exist.
 
-        Earlier messages come first: all, the last `history`, or those after number `since`.
-        With `since`, `history` is ignored.
+        Earlier messages come first: all, the last `history`, or those after sequence number
+        `since`. With `since`, `history` is ignored.
         """
         return AsyncRoom(Membership(self._cluster, name, user, since, epoch, history))
 
     async def rooms(self) -> list[RoomInfo]:
-        """The chat rooms, also those of other clusters."""
+        """Lists the chat rooms, including those of federated clusters."""
         return await _run(self._cluster, _rooms.list_rooms, self._cluster)
 
     async def upload(
@@ -353,7 +354,7 @@ class AsyncParley(BaseClient):
         progress: Progress | None = None,
         piece_size: int = _images.PIECE_SIZE,
     ) -> str:
-        """Uploads a file, bytes or a stream. Returns the id. `progress` gets (done, total)."""
+        """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total)."""
         async with _images.open_async_upload(self._cluster, source, name, piece_size) as upload:
             while not upload.is_done:
                 await _run(self._cluster, upload.advance)
@@ -362,15 +363,15 @@ class AsyncParley(BaseClient):
             return upload.id
 
     async def download(self, image_id: str) -> bytes:
-        """The bytes of an image."""
+        """Returns the bytes of an image."""
         return await _run(self._cluster, _images.download, self._cluster, image_id)
 
     async def delete_image(self, image_id: str) -> None:
-        """Removes the image if it exists."""
+        """Deletes the image if it exists."""
         await _run(self._cluster, _images.delete, self._cluster, image_id)
 
     async def close(self) -> None:
-        """Ends all calls, workers and rooms. Locks and jobs that are still held count as lost."""
+        """Stops all calls, workers and rooms. Locks and jobs that are still held count as lost."""
         await asyncio.wrap_future(self._close())
 
     async def __aenter__(self) -> Self:
@@ -393,7 +394,7 @@ async def _run_handlers(
                     else:
                         check_has_run(result, "handler")
             except (Exception, asyncio.CancelledError) as error:
-                # A handler may also raise CancelledError because a task of its own was cancelled.
+                # A handler may also raise CancelledError because one of its subtasks was cancelled.
                 if (task := asyncio.current_task()) and task.cancelling():
                     raise
                 await _run(cluster, worker.finish, delivery, error)

@@ -1,4 +1,4 @@
-"""The client for code that blocks. All of it may be used from any thread."""
+"""The blocking client. It is thread-safe."""
 
 import contextlib
 import functools
@@ -37,7 +37,7 @@ class Lock(BaseLock):
     """A lock that you hold."""
 
     def commit(self, operations: Iterable[Operation]) -> list[Any]:
-        """A batch that is done only while you hold the lock; otherwise raises `LeaseLost`."""
+        """Applies a batch only if you still hold the lock; otherwise raises `LeaseLost`."""
         return self._hold.cluster.run(self._hold.commit, list(operations))
 
 
@@ -64,7 +64,7 @@ class Locking(contextlib.AbstractContextManager[Lock]):
         self._held.__exit__(kind, error, traceback)
 
     def __call__(self, function: Callable[P, T]) -> Callable[P, T]:
-        # Their bodies run after the call has returned, when the lock is released.
+        # The body of a coroutine or generator would run after the lock has been released.
         if inspect.iscoroutinefunction(function):
             raise TypeError("An async function needs the lock of AsyncParley.")
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -74,7 +74,7 @@ class Locking(contextlib.AbstractContextManager[Lock]):
         def locked(*args: P.args, **kwargs: P.kwargs) -> T:
             with self._hold():
                 result = function(*args, **kwargs)
-            # Another decorator may have hidden that the function is async.
+            # Another decorator may hide that the function is async.
             if inspect.iscoroutine(result):
                 check_has_run(result, "function")
             return result
@@ -83,22 +83,22 @@ class Locking(contextlib.AbstractContextManager[Lock]):
 
 
 class Job(BaseJob):
-    """A message that a handler works on."""
+    """A queue message that a handler is processing."""
 
     def commit(self, operations: Iterable[Operation]) -> list[Any]:
-        """Does the operations and acknowledges the job in one batch, or raises `LeaseLost`."""
+        """Applies the operations and acknowledges the job atomically, or raises `LeaseLost`."""
         return self._delivery.cluster.run(self._delivery.commit, list(operations))
 
 
 class Room(BaseRoom):
-    """A chat room that you have joined. Iterate for its messages."""
+    """A chat room that you have joined. Iterate over it to receive messages."""
 
     def send(self, text: str) -> int:
-        """Returns the sequence number of the message."""
+        """Sends a message and returns its sequence number."""
         return self._membership.cluster.run(self._membership.send, text)
 
     def close(self) -> None:
-        """Leaves the room. A loop over its messages ends."""
+        """Leaves the room, which ends any iteration over its messages."""
         self._membership.leave()
 
     def __iter__(self) -> Self:
@@ -127,29 +127,29 @@ class Cache:
         self._core = core
 
     def get(self, key: str) -> Any:
-        """The value, or None if there is none."""
+        """Returns the value, or None if the key is absent."""
         entry = self.entry(key)
         return entry.data if entry else None
 
     def entry(self, key: str) -> Entry | None:
-        """The value with its version."""
+        """Returns the value with its version, or None if the key is absent."""
         cluster = self._core.cluster
         return cluster.run(_values.entry, cluster, key)
 
     def set(
         self, key: str, value: object, *, ttl: Duration | None = None, version: int | None = None
     ) -> int:
-        """Returns the new version. Raises `Conflict` unless the value has `version` (0: none)."""
+        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
         return cluster.run(_values.set_value, cluster, key, self._core.value(value), ttl, version)
 
     def delete(self, key: str, *, version: int | None = None) -> None:
-        """Removes the value if there is one. Raises `Conflict` unless it has `version`."""
+        """Deletes the value if it exists. Raises `Conflict` if `version` does not match."""
         cluster = self._core.cluster
         cluster.run(_values.delete_value, cluster, key, version)
 
     def load(self, key: str, loader: Callable[[], T], *, ttl: Duration | None = None) -> T:
-        """The value. If there is none, one caller runs `loader` while the others wait."""
+        """Returns the value. On a miss, one caller runs `loader` while the others wait."""
         if entry := self.entry(key):
             return cast(T, entry.data)
         cluster = self._core.cluster
@@ -165,28 +165,28 @@ class Cache:
 
 
 class Registers:
-    """Texts by key. A register's version counts its writes."""
+    """Strings by key. A register's version counts its writes."""
 
     def __init__(self, core: Core) -> None:
         self._core = core
 
     def get(self, key: str) -> Register | None:
-        """The text with its version, or None if it was never written."""
+        """Returns the string with its version, or None if it was never written."""
         cluster = self._core.cluster
         return cluster.run(_values.register, cluster, key)
 
     def set(self, key: str, text: str, *, version: int | None = None) -> int:
-        """Returns the new version. Raises `Conflict` unless the text has `version` (0: none)."""
+        """Returns the new version. Raises `Conflict` if `version` does not match (0: absent)."""
         cluster = self._core.cluster
         return cluster.run(_values.set_register, cluster, key, text, version)
 
 
 class Parley(BaseClient):
-    """A client of one cluster. It connects when it is first used.
+    """A client for one cluster. It connects on first use.
 
     `nodes` defaults to PARLEY_HTTP_NODES and `token` to PARLEY_ACCESS. `timeout` covers all
-    tries of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
-    `json_default` is like `default` of `json.dumps`. Times are seconds or `timedelta`.
+    attempts of one call. `ca` is the certificate authority for https, by default PARLEY_CA.
+    `json_default` is like `default` of `json.dumps`. Durations are seconds or `timedelta`.
     """
 
     def __init__(
@@ -210,12 +210,12 @@ class Parley(BaseClient):
         body: object = None,
         **parameters: Parameter,
     ) -> Any:
-        """Any route of /openapi.yaml. Returns the answer's JSON, or its bytes if it is no JSON."""
+        """Calls any route of /openapi.yaml. Returns the decoded JSON, or bytes for other types."""
         body = self._core.body(body)
         return self._cluster.run(_calls.call, self._cluster, operation_id, name, body, parameters)
 
     def batch(self, operations: Iterable[Operation]) -> list[Any]:
-        """Does all operations or none, and returns their answers."""
+        """Applies all operations or none, and returns their results."""
         return self._cluster.run(_calls.batch, self._cluster, list(operations))
 
     def lock(
@@ -227,10 +227,10 @@ class Parley(BaseClient):
         shared: bool = False,
         keep: Duration | None = None,
     ) -> Locking:
-        """Holds a lock during a `with` block, whose end raises `LeaseLost` if the lock was lost.
+        """Holds a lock for a `with` block, which raises `LeaseLost` on exit if it was lost.
 
-        Raises `Locked` after `wait` seconds; None waits for ever. With `keep`, the lock stays
-        held for so long after the block. As a decorator, it holds the lock during each call.
+        Raises `Locked` after `wait` seconds; None waits forever. With `keep`, the lock stays held
+        for that long after the block. As a decorator, it holds the lock during each call.
         """
         return Locking(lambda: _hold(Hold(self._cluster, name, ttl, wait, shared, keep)))
 
@@ -244,7 +244,7 @@ class Parley(BaseClient):
         dedup: str | None = None,
         attempts: int | None = None,
     ) -> str:
-        """Puts a JSON object into a queue, and returns the id of the message."""
+        """Enqueues a JSON object and returns the message ID."""
         options = {"delay": delay, "priority": priority, "attempts": attempts}
         body = self._core.body(data)
         return self._cluster.run(_queues.send, self._cluster, queue, body, dedup, options)
@@ -261,8 +261,8 @@ class Parley(BaseClient):
     ) -> None:
         """Runs `handler` for each job, in `concurrency` threads, until SIGTERM, Ctrl-C or `stop`.
 
-        Returning acknowledges the job; an exception gives it back. At the end, running handlers
-        have `grace` seconds to finish. A second Ctrl-C gives their jobs back at once.
+        Returning acknowledges the job; an exception requeues it. On shutdown, running handlers have
+        `grace` seconds to finish. A second Ctrl-C requeues their jobs immediately.
         """
         cluster = self._cluster
         worker = Worker(cluster, queue, concurrency, lease, grace)
@@ -296,10 +296,10 @@ class Parley(BaseClient):
         epoch: int | None = None,
         history: int | None = None,
     ) -> Room:
-        """Joins a chat room, and creates it if there is none.
+        """Joins a chat room, and creates it if it does not exist.
 
-        Earlier messages come first: all, the last `history`, or those after number `since`.
-        With `since`, `history` is ignored.
+        Earlier messages come first: all, the last `history`, or those after sequence number
+        `since`. With `since`, `history` is ignored.
         """
         membership = Membership(self._cluster, name, user, since, epoch, history)
         room = Room(membership)
@@ -311,7 +311,7 @@ class Parley(BaseClient):
         return room
 
     def rooms(self) -> list[RoomInfo]:
-        """The chat rooms, also those of other clusters."""
+        """Lists the chat rooms, including those of federated clusters."""
         return self._cluster.run(_rooms.list_rooms, self._cluster)
 
     def upload(
@@ -322,7 +322,7 @@ class Parley(BaseClient):
         progress: Progress | None = None,
         piece_size: int = _images.PIECE_SIZE,
     ) -> str:
-        """Uploads a file, bytes or a stream. Returns the id. `progress` gets (done, total)."""
+        """Uploads a file, bytes or a stream. Returns the ID. `progress` gets (done, total)."""
         with _images.open_upload(self._cluster, source, name, piece_size) as upload:
             while not upload.is_done:
                 self._cluster.run(upload.advance)
@@ -331,15 +331,15 @@ class Parley(BaseClient):
             return upload.id
 
     def download(self, image_id: str) -> bytes:
-        """The bytes of an image."""
+        """Returns the bytes of an image."""
         return self._cluster.run(_images.download, self._cluster, image_id)
 
     def delete_image(self, image_id: str) -> None:
-        """Removes the image if it exists."""
+        """Deletes the image if it exists."""
         self._cluster.run(_images.delete, self._cluster, image_id)
 
     def close(self) -> None:
-        """Ends all calls, workers and rooms. Locks and jobs that are still held count as lost."""
+        """Stops all calls, workers and rooms. Locks and jobs that are still held count as lost."""
         self._close().wait()
 
     def __enter__(self) -> Self:

@@ -1,4 +1,4 @@
-"""Any route by its operation id, and batches."""
+"""Calls to any route by operation ID, and batches."""
 
 import contextlib
 import secrets
@@ -13,7 +13,7 @@ from ._slots import idempotency_key
 
 
 def new_key() -> str:
-    """A name for one message, by which its queue or room recognises a repetition."""
+    """A unique key for one message, with which its queue or room deduplicates retries."""
     return secrets.token_hex(16)
 
 
@@ -42,7 +42,7 @@ async def call(
 
 
 def _take_wait(request: Request) -> float:
-    """Turns the parameter `wait` into a time, so that it comes on top of the timeout."""
+    """Converts the `wait` parameter to a deadline, so that it is added to the timeout."""
     text = request.query.pop("wait", None) or request.query.pop("timeout", None)
     # With `index` and without `wait`, a node waits for a minute.
     wait = float(text or (60 if "index" in request.query else 0))

@@ -1,4 +1,4 @@
-"""One WebSocket to one node: requests, their errors, and the token."""
+"""A WebSocket connection to one node: requests, errors and authentication."""
 
 import asyncio
 import contextlib
@@ -18,7 +18,7 @@ from ._requests import encode
 Data = dict[str, Any]
 Listener = Callable[[str, Data], None]
 
-#: The HTTP status that means the same as an error code.
+#: The equivalent HTTP status of each error code.
 _STATUSES = {
     "UNAUTHENTICATED": 401,
     "UNAUTHORIZED": 403,
@@ -30,7 +30,7 @@ _STATUSES = {
     **dict.fromkeys(["OUTCOME_UNKNOWN", "SESSION_EXPIRED"], 504),
     "STATE_FULL": 507,
 }
-#: For each type of an answer, the type of its request.
+#: Maps each response type to its request type.
 _REQUESTS = {
     **dict.fromkeys(["authenticated", "authenticate_error"], "authenticate"),
     **dict.fromkeys(["join_room_success", "join_room_error"], "join_room"),
@@ -39,12 +39,12 @@ _REQUESTS = {
     "room_created": "create_room",
 }
 
-#: A node is pinged after 1.5 seconds of silence, and given up after 3.5.
+#: A silent node is pinged after 1.5 seconds, and disconnected after 3.5.
 _TICK_SECONDS, _PING_TICKS, _FROZEN_TICKS = 0.5, 3, 7
 
 
 class _Socket(ClientConnection):
-    #: Counted in ticks, so that a pause of this process is not held against the node.
+    #: Counted in ticks, so that a pause of this process does not count as silence of the node.
     silent_ticks = 0
 
     def data_received(self, data: bytes) -> None:
@@ -54,19 +54,19 @@ class _Socket(ClientConnection):
 
 class _Connect(connect):
     def process_redirect(self, exc: Exception) -> Exception:
-        """A node never redirects, and the token is not for other servers."""
+        """A node never redirects, and the token must not reach other servers."""
         return exc
 
 
 class Chat:
     def __init__(self, cluster: Cluster, node: Node, socket: _Socket, listener: Listener) -> None:
         self.node = node
-        #: Gets the reason when the connection has ended.
+        #: Resolves to the reason when the connection ends.
         self.ended: asyncio.Future[str] = cluster.loop.create_future()
         self._cluster = cluster
         self._socket = socket
         self._listener = listener
-        #: By the type of the request and its `client_message_id`.
+        #: Keyed by the request's type and `client_message_id`.
         self._pending: dict[tuple[str, str | None], asyncio.Future[Data]] = {}
 
     def end(self, cause: str) -> None:
@@ -75,7 +75,7 @@ class Chat:
             self.ended.set_result(cause)
 
     async def request(self, kind: str, data: Data, seconds: float) -> Data:
-        """The answer. Raises `AttemptError` if another try may help."""
+        """Returns the response. Raises `AttemptError` if a retry may help."""
         if self.ended.done():
             raise AttemptError(self.ended.result())
         key = (kind, data.get("client_message_id"))
@@ -94,7 +94,7 @@ class Chat:
 
     def _raise_if_error(self, data: Data) -> Data:
         code = data.get("error_code")
-        # NAME_TAKEN names the room, and that is all that we want from `create_room`.
+        # NAME_TAKEN includes the room's ID, which is all that we need from `create_room`.
         if not code or code == "NAME_TAKEN":
             return data
         detail, status = data.get("error") or data.get("message") or code, _STATUSES.get(code, 400)
@@ -117,13 +117,13 @@ class Chat:
         self._listener(kind, data)
         key = (_REQUESTS.get(kind), data.get("client_message_id"))
         for pending_key, answer in self._pending.items():
-            # A plain `error` does not name its request. Messages always get their own type.
+            # A plain `error` does not identify its request. Sends fail with `message_error`.
             matches = pending_key == key or (kind == "error" and pending_key[0] != "send_message")
             if matches and not answer.done():
                 answer.set_result(data)
 
     async def authenticate(self, seconds: float, stale: str | None = None) -> tuple[str, Any]:
-        """The token that was used, and for how many seconds it is good."""
+        """Returns the token that was used and its remaining lifetime in seconds."""
         if not (token := await self._cluster.token(stale)):
             return token, None
         try:
@@ -141,21 +141,21 @@ class Chat:
             try:
                 token, expires_in = await self.authenticate(self._cluster.timeout, token)
             except (AttemptError, ParleyError):
-                # The old token is still good. When it is not, the node closes the connection.
+                # The old token is still valid. When it expires, the node closes the connection.
                 expires_in *= 0.1
 
     async def ping(self) -> None:
-        """Ends the connection if the node is frozen."""
+        """Closes the connection if the node is frozen."""
         while self._socket.silent_ticks < _FROZEN_TICKS:
             await asyncio.sleep(_TICK_SECONDS)
             self._socket.silent_ticks += 1
             if self._socket.silent_ticks == _PING_TICKS:
-                # Apart, because sending blocks while a frozen node does not read.
+                # In a separate task, because sending blocks while a frozen node does not read.
                 self._cluster.spawn(self._socket.ping())
         self.end("it does not answer pings")
 
     async def watch_readiness(self, probe_interval: float) -> None:
-        """A node that is cut off from the others answers pings, but hears no messages."""
+        """A partitioned node still answers pings, but receives no new messages."""
         failures = 0
         while failures < 2:
             await asyncio.sleep(probe_interval)
@@ -168,7 +168,7 @@ class Chat:
 async def open_chat(
     cluster: Cluster, node: Node, retry: RetryState, listener: Listener = lambda *_: None
 ) -> AsyncIterator[Chat]:
-    """An authenticated connection. It ends by itself if the node hangs."""
+    """Opens an authenticated connection, which closes itself if the node hangs."""
     seconds = min(retry.remaining, max(1.0, retry.probe_interval))
     await cluster.ensure_resolved(node, seconds)
     try:

@@ -1,4 +1,4 @@
-"""What the blocking and the awaited client have in common."""
+"""Code shared by the blocking and the asyncio client."""
 
 import asyncio
 import functools
@@ -27,9 +27,9 @@ Progress = Callable[[int, int], object]
 
 
 class Core:
-    """What a client shares with its cache and registers.
+    """The state that a client shares with its cache and registers.
 
-    They do not refer to the client itself: without a cycle, a dropped client is freed at once.
+    They do not refer to the client itself: without a cycle, a dropped client is freed immediately.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class Core:
 
     @property
     def cluster(self) -> Cluster:
-        """The state of this process. A forked child begins with a new one."""
+        """The per-process state. A forked child starts with a new one."""
         loop = background_loop()
         if loop not in self._clusters:
             self._clusters.setdefault(loop, Cluster(self._settings))
@@ -92,9 +92,10 @@ class BaseLock:
     def __init__(self, hold: Hold) -> None:
         self._hold = hold
         self.name: str = hold.name
-        #: Greater than that of every earlier holder. Send it to the resource that you protect.
+        #: The fencing token, greater than that of every earlier holder. Send it to the resource
+        #: that you protect.
         self.fence: int = hold.fence
-        #: Set when somebody else may have the lock.
+        #: Set when someone else may hold the lock.
         self.lost: threading.Event = hold.lease.lost
 
 
@@ -104,7 +105,7 @@ class BaseJob:
         self.id: str = delivery.id
         #: The JSON object that was sent.
         self.data = delivery.data
-        #: How often the job was handed to a worker, including this time.
+        #: How many times the job has been delivered, including this time.
         self.deliveries: int = delivery.count
         #: Set when another worker may have the job.
         self.lost: threading.Event = delivery.lease.lost
@@ -113,10 +114,10 @@ class BaseJob:
 class BaseRoom:
     def __init__(self, membership: Membership) -> None:
         self._membership = membership
-        # A loop over `parley.room(...)` that ends with `break` has no other way to leave.
+        # Otherwise a `for` loop over `parley.room(...)` that ends with `break` would never leave.
         weakref.finalize(self, membership.leave).atexit = False
 
     @property
     def members(self) -> list[str]:
-        """The users in the room, in order of name."""
+        """The users in the room, sorted by name."""
         return list(self._membership.members)

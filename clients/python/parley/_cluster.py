@@ -1,7 +1,7 @@
-"""Gets a request answered by some node: time limits, retries, and the token.
+"""Sends requests to the cluster: timeouts, retries, failover and tokens.
 
-The first group of methods of `Cluster` is for the caller's threads. All else runs on the
-background loop.
+The first group of `Cluster` methods is called from the caller's threads. Everything else runs on
+the background loop.
 """
 
 import asyncio
@@ -29,13 +29,13 @@ from ._threads import Result, gevent_hub, run_detached
 P = ParamSpec("P")
 T = TypeVar("T")
 
-#: The cluster recognises a repeated `dedup` for five minutes, and other keys for ten.
+#: Retries must stay within the deduplication window: five minutes for `dedup`, ten for other keys.
 _MAX_IN_DOUBT_SECONDS = 240
-#: More requests stand in line. Each needs a socket, and a burst must leave some for renewals.
+#: Further requests are queued. Each needs a socket, and a burst must leave some for renewals.
 _MAX_CONCURRENT_REQUESTS = 64
-#: A token file is read again after so many seconds.
+#: Seconds after which a token file is read again.
 _TOKEN_FILE_AGE = 1.0
-#: A long poll that was open for so many seconds has been accepted, whatever ends it.
+#: A long poll that stayed open for this many seconds was accepted, however it ended.
 _ACCEPTED_AFTER = 1.0
 
 
@@ -48,14 +48,14 @@ class Settings:
 
 
 class RetryState:
-    """The time that is left for one call, and why its tries have failed."""
+    """The deadline of one call, and why its attempts have failed."""
 
     def __init__(self, cluster: "Cluster", timeout: float | None = None) -> None:
         self.timeout = timeout or cluster.timeout
         self.deadline = time.monotonic() + self.timeout
-        #: After this much silence we ask whether the node is alive. Others must get a turn.
+        #: A node is probed after this much silence, early enough to try the others.
         self.probe_interval = min(5.0, max(0.25, self.timeout / 4))
-        #: Since when a change may have been done without an answer.
+        #: When an attempt first failed that may have applied the mutation.
         self.in_doubt_since: float | None = None
         self._nodes = cluster.nodes
         self._failures: dict[Node, AttemptError] = {}
@@ -73,26 +73,26 @@ class RetryState:
             self.in_doubt_since = self.in_doubt_since or time.monotonic()
         self._count += 1
         rounds, rest = divmod(self._count, len(self._nodes.all))
-        # Another node is asked at once. The pause comes when all have had their turn.
+        # Fail over immediately, and back off only after every node has been tried.
         if not rest or failure.status == 429:
             backoff = min(2.0, 0.1 * 2 ** min(rounds, 5)) * random.uniform(0.5, 1)
             self._pause = max(backoff, failure.retry_after)
 
     async def wait_for_attempt(self) -> None:
-        """Waits until the next try is due, or raises if there is to be none."""
+        """Waits until the next attempt is due, or raises if there will be none."""
         if self._failures and all(map(self._is_unusable, self._nodes.all)):
             raise self.error()
         pause, self._pause = self._pause, 0.0
         if pause:
             await asyncio.sleep(min(pause, self.remaining))
         now = time.monotonic()
-        # A try at the last moment would only turn "nothing was done" into "unknown".
+        # A last-moment attempt would only turn `Unavailable` into `OutcomeUnknown`.
         is_late = self.remaining <= min(0.2, self.timeout / 10)
         if is_late or now - (self.in_doubt_since or now) > _MAX_IN_DOUBT_SECONDS:
             raise self.error()
 
     def _is_unusable(self, node: Node) -> bool:
-        """`localhost` may have one address with a bad certificate, and one that nobody serves."""
+        """`localhost` may resolve to one address with a bad certificate and one that is down."""
         if node not in self._failures:
             return False
         permanent = [other for other, failure in self._failures.items() if failure.is_permanent]
@@ -112,14 +112,14 @@ class RetryState:
 
 
 class Cluster:
-    """What one client knows in one process."""
+    """The state of one client in one process."""
 
     def __init__(self, settings: Settings) -> None:
         self.timeout = settings.timeout
         self.nodes = Nodes(settings.addresses, settings.tls)
         self.loop = background_loop()
         self.is_closed = False
-        #: False as long as the addresses may simply be wrong.
+        #: False until a node has responded; until then, the addresses may be wrong.
         self.has_answered = False
         self._loading = weakref.WeakValueDictionary[object, Any]()
         self._loading_lock = threading.Lock()
@@ -130,11 +130,11 @@ class Cluster:
         self._token_expiry = math.inf
         self._callers_hub = None
         self._tasks: set[asyncio.Task[Any]] = set()
-        # A client that is dropped without `close` must not keep its sockets.
+        # A client that is dropped without `close` must not leak its sockets.
         finalizer = weakref.finalize(self, _close_idle, self.nodes.idle, self.loop, self._process)
         finalizer.atexit = False
 
-    # For the caller's threads
+    # Called from the caller's threads
 
     @property
     def is_inherited(self) -> bool:
@@ -143,7 +143,7 @@ class Cluster:
     def start(
         self, function: Callable[P, Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
     ) -> Result[T]:
-        """Begins `function` on the background loop. Cancelling the result cancels it."""
+        """Starts `function` on the background loop. Cancelling the result cancels it."""
         if self.is_inherited:
             raise ParleyError("Locks, jobs and rooms stay with the parent of a forked process.")
 
@@ -176,7 +176,7 @@ class Cluster:
 
     @contextlib.contextmanager
     def unless_closed(self) -> Iterator[None]:
-        """For loops that simply end when the client is closed."""
+        """Suppresses errors once the client is closed, for loops that should just end then."""
         try:
             yield
         except ParleyError:
@@ -184,14 +184,14 @@ class Cluster:
                 raise
 
     def load_queue(self, key: object, new: T) -> T:
-        """The line that the loaders of this key share; `new` if nobody loads it now."""
+        """Returns the queue shared by the loaders of this key, or `new` if there is none."""
         with self._loading_lock:
             return cast(T, self._loading.setdefault(key, new))
 
     # Tasks
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
-        """A task that ends with the client at the latest."""
+        """Starts a task that is cancelled when the client closes."""
         task = self.loop.create_task(coroutine)
         self._track(task)
         return task
@@ -205,7 +205,7 @@ class Cluster:
 
     def _forget(self, task: asyncio.Task[Any]) -> None:
         self._tasks.discard(task)
-        # The caller may have gone. Then a failed request is nothing that asyncio should log.
+        # The caller may be gone. Retrieve the exception so that asyncio does not log it.
         if not task.cancelled():
             task.exception()
 
@@ -217,14 +217,14 @@ class Cluster:
             await asyncio.wait(self._tasks, timeout=2)
         self.nodes.idle.close_all()
 
-    # The token
+    # Tokens
 
     @property
     def can_refresh_token(self) -> bool:
         return callable(self._source)
 
     async def token(self, stale: str | None = None) -> str:
-        """The token. The caller's function is asked once, and again if its token is `stale`."""
+        """Returns the token. The caller's function is only called again if its token is `stale`."""
         if isinstance(self._source, str):
             return self._source
         task = self._token
@@ -234,7 +234,7 @@ class Cluster:
         return await asyncio.shield(task)
 
     async def _fetch_token(self, source: Callable[[], str]) -> str:
-        # Not on this loop, because it may block while leases need the loop.
+        # Runs off the loop, because the source may block while leases need renewing.
         if isinstance(source, TokenFile):
             self._token_expiry = time.monotonic() + _TOKEN_FILE_AGE
             return await asyncio.to_thread(source)
@@ -250,19 +250,18 @@ class Cluster:
 
     @property
     def node(self) -> Node:
-        """The node in use."""
         return self.nodes.current
 
     async def send(self, request: Request, retry: RetryState | None = None) -> Answer:
-        """The answer to a request that does no harm if it is done twice."""
+        """Sends an idempotent request, and retries until a node responds."""
         retry = retry or RetryState(self)
         while not (answer := await self.send_once(request, retry)):
             pass
         return answer
 
     async def send_once(self, request: Request, retry: RetryState) -> Answer | None:
-        """Tries until a node may have done it. None means that the answer was lost."""
-        # It would keep its place for minutes, perhaps from the very request that it waits for.
+        """Retries only while no node can have applied it. None means the response was lost."""
+        # A long poll would hold a permit for minutes, and might block the request it waits for.
         if request.wait:
             return await self._send_with_failover(request, retry)
         try:
@@ -279,7 +278,7 @@ class Cluster:
         while True:
             await retry.wait_for_attempt()
             node, started_at, wait = self.node, time.monotonic(), request.wait
-            # A connection can die silently while its node is well. Leave time for another one.
+            # A connection to a healthy node can die silently. Leave time for another attempt.
             seconds = wait + min(retry.remaining, retry.timeout * 2 / 3)
             alive_until = 0.0
             try:
@@ -293,11 +292,11 @@ class Cluster:
                     return None
                 continue
             finally:
-                # Waiting comes on top of the timeout, as long as the node was alive.
+                # Time spent waiting at a live node does not count toward the timeout.
                 retry.deadline += min(
                     wait, max(0.0, node.last_response_at - started_at, alive_until - started_at)
                 )
-            # These refusals come before the node looks whether an earlier try was done.
+            # The node sends these refusals before it checks whether an earlier attempt was applied.
             if (
                 retry.in_doubt_since
                 and request.is_mutation
@@ -309,9 +308,9 @@ class Cluster:
     async def send_to(
         self, node: Node, request: Request, seconds: float, probe_interval: float
     ) -> Answer:
-        """One try at one node. Raises `AttemptError` if another try may help."""
+        """Makes one attempt at one node. Raises `AttemptError` if a retry may help."""
         deadline = self.loop.time() + seconds
-        # A name server that is silent must leave time for the other nodes.
+        # An unresponsive name server must not use up the time for the other nodes.
         await self.ensure_resolved(node, min(seconds, max(1.0, probe_interval)))
         stale = None
         while True:
@@ -330,14 +329,14 @@ class Cluster:
             has_waited = (
                 bool(request.waits_until) and time.monotonic() - answer.sent_at > _ACCEPTED_AFTER
             )
-            # The token of a repeated wait may have expired in its turn.
+            # The refreshed token may itself have expired during a long poll.
             is_final = stale is not None and not has_waited
             if answer.status != 401 or is_final or not self.can_refresh_token:
                 return _raise_if_retryable(answer, request, has_waited)
             stale = token
 
     async def ensure_resolved(self, node: Node, seconds: float) -> None:
-        """Resolves the node's name if that is still to do. Raises `AttemptError`."""
+        """Resolves the node's host name if necessary. Raises `AttemptError`."""
         try:
             async with asyncio.timeout(seconds):
                 await self.nodes.ensure_resolved(node)
@@ -347,7 +346,7 @@ class Cluster:
             raise attempt_error(error) from error
 
     async def _watch(self, node: Node, limit: asyncio.Timeout, probe_interval: float) -> None:
-        """Ends `limit` when the node has missed two questions for its health."""
+        """Expires `limit` when the node has failed two consecutive health probes."""
         await asyncio.sleep(probe_interval)
         failures = 0
         while failures < 2:
@@ -355,7 +354,7 @@ class Cluster:
                 node.probe = self.spawn(self.is_healthy(node, "/health", probe_interval))
             if await asyncio.shield(node.probe):
                 failures = 0
-                # All waiting requests wake at the same times, so that one question serves them.
+                # Align the wakeups of all waiting requests, so that they share one probe.
                 await asyncio.sleep(probe_interval - self.loop.time() % probe_interval)
             else:
                 failures += 1
@@ -384,7 +383,7 @@ def _raise_if_retryable(answer: Answer, request: Request, has_waited: bool) -> A
         text = answer.body[:80].decode(errors="replace") if is_text else ""
         raise AttemptError(
             f"{status}, not from a Parley node: {' '.join(text.split())}".strip(": "),
-            # A proxy refuses and redirects before it forwards. Other pages may come afterwards.
+            # A proxy sends 3xx and 4xx before forwarding. Other statuses may come afterwards.
             in_doubt=has_waited or not 300 <= status < 500,
             status=status,
             retry_after=retry_after,

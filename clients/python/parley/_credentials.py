@@ -1,4 +1,4 @@
-"""Tokens and certificate authorities, as people paste them into variables and files."""
+"""Reads tokens and CA certificates, tolerating copy-and-paste damage."""
 
 import inspect
 import os
@@ -13,7 +13,7 @@ _CERTIFICATE = re.compile(r"-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----(.*?
 
 
 def clean_token(token: object, source: str) -> str:
-    """The token without white space, quotes and `Bearer`. Errors never contain it."""
+    """Strips whitespace, quotes and `Bearer` from a token. Errors never contain the token."""
     if inspect.iscoroutine(token):
         token.close()
     if not isinstance(token, str):
@@ -32,7 +32,7 @@ def _unquoted(text: str) -> str:
 
 
 class TokenFile:
-    """The file that PARLEY_ACCESS names. Mounted secrets rotate, so each call reads it again."""
+    """The file named by PARLEY_ACCESS. Mounted secrets rotate, so each call rereads it."""
 
     def __init__(self, path: str) -> None:
         self._path = Path(path).absolute()
@@ -43,7 +43,7 @@ class TokenFile:
         try:
             self._last = self._read()
         except ValueError as error:
-            # A file that is being replaced may be missing or empty for a moment.
+            # A file that is being replaced may briefly be missing or empty.
             if not self._last:
                 raise ParleyError(str(error)) from None
         return self._last
@@ -70,7 +70,7 @@ def token_source(option: str | Callable[[], str] | None) -> str | Callable[[], s
 
 
 def tls_context(authority: str | os.PathLike[str] | None) -> ssl.SSLContext:
-    """Trusts the certificates in this file, or else the system's authorities."""
+    """Trusts the certificates in this file, or the system's if no file is given."""
     if not authority:
         return ssl.create_default_context()
     text = re.sub(r"\\[nr]", "", Path(authority).read_text("utf-8", "replace"))

@@ -1,10 +1,10 @@
-"""What can go wrong, sorted by what the caller should do next."""
+"""Error types, distinguished by what the caller should do next."""
 
 from typing import Any
 
 
 class ParleyError(Exception):
-    """A request failed. `status` and `node` are None if no node's answer is the reason."""
+    """A request failed. `status` and `node` are None unless a node's response caused it."""
 
     def __init__(
         self,
@@ -17,7 +17,7 @@ class ParleyError(Exception):
         self.detail = detail
         self.status = status
         self.node = node
-        #: The node's whole answer. For a batch, `answer["operation"]` is the index that failed.
+        #: The node's full response. For a batch, `answer["operation"]` is the index that failed.
         self.answer = answer or {}
 
     def __str__(self) -> str:
@@ -26,27 +26,27 @@ class ParleyError(Exception):
 
 
 class Unavailable(ParleyError):
-    """No node could do it in time. Nothing was done."""
+    """No node could serve the request in time. Nothing was changed."""
 
 
 class OutcomeUnknown(ParleyError):
-    """The change may or may not have been done. Read before you repeat it."""
+    """The change may or may not have been applied. Check before you retry it."""
 
 
 class Conflict(ParleyError):
-    """A condition was not met, such as a version. Nothing was done."""
+    """A precondition, such as a version, was not met. Nothing was changed."""
 
 
 class Locked(ParleyError):
-    """Others hold the lock."""
+    """Someone else holds the lock."""
 
 
 class LeaseLost(ParleyError):
-    """The lock or the job may belong to somebody else by now."""
+    """The lock or job may now belong to someone else."""
 
 
 class Full(ParleyError):
-    """A queue, a room or the cluster has reached its limit. Nothing was done."""
+    """A queue, a room or the cluster has reached its limit. Nothing was changed."""
 
 
 BY_STATUS: dict[int, type[ParleyError]] = {
@@ -59,7 +59,7 @@ BY_STATUS: dict[int, type[ParleyError]] = {
 
 
 class AttemptError(Exception):
-    """One try at one node has failed. Callers of the library never see this error."""
+    """One attempt at one node failed. Callers of the library never see this error."""
 
     def __init__(
         self,
@@ -72,11 +72,11 @@ class AttemptError(Exception):
         ends_wait: bool = False,
     ) -> None:
         super().__init__(cause)
-        #: The node may have done what it was asked.
+        #: The node may have applied the request.
         self.in_doubt = in_doubt
         self.status = status
         self.retry_after = retry_after
-        #: Another try at this node would end the same way.
+        #: A retry at this node would fail in the same way.
         self.is_permanent = is_permanent
-        #: A proxy has ended a long poll that was open for a while.
+        #: A proxy cut off a long poll that had been open for a while.
         self.ends_wait = ends_wait

@@ -1,4 +1,4 @@
-"""Cancels a block of the caller's task when its lease is lost."""
+"""Cancels a block in the caller's task when its lease is lost."""
 
 import asyncio
 import contextlib
@@ -9,7 +9,7 @@ from ._leases import Lease
 
 
 class LeaseGuard:
-    """Works like `asyncio.timeout`: the cancellation leaves the block as `LeaseLost`."""
+    """Works like `asyncio.timeout`: the cancellation becomes `LeaseLost` when the block exits."""
 
     def __init__(self, lease: Lease) -> None:
         task = asyncio.current_task()
@@ -38,7 +38,7 @@ class LeaseGuard:
 
     @contextlib.contextmanager
     def shielded(self) -> Iterator[None]:
-        """Lets a commit end. Cancelled, it could be done although the caller hears `LeaseLost`."""
+        """Lets a commit finish. If cancelled, it might be applied yet raise `LeaseLost`."""
         if asyncio.current_task() is not self._task:
             yield
             return

@@ -1,4 +1,4 @@
-"""HTTP/1.1 with one node, over connections that are used again."""
+"""HTTP/1.1 to one node, over keep-alive connections."""
 
 import asyncio
 import os
@@ -13,7 +13,8 @@ from ._errors import AttemptError
 from ._requests import Answer, Request
 from ._routes import VERSION
 
-#: Well below the 75 seconds of a node, so that it never closes a connection as we use it.
+#: Well below a node's idle timeout of 75 seconds, so that it never closes a connection as we reuse
+#: it.
 _IDLE_SECONDS = 20
 
 
@@ -29,7 +30,7 @@ class _Connection:
         return self._parser.our_state is h11.IDLE and not is_closed
 
     async def exchange(self, head: h11.Request, body: bytes) -> tuple[h11.Response, bytes]:
-        # No wait for the body to leave: a refusal may come before the node has read it.
+        # Do not wait for the body to be sent: the node may refuse the request before reading it.
         events = (head, h11.Data(body), h11.EndOfMessage())
         self._writer.write(b"".join(self._parser.send(event) or b"" for event in events))
         while not isinstance(response := await self._next_event(), h11.Response):
@@ -54,7 +55,7 @@ class _Connection:
 
 
 class IdleConnections:
-    """The connections of one client that wait for their next request."""
+    """The connection pool of one client."""
 
     def __init__(self) -> None:
         self._idle: dict[Node, dict[_Connection, asyncio.TimerHandle]] = {}
@@ -98,9 +99,9 @@ class Node:
         #: Empty until the host name is resolved.
         self.ip = address.host if address.is_numeric else ip
         self.tls = tls if address.is_encrypted else None
-        #: When it last answered anything; 0 if it never has. A proxy's response does not count.
+        #: 0 if it has never responded. A response from a proxy does not count.
         self.last_response_at = 0.0
-        #: The question for /health that is under way. Waiting requests share it.
+        #: The /health request in flight, shared by all waiting requests.
         self.probe: asyncio.Task[bool] | None = None
         self._idle = idle
 
@@ -109,11 +110,11 @@ class Node:
 
     @property
     def label(self) -> str:
-        """Tells the nodes behind one name apart."""
+        """Distinguishes the nodes behind one host name."""
         return str(self) if self.ip in ("", self.address.host) else f"{self} at {self.ip}"
 
     async def exchange(self, request: Request, token: str, limit: asyncio.Timeout) -> Answer:
-        """One request, until `limit` ends. Cancelling closes the connection."""
+        """Sends one request, bounded by `limit`. Cancelling closes the connection."""
         connection = None
         try:
             async with limit:
@@ -153,7 +154,7 @@ class Node:
 
 
 def attempt_error(error: Exception, in_doubt: bool = False) -> AttemptError:
-    """Says in a few words why a connection has failed."""
+    """Converts a connection error to an `AttemptError` with a short cause."""
     match error:
         case ssl.SSLCertVerificationError():
             return AttemptError(

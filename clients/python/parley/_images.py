@@ -1,4 +1,4 @@
-"""Uploads and downloads in pieces. The timeout counts for each piece."""
+"""Uploads and downloads in pieces. The timeout applies to each piece."""
 
 import asyncio
 import base64
@@ -33,7 +33,7 @@ _PATH_OR_BYTES = (str, os.PathLike, bytes, bytearray, memoryview)
 
 
 class Upload:
-    """The caller repeats `advance` until `is_done`, so progress is reported in its own thread."""
+    """The caller calls `advance` until `is_done`, so progress is reported on its own thread."""
 
     def __init__(self, cluster: Cluster, file: IO[bytes], name: str, piece_size: int) -> None:
         self.id = ""
@@ -51,7 +51,7 @@ class Upload:
         return bool(self.id) and self.done == self.total
 
     async def advance(self) -> None:
-        """Returns when more bytes are safe."""
+        """Returns when more bytes are durable."""
         self.id = self.id or await self._create()
         retry, before = RetryState(self._cluster), self.done
         while self.done <= before and not self.is_done:
@@ -61,7 +61,7 @@ class Upload:
             if answer and answer.status in (409, 423):
                 retry.record(self._cluster.node, AttemptError(answer.error().detail))
                 answer = None
-            # Some of the piece may have arrived. Any node can say how much.
+            # Part of the piece may have arrived. Any node can report the offset.
             while not answer:
                 answer = await self._cluster.send(build_request("image.progress", self.id), retry)
                 if answer.status == 423:
@@ -79,7 +79,7 @@ class Upload:
         name = base64.b64encode(encoded).decode()
         metadata = f"filename {name}" if name else None
         request = build_request("image.begin", upload_length=self.total, upload_metadata=metadata)
-        # After a lost answer we begin another upload. The cluster removes the empty one.
+        # After a lost response, start another upload. The cluster removes the empty one.
         request.is_mutation = False
         return (await self._cluster.send(request)).header("location").rpartition("/")[2]
 
@@ -104,7 +104,7 @@ def open_upload(
 async def open_async_upload(
     cluster: Cluster, source: Any, name: str | None, piece_size: int
 ) -> AsyncIterator[Upload]:
-    """Also takes asynchronous streams, and does not let others block the caller's loop."""
+    """Also accepts async streams, and keeps blocking ones off the caller's loop."""
     name = name or _name(source)
     with contextlib.ExitStack() as stack:
         if not isinstance(source, _PATH_OR_BYTES) and not _is_seekable(source):
@@ -185,7 +185,7 @@ async def download(cluster: Cluster, image: str) -> bytes:
         request = build_request("image.get", image)
         request.headers["Range"] = f"bytes={content.tell()}-{content.tell() + PIECE_SIZE - 1}"
         answer = await cluster.send(request)
-        # An empty image has no range of bytes.
+        # An empty image satisfies no range.
         if answer.status == 416 and not content.tell():
             return b""
         answer.check()

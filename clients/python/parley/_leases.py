@@ -1,4 +1,4 @@
-"""Keeps a lock or a job for as long as the caller works on it."""
+"""Renews the lease of a lock or job while the caller works."""
 
 import asyncio
 import math
@@ -18,7 +18,7 @@ from ._threads import gevent_hub
 class Lost(threading.Event):
     """Set when a lease is lost.
 
-    It reads the clock itself: after a pause of the process, the caller may run before any timer.
+    It checks the clock itself: after a process pause, the caller may run before any timer fires.
     """
 
     def __init__(self) -> None:
@@ -45,9 +45,9 @@ class Lost(threading.Event):
 
 
 class Lease:
-    """Renews after a third of its time, which counts from the sending of the last renewal.
+    """Renews after a third of its duration, measured from when the last renewal was sent.
 
-    The node began to count later than that, so this clock always ends the lease first.
+    The node starts counting later, so the lease always expires here first.
     """
 
     def __init__(self, cluster: Cluster, subject: str, renewal: Request, seconds: float) -> None:
@@ -55,9 +55,9 @@ class Lease:
         self.lost = Lost()
         #: Called on the background loop when the lease is lost.
         self.on_lost: Callable[[], object] = lambda: None
-        #: The holder has ended it, so it cannot be lost any more.
+        #: The holder has ended it, so it can no longer be lost.
         self.is_ended = False
-        #: A request that ends it is under way, so a refused renewal proves nothing.
+        #: A request that ends it is in flight, so a refused renewal does not prove a loss.
         self.is_ending = False
         self._subject = subject
         self._renewal = renewal
@@ -73,8 +73,8 @@ class Lease:
         return LeaseLost(f"The lease of {self._subject} is lost: {self._cause}.")
 
     async def start(self, sent_at: float) -> bool:
-        """Starts to keep it; False if it is gone already."""
-        # After a long wait, the sending says little about when the node began to count.
+        """Starts renewing. Returns False if the lease has already expired."""
+        # After a long wait, the send time says little about when the lease began.
         if time.monotonic() - sent_at > self._seconds / 3:
             answer = await self._renew(self._seconds)
             if not answer or answer.status != 200:
@@ -99,7 +99,7 @@ class Lease:
             self.on_lost()
 
     async def commit(self, lease_check: Operation, operations: Iterable[Operation]) -> list[Any]:
-        """A batch that begins with `lease_check`, an operation that only the holder can do."""
+        """Applies a batch that starts with `lease_check`, which succeeds only for the holder."""
         if self.lost:
             raise self.error()
         if self.is_ended:
@@ -136,10 +136,10 @@ class Lease:
             self.lose()
 
     async def _renew(self, seconds: float) -> Answer | None:
-        """The first clear answer of any node within so many seconds.
+        """Returns the first definite response from any node, or None after `seconds`.
 
-        A lease has no time to find out whether a silent node is dead. So the other nodes are
-        asked as well, one after the other, while the first request stays open.
+        There is no time to find out whether a silent node is dead, so the request is hedged: it
+        goes to the other nodes one by one while the first stays open.
         """
         if seconds <= 0:
             return None

@@ -1,4 +1,4 @@
-"""Takes a lock, and gives it back."""
+"""Acquires and releases locks."""
 
 import asyncio
 import contextlib
@@ -37,7 +37,7 @@ class Hold:
         ttl, wait, keep = seconds(ttl), seconds(wait), seconds(keep)
         if wait is not None and not wait >= 0:
             raise ValueError(f"wait must be a number of seconds or None, not {wait}.")
-        # The node would refuse it only when the work is done.
+        # The node would only refuse it after the work is done.
         if keep and not 0.1 <= keep <= 86_400:
             raise ValueError(f"keep must be from 0.1 seconds to a day, not {keep}.")
         self.cluster = cluster
@@ -66,7 +66,7 @@ class Hold:
             if answer and answer.status not in (409, 423):
                 if await self._start_lease(answer.json()["fence"], answer.sent_at):
                     return
-            # An earlier try may have got the lock. Then this one was refused because of it.
+            # An earlier attempt may have acquired the lock and caused this refusal.
             elif not answer or self._owner in _named_owners(answer.problem):
                 fence = await self._fence_if_held(retry)
                 if fence and await self._start_lease(fence, -math.inf):
@@ -78,7 +78,8 @@ class Hold:
                     error.detail = f"The lock {self.name!r} is held by {others}."
                     raise error
             elif answer:
-                # A grant has ended before we could use it. It must not count as our next one.
+                # The grant expired before we could use it. A new owner keeps it apart from the next
+                # one.
                 self._owner = _new_owner()
                 retry.record(
                     self.cluster.node, AttemptError("the lease ended before it could be used")
@@ -87,7 +88,7 @@ class Hold:
                 retry = RetryState(self.cluster)
 
     async def _fence_if_held(self, retry: RetryState) -> int | None:
-        """The fence if the lock is ours. Of a shared lock, only the newest fence is shown."""
+        """Returns the fence if we hold the lock. A shared lock only shows its newest fence."""
         state = (await self.cluster.send(build_request("lock.get", self.name), retry)).json()
         is_ours = state["owners"][-1:] == [self._owner]
         return int(state["fence"]) if is_ours else None
@@ -99,7 +100,7 @@ class Hold:
         return await self.lease.start(sent_at)
 
     async def abandon(self) -> None:
-        """The caller has stopped waiting, perhaps just as the lock was granted."""
+        """Cleans up after a caller that stopped waiting, perhaps just as the lock was granted."""
         if not self._acquire_task:
             return
         self._acquire_task.cancel()
@@ -118,9 +119,9 @@ class Hold:
         return await self.lease.commit(lease_check, operations)
 
     def end(self) -> Result[None]:
-        """For the caller's thread. Fails with `LeaseLost` if the lock was not held all the time."""
+        """Called on the caller's thread. Fails with `LeaseLost` if the lock was lost meanwhile."""
         ended = Result[None]()
-        # It cannot be cancelled: a release that never began would leave the lease running.
+        # Not cancellable: if the release never started, the lease would be renewed forever.
         ended.set_running_or_notify_cancel()
 
         def propagate(release: Future[None]) -> None:
@@ -143,7 +144,7 @@ class Hold:
         else:
             request = build_request("lock.release", self.name, token=self.fence)
         if self.lease.lost:
-            # The cluster may count it as held for a while yet. Nobody should wait for that.
+            # The cluster may still consider it held. Release it so that others need not wait.
             self.cluster.spawn(self.cluster.send(request))
             raise self.lease.error()
         retry = RetryState(self.cluster, None if self._keep else timeout)
@@ -166,5 +167,5 @@ def _named_owners(problem: dict[str, Any]) -> list[str]:
 
 
 def _new_owner() -> str:
-    """Tells operators who holds a lock, and tells us after a lost answer whether we do."""
+    """Identifies the holder to operators, and to us after a lost response."""
     return f"{socket.gethostname()[:64]}-{os.getpid()}-{secrets.token_hex(6)}"

@@ -1,6 +1,6 @@
-"""The event loop that does all network work, in a thread of its own.
+"""The event loop that does all network I/O, on a dedicated thread.
 
-Leases are renewed here, so they last while the caller's thread or event loop is blocked.
+Leases are renewed here, so they survive while the caller's thread or event loop is blocked.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from ._threads import Result, run_detached, start_thread, unpatched
 P = ParamSpec("P")
 T = TypeVar("T")
 
-# Not epoll: a forked child would share its list of sockets with the parent.
+# Not epoll: a forked child would share its interest list with the parent.
 if TYPE_CHECKING:
     _BaseSelector = selectors.SelectSelector
 else:
@@ -29,7 +29,7 @@ class _Selector(_BaseSelector):
     def __init__(self) -> None:
         super().__init__()
         if hasattr(select, "poll"):
-            # gevent's `poll` works only in the thread that made it.
+            # gevent's `poll` works only on the thread that created it.
             self._selector = unpatched("select", "poll")()
         #: The socket behind each descriptor. A child may have reused the number for another file.
         self.files: dict[int, os.stat_result] = {}
@@ -42,9 +42,9 @@ class _Selector(_BaseSelector):
 
 
 class _DaemonThreads(ThreadPoolExecutor):
-    """A thread for each call, so that a name lookup that hangs cannot delay the program's end.
+    """One daemon thread per call, so that a hung name lookup cannot delay the program's exit.
 
-    The usual pool also refuses all work once the main thread has ended.
+    The default pool also refuses all work once the main thread has ended.
     """
 
     def submit(self, function: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]:
@@ -58,9 +58,9 @@ class _Background:
         self.loop.set_default_executor(_DaemonThreads())
 
     def disown(self) -> None:
-        """Lets go of the parent's sockets, so that nodes notice when the parent closes them."""
+        """Closes the inherited sockets, so that nodes notice when the parent closes them."""
         self.loop.set_exception_handler(lambda *_: None)
-        # The numbers stay in use, because the parent's objects may still close them.
+        # Keep the descriptor numbers in use, because inherited objects may still close them.
         dev_null = os.open(os.devnull, os.O_RDWR)
         for descriptor in list(self.selector.get_map()):
             with contextlib.suppress(OSError, KeyError):
@@ -70,15 +70,15 @@ class _Background:
         os.close(dev_null)
 
 
-#: By process id, because servers such as uWSGI fork without running Python's hooks. There is no
-#: lock, which a child could inherit in the locked state.
+#: Keyed by process ID, because servers such as uWSGI fork without running Python's hooks. There is
+#: no lock, because a child could inherit it in the locked state.
 _running: dict[int, _Background] = {}
-#: Loops of parents. If they were collected, their tasks would run their `finally` blocks here.
+#: Loops of parent processes. If collected, their tasks would run their `finally` blocks here.
 _inherited: list[_Background] = []
 
 
 def background_loop() -> asyncio.AbstractEventLoop:
-    """The loop of this process. The first call starts it."""
+    """Returns the loop of this process. The first call starts it."""
     process = os.getpid()
     if process not in _running:
         _disown_inherited()

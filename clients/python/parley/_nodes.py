@@ -1,4 +1,4 @@
-"""The nodes of a client, and which one is in use. Each address of a host name is a node."""
+"""Node selection and name resolution. Each IP address of a host name counts as a node."""
 
 import asyncio
 import contextlib
@@ -12,12 +12,12 @@ from ._addresses import Address
 from ._http import IdleConnections, Node
 from ._threads import unpatched
 
-#: The least time between two lookups of one name, in seconds.
+#: The minimum number of seconds between two lookups of one name.
 _LOOKUP_INTERVAL = 1.0
 
 
 class Nodes:
-    """For the background loop. Until a name is resolved, one node without an IP stands for it."""
+    """Used on the background loop. An unresolved name is represented by one node without an IP."""
 
     def __init__(self, addresses: list[Address], tls: ssl.SSLContext | None) -> None:
         self.idle = IdleConnections()
@@ -34,7 +34,7 @@ class Nodes:
             await asyncio.shield(self._lookup(node.address))
 
     def fail_over(self, node: Node) -> None:
-        """Moves on to the next node, unless another request has done that already."""
+        """Switches to the next node, unless another request has already done so."""
         self.idle.close(node)
         if self.current is node:
             index = self.all.index(node) if node in self.all else -1
@@ -47,7 +47,7 @@ class Nodes:
     def _lookup(self, address: Address) -> asyncio.Task[None]:
         def forget(task: asyncio.Task[None]) -> None:
             del self._lookups[address]
-            # After a failed lookup, the known addresses stay.
+            # A failed lookup keeps the known addresses.
             with contextlib.suppress(asyncio.CancelledError):
                 task.exception()
 
@@ -60,7 +60,7 @@ class Nodes:
     async def _resolve(self, address: Address) -> None:
         lookup = unpatched("socket", "getaddrinfo")
         found = await asyncio.to_thread(lookup, address.host, address.port, 0, socket.SOCK_STREAM)
-        # Clients spread over the addresses, but begin with the family that the system prefers.
+        # Spread clients over the addresses, but start with the family that the system prefers.
         preferred = found[0][0]
         random.SystemRandom().shuffle(found)
         found.sort(key=lambda entry: entry[0] != preferred)

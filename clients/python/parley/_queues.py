@@ -1,7 +1,7 @@
-"""Sends messages, and keeps the books of a worker.
+"""Sends queue messages, and tracks the jobs of a worker.
 
-A worker has `concurrency` hands, threads or tasks of the caller. Each hand calls `take`, runs
-the handler, and calls `finish`. So no job is taken that nobody is free for.
+A worker has `concurrency` threads or tasks of the caller. Each calls `take`, runs the handler, and
+calls `finish`, so a job is only received when one of them is free.
 """
 
 import asyncio
@@ -18,7 +18,7 @@ from ._errors import LeaseLost, OutcomeUnknown, ParleyError, Unavailable
 from ._leases import Lease
 from ._requests import MAX_WAIT, Answer, Operation, Parameter, build_request, operation
 
-#: How long a worker that stops tries to give its unfinished jobs back.
+#: How long a stopping worker tries to requeue its unfinished jobs.
 _FINAL_NACK_SECONDS = 3
 
 
@@ -32,7 +32,7 @@ async def send(
 
 
 class Delivery:
-    """A job in the hands of this worker."""
+    """A job that this worker holds."""
 
     def __init__(self, cluster: Cluster, queue: str, taken: dict[str, Any], lease: float) -> None:
         self.cluster = cluster
@@ -65,20 +65,20 @@ class Delivery:
         await self._settle("queue.nack", False, delay=delay)
 
     async def refund(self) -> None:
-        """Gives it back without spending an attempt, because the job is not at fault."""
+        """Requeues the job without using up an attempt, because it has not failed."""
         await self._settle("queue.nack", refund=True)
 
     async def _settle(
         self, operation_id: str, refund: bool = False, **parameters: Parameter
     ) -> bool:
-        """False if the job is known to have been somebody else's."""
+        """Returns False if the job is known to have been lost."""
         self.lease.is_ending = True
         retry = RetryState(self.cluster)
         try:
             request = build_request(operation_id, self._queue, self._receipt, **parameters)
             request.query |= {"refund": "true"} if refund else {}
             answer = await self.cluster.send(request, retry)
-            # Older nodes do not know the parameter.
+            # Older nodes do not support the parameter.
             if refund and answer.is_error(400):
                 del request.query["refund"]
                 answer = await self.cluster.send(request, retry)
@@ -106,7 +106,7 @@ class Worker:
         self._lease = lease
         self._grace = grace
         self._stopping = asyncio.Event()
-        #: Set while no job is held, or once the running ones are not to be waited for.
+        #: Set while no job is held, or once the grace period is cut short.
         self._may_end = asyncio.Event()
         self._may_end.set()
         self._held: set[Delivery] = set()
@@ -115,7 +115,7 @@ class Worker:
         self._interrupts = 0
 
     def stop(self) -> None:
-        """Takes nothing new from now on. For any thread, and for signal handlers."""
+        """Stops receiving jobs. Safe on any thread and in signal handlers."""
         self._cluster.call_soon(self._stop)
 
     def on_signal(self, number: int) -> None:
@@ -132,7 +132,7 @@ class Worker:
                 wait.reschedule(0)
 
     async def supervise(self) -> None:
-        """Ends when the worker was stopped and its jobs are finished or given back."""
+        """Returns once the worker has stopped and its jobs are finished or requeued."""
         await self._stopping.wait()
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(self._grace):
@@ -142,7 +142,7 @@ class Worker:
             raise self._failure
 
     async def abort(self) -> None:
-        """Stops at once, and gives the unfinished jobs back."""
+        """Stops immediately and requeues the unfinished jobs."""
         self._stop()
         held, self._held = self._held, set()
         refunds = []
@@ -154,7 +154,7 @@ class Worker:
             await asyncio.wait(refunds, timeout=_FINAL_NACK_SECONDS)
 
     async def take(self) -> Delivery | None:
-        """The next job; None when the worker stops."""
+        """Returns the next job, or None when the worker stops."""
         while not self._stopping.is_set():
             try:
                 answer = await self._receive()
@@ -175,11 +175,12 @@ class Worker:
 
     async def _receive(self) -> Answer | None:
         request = build_request("queue.receive", self._queue, visibility=self._lease)
-        # The first request does not wait: behind a proxy, a wait might never be answered by a node.
+        # The first request does not wait: behind a proxy, a long poll may never show a node's
+        # response.
         if self._cluster.has_answered:
             request.waits_until = time.monotonic() + MAX_WAIT
         request.accepts_invalid_json = True
-        # If the answer is lost, the job returns to the queue by itself.
+        # If the response is lost, the job returns to the queue when its lease expires.
         request.is_mutation = False
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(None) as wait:
@@ -195,7 +196,7 @@ class Worker:
         try:
             delivery = Delivery(self._cluster, self._queue, answer.json(), self._lease)
         except (ParleyError, KeyError) as error:
-            # It returns when its lease ends, and finally becomes a dead letter.
+            # It is redelivered when its lease expires, and eventually becomes a dead letter.
             log.error("A job of the queue %r cannot be decoded: %r", self._queue, error)
             await asyncio.sleep(0.1)
             return None
@@ -208,7 +209,7 @@ class Worker:
         return None
 
     async def finish(self, delivery: Delivery, error: BaseException | None) -> None:
-        """The handler has returned, or has raised `error`."""
+        """Settles a job whose handler has returned or raised `error`."""
         if delivery not in self._held:
             return
         # A handler that was told to stop may return with half of its work done.

@@ -1,4 +1,4 @@
-"""Requests, made from the table of routes, and their answers."""
+"""Builds requests from the route table, and decodes responses."""
 
 import json
 import re
@@ -14,9 +14,9 @@ from ._errors import BY_STATUS, ParleyError
 from ._routes import ROUTES
 
 Parameter = str | int | float | bool | timedelta | None
-#: One request waits at most this long, because proxies end connections that are silent.
+#: The longest wait of one request, in seconds, because proxies close silent connections.
 MAX_WAIT = 240.0
-#: A field that every success of a node has, by path. A proxy's {"status": "ok"} lacks it.
+#: By path, a field in every successful response of a node. A proxy's {"status": "ok"} lacks it.
 _SIGNATURES = [
     (re.compile("/lock/[^?]"), "lock_name"),
     (re.compile("/queue/[^?]"), "queue"),
@@ -30,7 +30,7 @@ _ANY_TYPE = ("/metrics", "/openapi.yaml", "/backup", "/clients/")
 
 @dataclass(frozen=True)
 class Operation:
-    """One step of a batch. `operation()` makes it."""
+    """One step of a batch, created by `operation()`."""
 
     method: str
     path: str
@@ -45,16 +45,16 @@ class Request:
     query: dict[str, str] = field(default_factory=dict)
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""
-    #: After a lost answer the caller cannot know whether it was done.
+    #: If true, a lost response leaves the outcome unknown.
     is_mutation: bool = False
-    #: The node may hold back its answer until this time.
+    #: The node may hold the request until this time.
     waits_until: float | None = None
-    #: The caller deals with a successful response whose JSON cannot be decoded.
+    #: The caller handles a successful response whose JSON cannot be decoded.
     accepts_invalid_json: bool = False
 
     @property
     def wait(self) -> float:
-        """The rest of the waiting time; a second try does not begin it anew."""
+        """The remaining wait time; a retry does not restart it."""
         return max(0.0, self.waits_until - time.monotonic()) if self.waits_until else 0.0
 
     @property
@@ -67,10 +67,10 @@ class Request:
 class Answer:
     node: str
     status: int
-    #: By their names in lower case.
+    #: Names are lowercase.
     headers: dict[str, str]
     body: bytes
-    #: When the request was sent. Leases count from then.
+    #: Leases are measured from this time.
     sent_at: float
     _cached: dict[str, Any] | Exception | None = None
 
@@ -84,14 +84,14 @@ class Answer:
 
     @property
     def problem(self) -> dict[str, Any]:
-        """What a node says about an error; empty if the answer is of another kind."""
+        """The problem details (RFC 9457) of an error; empty for other responses."""
         is_problem = self.media_type == "application/problem+json"
         return self._decoded if is_problem and isinstance(self._decoded, dict) else {}
 
     def is_from_node(self, request: Request) -> bool:
-        """False for the pages of proxies, load balancers and other servers."""
+        """False for responses from proxies, load balancers and other servers."""
         is_head, is_tus = request.method == "HEAD", "tus-resumable" in self.headers
-        # A response to HEAD has no body to tell by.
+        # A response to HEAD has no body to identify it by.
         if is_head and request.path.startswith("/images") and not is_tus:
             return False
         if self.status >= 400:
@@ -113,7 +113,7 @@ class Answer:
         )
 
     def is_error(self, *statuses: int) -> bool:
-        """True for these errors from a node."""
+        """True if this is a node's error response with one of these statuses."""
         return self.status in statuses and bool(self.problem)
 
     def error(self) -> ParleyError:
@@ -130,14 +130,14 @@ class Answer:
             raise self.error()
 
     def json(self) -> dict[str, Any]:
-        """The object in a successful answer."""
+        """Returns the JSON object of a successful response, or raises."""
         self.check()
         if isinstance(self._decoded, dict):
             return self._decoded
         raise ParleyError(f"The answer cannot be decoded: {self._decoded}", self.status, self.node)
 
     def header(self, name: str) -> str:
-        """A header field that a successful answer must have."""
+        """Returns a header that a successful response must have, or raises."""
         self.check()
         if name not in self.headers:
             raise ParleyError(f"The answer has no {name} header.", self.status, self.node)
@@ -159,7 +159,7 @@ def _decode(body: bytes) -> dict[str, Any] | Exception:
 
 
 def _integer(digits: str) -> int | Decimal:
-    """`int` refuses more than 4,300 digits. One such message must not end every worker."""
+    """`int` refuses more than 4,300 digits. One such message must not stop every worker."""
     try:
         return int(digits)
     except ValueError:
@@ -221,7 +221,7 @@ def _path(operation_id: str, template: str, name: str | None) -> str:
 def operation(
     operation_id: str, /, name: str | None = None, body: object = None, **parameters: Parameter
 ) -> Operation:
-    """One step for `batch` or `commit`. The arguments are those of `call`."""
+    """Creates one step for `batch` or `commit`. It takes the same arguments as `call`."""
     return operation_with(None, operation_id, name, body, **parameters)
 
 
@@ -233,7 +233,7 @@ def operation_with(
     body: object = None,
     **parameters: Parameter,
 ) -> Operation:
-    """`operation` of a client that has a JSON hook."""
+    """`operation` for a client that has a JSON hook."""
     request = build_request(operation_id, name, json_body(body, default), **parameters)
     request.headers.pop("Content-Type", None)
     return Operation(

@@ -1,4 +1,4 @@
-"""Stays in a chat room while nodes come and go."""
+"""Keeps a user in a chat room across node failures."""
 
 import asyncio
 import contextlib
@@ -13,14 +13,14 @@ from ._chat import Chat, Data, open_chat
 from ._cluster import Cluster, RetryState
 from ._errors import AttemptError, ParleyError, Unavailable
 
-#: Messages that wait for the reader. Further ones are dropped, and fetched again when it has
-#: read these: the connection must be read all the time, for it also carries answers and pings.
+#: The limit on buffered messages. Further ones are dropped, and refetched once the reader has
+#: caught up. Reading cannot pause, because the connection also carries responses and pings.
 _MOST_UNREAD = 1_000
 
 
 @dataclass(frozen=True)
 class Message:
-    """A message of a room. To go on after it later, pass `sequence` as `since`, and `epoch`."""
+    """A chat message. To resume after it, pass its `sequence` as `since`, and its `epoch`."""
 
     username: str
     content: str
@@ -34,7 +34,7 @@ class Message:
 
 @dataclass(frozen=True)
 class RoomInfo:
-    """A room in the list of all rooms."""
+    """An entry in the list of rooms."""
 
     id: str
     name: str
@@ -57,7 +57,7 @@ async def list_rooms(cluster: Cluster) -> list[RoomInfo]:
 
 
 async def _discover(chat: Chat, retry: RetryState, name: str | None = None) -> list[RoomInfo]:
-    """All pages of the list. Older nodes ignore `name`, and send one page with all rooms."""
+    """Fetches all pages. Older nodes ignore `name`, and send one page with all rooms."""
     fields = ("room_id", "room_name", "description", "creator_id", "member_count")
     query: Data = {} if name is None else {"name": name}
     rooms: list[RoomInfo] = []
@@ -72,7 +72,7 @@ async def _discover(chat: Chat, retry: RetryState, name: str | None = None) -> l
 
 
 class Membership:
-    """One user in one room. `members`, `pop` and `leave` are for any thread."""
+    """One user in one room. `members`, `pop` and `leave` are thread-safe."""
 
     def __init__(
         self,
@@ -93,7 +93,8 @@ class Membership:
         self._name = name
         self._user = user
         self._id = ""
-        #: What the next join asks for. After the first one: all after the last message in line.
+        #: Where the next join starts. After the first join, that is after the last buffered
+        #: message.
         self._position: Data = {"since": since, "epoch": epoch, "limit": history}
         self._unread: deque[Message] = deque()
         self._has_joined = False
@@ -107,7 +108,7 @@ class Membership:
         self._task: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
 
-    # For the caller
+    # The caller's side
 
     def pop(self) -> Message | None:
         with contextlib.suppress(IndexError):
@@ -136,7 +137,7 @@ class Membership:
     async def send(self, text: str) -> int:
         retry = RetryState(self.cluster)
         message = {"username": self._user, "content": text, "client_message_id": new_key()}
-        # A node closes the connection over a very long message, and gives no reason.
+        # A node would close the connection on a very long message, without giving a reason.
         if not isinstance(text, str) or len(text) > 100_000:
             raise ParleyError("A message is a text of 1 to 5,000 characters.", 400)
         while True:
@@ -208,7 +209,7 @@ class Membership:
             self._notify()
 
     async def _run_connection(self) -> None:
-        """Joins at some node, and returns when that connection has ended."""
+        """Joins through any node, and returns when that connection has ended."""
         retry = RetryState(self.cluster)
         while True:
             await retry.wait_for_attempt()
@@ -224,11 +225,11 @@ class Membership:
                 self.cluster.nodes.fail_over(node)
                 if self._chat:
                     self._chat = None
-                    # A node that throws us out after each join must not keep us busy.
+                    # Avoid a busy loop if a node disconnects us after each join.
                     return await asyncio.sleep(0.1)
 
     async def _find(self, chat: Chat, retry: RetryState) -> str:
-        # Looking comes first, because a token may allow reading a room but not creating it.
+        # Look it up first, because a token may allow reading a room but not creating it.
         for room in await _discover(chat, retry, self._name):
             if room.name == self._name:
                 return room.id
@@ -238,7 +239,7 @@ class Membership:
         raise AttemptError("the name is taken by a room that is not listed yet")
 
     async def _join(self, chat: Chat, seconds: float) -> None:
-        # Messages that are still on their way would come again after the join.
+        # Drop messages that are still in flight: they are sent again after the join.
         self._is_dropping = self._must_join = True
         position = {key: value for key, value in self._position.items() if value is not None}
         fields = {"room_id": self._id, "username": self._user, **position}
@@ -268,7 +269,7 @@ class Membership:
             case "member_left":
                 self.members = [user for user in self.members if user != data["username"]]
             case "room_deleted":
-                # The join fails, and that tells the caller.
+                # The join fails, which reports the deletion to the caller.
                 self._request_rejoin()
 
     def _on_joined(self, data: Data) -> None:

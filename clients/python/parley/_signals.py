@@ -1,4 +1,4 @@
-"""Tells workers of SIGTERM and SIGINT, without taking them from the program or its children."""
+"""Forwards SIGTERM and SIGINT to workers, without hiding them from the program or its children."""
 
 import asyncio
 import contextlib
@@ -55,7 +55,7 @@ def on_stop_signals(listener: Listener) -> Iterator[None]:
 @contextlib.contextmanager
 def _on_signal(number: int, listener: Listener) -> Iterator[None]:
     current = signal.getsignal(number)
-    # None is the handler of a host written in C, which we could neither call nor restore.
+    # None means a handler installed by a C host, which we could neither call nor restore.
     if current is None or (number == signal.SIGINT and current is signal.SIG_IGN):
         yield
         return
@@ -71,7 +71,7 @@ def _on_signal(number: int, listener: Listener) -> Iterator[None]:
             handler.uninstall()
 
 
-# A child must not inherit our handlers: `multiprocessing` ends its processes with SIGTERM. The
+# A child must not inherit our handlers: `multiprocessing` stops its processes with SIGTERM. The
 # signals are blocked during the fork, because Python drops those that reach a child too early.
 
 _forking = threading.local()

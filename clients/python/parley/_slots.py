@@ -1,6 +1,6 @@
 """Idempotency keys that cost the cluster one entry per concurrent call, not one per call.
 
-The cluster remembers only the latest sequence number of a slot. To older nodes these are plain
+The cluster remembers only the latest sequence number of a slot. Older nodes treat these as plain
 unique keys.
 """
 
@@ -9,14 +9,14 @@ import contextlib
 import secrets
 from collections.abc import Iterator
 
-#: The free slots with their last sequence numbers. A forked child has another loop, so it
-#: cannot repeat its parent's keys.
+#: The free slots with their last sequence numbers. A forked child has a different loop, so it
+#: cannot reuse its parent's keys.
 _free: dict[asyncio.AbstractEventLoop, list[tuple[str, int]]] = {}
 
 
 @contextlib.contextmanager
 def idempotency_key() -> Iterator[str]:
-    """The key for all tries of one call. For the background loop."""
+    """Yields the key for all attempts of one call. Used on the background loop."""
     free = _free.setdefault(asyncio.get_running_loop(), [])
     slot, last = free.pop() if free else (secrets.token_hex(16), 0)
     try:

@@ -1,8 +1,8 @@
 """Native threads, and waiting for their results, with or without gevent's monkey patches.
 
-gevent turns threads into greenlets. An event loop in a greenlet would count as running for all
-other greenlets (so Django refuses its database), stop whenever one of them blocks, and live on in
-a forked child. So the library's threads are always native ones.
+gevent turns threads into greenlets. An event loop in a greenlet would appear to be running in all
+other greenlets (so Django would refuse database access), stall whenever one of them blocks, and
+survive in a forked child. The library's threads are therefore always native.
 """
 
 import _thread
@@ -35,7 +35,7 @@ def gevent_hub() -> Any:
 
 
 def start_thread(function: Callable[[], object], name: str) -> None:
-    """Starts a native thread that does not delay the end of the program."""
+    """Starts a native thread that does not delay the program's exit."""
     if _is_patched():
         unpatched("_thread", "start_new_thread")(function, ())
     else:
@@ -48,7 +48,7 @@ class Result(Future[T]):
     def __init__(self) -> None:
         super().__init__()
         if _is_patched():
-            # It is never held across a switch of greenlets, so it need not be cooperative.
+            # It is never held across a greenlet switch, so it need not be cooperative.
             self._condition = threading.Condition(_thread.RLock())
 
     def run(self, function: Callable[[], T]) -> None:
@@ -65,7 +65,7 @@ class Result(Future[T]):
             waiter = sys.modules["gevent.hub"].Waiter()
             with contextlib.closing(hub.loop.async_()) as watcher:
                 watcher.start(waiter.switch, None)
-                # The list is emptied before the watcher is closed: it must get no signal then.
+                # The list is cleared before the watcher is closed, so a closed one is not signaled.
                 watchers = [watcher]
                 self.add_done_callback(lambda _: self._wake(watchers))
                 try:
@@ -83,7 +83,7 @@ class Result(Future[T]):
 
 
 def run_detached(function: Callable[[], T], hub: Any = None) -> Result[T]:
-    """Runs `function` in a thread of its own, or in a greenlet of `hub`."""
+    """Runs `function` on a new thread, or in a greenlet of `hub`."""
     result = Result[T]()
     if hub is not None:
         hub.loop.run_callback_threadsafe(sys.modules["gevent"].spawn, result.run, function)

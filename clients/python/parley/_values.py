@@ -1,4 +1,4 @@
-"""The cache and registers: values with versions."""
+"""The cache and registers: versioned values."""
 
 import json
 from typing import Any, Generic, NamedTuple, TypeVar
@@ -13,30 +13,30 @@ T = TypeVar("T")
 
 
 class Entry(NamedTuple):
-    """A value of the cache."""
+    """A cached value with its version."""
 
     data: Any
     version: int
 
 
 class Register(NamedTuple):
-    """The content of a register."""
+    """A register's value with its version."""
 
     value: str
     version: int
 
 
 class LoadQueue(Generic[T]):
-    """The callers that want to load one key. They take `lock` in turn."""
+    """The callers that want to load one key. They take `lock` one at a time."""
 
     def __init__(self, lock: T) -> None:
         self.lock = lock
-        #: How often a caller has found no node, and why the last one did not.
+        #: How many times a caller found the cluster unavailable. `_cause` is the latest reason.
         self.outages = 0
         self._cause = ""
 
     async def entry(self, cluster: Cluster, key: str, outages: int) -> Entry | None:
-        """Callers that were in line during an outage fail with it, not each a timeout later."""
+        """Callers queued during an outage fail together, instead of timing out one by one."""
         if self.outages > outages:
             raise Unavailable(self._cause)
         try:
@@ -69,8 +69,8 @@ async def delete_value(cluster: Cluster, key: str, version: int | None) -> None:
 
 
 async def set_if_absent(cluster: Cluster, key: str, value: object, ttl: Duration | None) -> Any:
-    """Writes a loaded value unless there is one by now. Returns the one that counts."""
-    # No key is spent: a repetition finds a value, and it does not matter whose it is.
+    """Stores a loaded value unless the key has been set meanwhile. Returns the stored value."""
+    # No idempotency key is needed: a retry finds a value, and it does not matter whose.
     answer = await cluster.send(
         build_request("cache.set", key, {"data": value}, ttl=ttl, version=0)
     )
@@ -78,7 +78,7 @@ async def set_if_absent(cluster: Cluster, key: str, value: object, ttl: Duration
         answer.check()
     elif other := await entry(cluster, key):
         return other.data
-    # As later readers will see it: a tuple has become a list.
+    # Return it as later readers will see it: a tuple becomes a list, for example.
     return json.loads(encode(value))
 
 
@@ -98,7 +98,7 @@ async def set_register(cluster: Cluster, key: str, text: str, version: int | Non
 async def _write(cluster: Cluster, request: Request, version: int | None) -> Answer:
     if version is None:
         return await cluster.send(request)
-    # Without a key, the repetition of a conditional write would conflict with its first try.
+    # Without a key, the retry of a conditional write would conflict with its first attempt.
     with idempotency_key() as key:
         request.headers["Idempotency-Key"] = key
         return await cluster.send(request)

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Builds the image, brings it to the three virtual machines, deploys three nodes there and waits
-# until they serve. IMAGE=name takes an image that is there already.
+# Builds the image, copies it to the three virtual machines, deploys three nodes there and waits until they are ready.
+# IMAGE=name uses an existing image.
 #
-# Any machine takes connections for all nodes. PORT_MODE=host leaves each machine its own, for
-# kernels without IPVS. The nodes want no tokens, because only this machine reaches the virtual ones.
+# Every machine accepts connections for all nodes. With PORT_MODE=host, for kernels without IPVS, each publishes only
+# its own. The nodes require no tokens, because only this machine can reach the virtual ones.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -22,7 +22,7 @@ else
     docker build -f ../../Dockerfile.node -t chat-node:demo ../..
 fi
 
-# An image that is missing on one machine would keep its node from starting.
+# A node cannot start on a machine that lacks the image.
 id=$(docker image inspect --format '{{.Id}}' chat-node:demo)
 for node in node1 node2 node3; do
     find="docker image inspect --format '{{.Id}}' chat-node:demo 2>/dev/null"
@@ -52,7 +52,7 @@ for number in 1 2 3; do
 done
 addresses=""
 for number in 1 2 3; do
-    # Machines that an earlier version made have no such file.
+    # Machines created by an earlier version lack this file.
     address=$(at "node$number" "cat /etc/demo-address 2>/dev/null || echo 192.168.56.$((100 + number))" </dev/null | tr -d '\r\n')
     addresses+="${addresses:+,}$address:808$number"
 done

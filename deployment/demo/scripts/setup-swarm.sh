@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Joins the three virtual machines as a swarm and labels them; `vagrant up` runs it at its end.
-# What is done already is left alone. On node1 itself, without vagrant, it only labels.
+# Joins the three virtual machines into a swarm and labels them; `vagrant up` runs it last. It is idempotent. When run
+# on node1 itself, without vagrant, it only sets the labels.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 if command -v vagrant >/dev/null; then
     at() { vagrant ssh --no-tty "$1" -c "$2" </dev/null; }
-    # Machines that an earlier version made have no such file.
+    # Machines created by an earlier version lack this file.
     address_of() {
         at "node$1" "cat /etc/demo-address 2>/dev/null || echo 192.168.56.$((100 + $1))" | tr -d '\r\n'
     }

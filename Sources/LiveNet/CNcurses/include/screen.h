@@ -1,30 +1,29 @@
-// The terminal, over ncurses. ncurses keeps its screen in globals and its queries in macros, which
-// Swift cannot use, hence these few calls. There is one screen for a process.
+// A thin wrapper around ncurses, whose globals and macros Swift cannot use. There is one screen per
+// process.
 #pragma once
 #include <ncurses.h>
 #include <stdint.h>
 
-// What `screen_key` answers when no key waits.
+// Returned by `screen_key` when no key is pending.
 enum { SCREEN_NONE = -1 };
 
-// Text styles.
 enum screen_style { SCREEN_PLAIN, SCREEN_BOLD, SCREEN_DIM, SCREEN_REVERSE };
 
-// Takes over the terminal of standard input and output. Returns nonzero and changes nothing if that is
-// impossible, for example with an unknown TERM or a terminal that cannot place the cursor. From now on a
-// crash of the process restores the terminal, too.
+// Takes over the terminal on standard input and output. Returns nonzero and changes nothing if that
+// is impossible, for example with an unknown TERM or a terminal that cannot position the cursor.
+// From then on, a crash also restores the terminal.
 int screen_open(void);
 // Restores the terminal.
 void screen_close(void);
 // Sets the terminal's new size. The next `screen_show` redraws everything.
 void screen_resize(int rows, int columns);
-// The next key: a Unicode character, or a negative number for a key code of ncurses (KEY_...).
+// Returns the next key: a Unicode code point, or a negated ncurses key code (KEY_...).
 int32_t screen_key(void);
-// The columns of a character; -1 for one that cannot be shown.
+// The width of a character in columns; -1 if it is not printable.
 int screen_width(int32_t character);
 
-// A frame: clear, put the pieces, show.
+// To draw a frame, call clear, then put for each string, then show.
 void screen_clear(void);
 void screen_put(int row, int column, enum screen_style style, const int32_t *text, int count);
-// Shows what was put, with the cursor at a place; a row below 0 hides it.
+// Displays the frame and positions the cursor; a negative row hides the cursor.
 void screen_show(int cursor_row, int cursor_column);

@@ -1,6 +1,6 @@
-// What `--version` says. The text is in a target of its own, CCommit: SwiftPM compiles a Swift module
-// again when a C target that it imports has changed. With this one between them, a new commit costs
-// one small C file, and the programs are linked again.
+// The output of `--version`. The strings live in a separate target, CCommit, because SwiftPM
+// recompiles a Swift module when a C target that it imports changes. With this target in between, a
+// new commit only recompiles one small C file and relinks the programs.
 #pragma once
 
 /// The commit that the program was built from, such as "66bd8ec3a1b2"; " with changes" follows if the

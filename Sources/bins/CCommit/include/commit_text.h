@@ -1,6 +1,6 @@
 #pragma once
 
-/// What `build_commit` of CBuild answers.
+/// Returned by `build_commit` in CBuild.
 extern const char commit_text[];
-/// What `build_version` of CBuild answers.
+/// Returned by `build_version` in CBuild.
 extern const char version_text[];

@@ -1,5 +1,5 @@
 #include <stddef.h>
 
-// The page that shows a run, with the line @data@ where the run belongs.
+// The HTML template of a run's report. The run's data replaces the line @data@.
 const unsigned char *report_page(void);
 size_t report_page_size(void);

@@ -14,7 +14,7 @@ static struct sigaction *earlier_action(int number) {
 static void on_signal(int number, siginfo_t *info, void *context) {
     int saved = errno;
     unsigned char byte = (unsigned char)number;
-    // The write fails only if the pipe is full, and then the news is there already.
+    // The write fails only if the pipe is full, and then a wakeup is already pending.
     ssize_t written = write(listener, &byte, 1);
     (void)written;
     errno = saved;
@@ -41,7 +41,7 @@ static void report(int number) {
 static void forget(int number) {
     struct sigaction present;
     sigaction(number, NULL, &present);
-    // A handler that the program has set meanwhile stays.
+    // Keep a handler that the program has installed in the meantime.
     if (present.sa_sigaction == on_signal) sigaction(number, earlier_action(number), NULL);
 }
 

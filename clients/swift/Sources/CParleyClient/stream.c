@@ -10,7 +10,7 @@ _Static_assert(PARLEY_CAUSE_SIZE >= CURL_ERROR_SIZE, "libcurl writes its errors 
 
 static void initialize(void) { curl_global_init(CURL_GLOBAL_DEFAULT); }
 
-// A child process that inherited the socket would keep our place in a line of waiters.
+// A child process that inherited the socket would keep our request in a wait queue.
 static int close_on_exec(void *unused, curl_socket_t socket, curlsocktype purpose) {
     (void)unused;
     (void)purpose;
@@ -22,7 +22,7 @@ static void trust(CURL *curl, const char *authority, const char *certificates) {
     curl_easy_setopt(curl, CURLOPT_CAINFO, authority);
     curl_easy_setopt(curl, CURLOPT_CAPATH, (char *)NULL);
 #if LIBCURL_VERSION_NUM >= 0x074D00
-    // This overrides the file, which older versions read as it is.
+    // This overrides the file, which older versions of libcurl read unmodified.
     struct curl_blob blob = {(void *)certificates, strlen(certificates), CURL_BLOB_COPY};
     curl_easy_setopt(curl, CURLOPT_CAINFO_BLOB, &blob);
 #else
@@ -48,7 +48,7 @@ void *parley_connect(const char *url, const char *ip, const char *authority,
         if (certificates) trust(curl, authority, certificates);
         struct curl_slist *route = NULL;
         if (ip) {
-            // SNI and the check of the certificate still use the URL's host.
+            // SNI and certificate verification still use the URL's host.
             char entry[80];
             snprintf(entry, sizeof entry, "::%s:", ip);
             route = curl_slist_append(NULL, entry);

@@ -1,27 +1,25 @@
 import Foundation
 
 extension Parley {
-    /// The answer of a node to `call`.
+    /// A node's response to `call`.
     public struct Answer: Sendable {
-        /// The HTTP status.
         public let status: Int
-        /// The header fields, with names in lower case.
+        /// Names are lowercase.
         public let headers: [String: String]
         /// The URL of the node.
         public let node: String
-        /// The body, JSON or not.
+        /// The raw body.
         public internal(set) var bytes = Data()
-        /// When the try was sent that got this answer.
+        /// When the attempt that got this response was sent.
         var sentAt = 0.0
-        /// An earlier try may have been done.
+        /// An earlier attempt may have been applied.
         var isRetryInDoubt = false
-        /// It does not come from a node.
+        /// The response came from a proxy or another server.
         var isForeign = false
 
-        /// The body; `null` if it is not JSON. It is parsed at each use.
+        /// The body, or `null` if it is not JSON. It is parsed on each access.
         public var json: JSON { (try? decode(JSON.self)) ?? .null }
 
-        /// The body as a type of yours.
         public func decode<Value: Decodable>(_ type: Value.Type) throws -> Value {
             try JSONDecoder().decode(type, from: bytes)
         }
@@ -29,7 +27,7 @@ extension Parley {
 }
 
 extension Parley.Answer {
-    /// The body of a refusal (RFC 9457).
+    /// The problem details of an error response (RFC 9457).
     var problem: (title: String, detail: String) {
         let json = json
         let text = String(decoding: bytes.prefix(200), as: UTF8.self)
@@ -37,22 +35,22 @@ extension Parley.Answer {
         return (json["title"].string ?? "", detail)
     }
 
-    /// Another try may get a better answer.
+    /// A retry may succeed.
     var isTemporary: Bool {
         if isForeign { return true }
         guard status == 429 else { return [408, 500, 502, 503, 504].contains(status) }
         return problem.title == "RATE_LIMITED"
     }
 
-    /// For a temporary answer: why the try has failed.
+    /// Only meaningful if `isTemporary`.
     var failureReason: String {
         isForeign
             ? "a response with status \(status) that is not from a node"
             : "\(status) \(problem.detail)"
     }
 
-    /// For a temporary answer: whether the request may have been done. Some proxies send 503 after
-    /// they have forwarded a request; a node sends it only if it has done nothing.
+    /// If `isTemporary`: whether the request may have been applied. Some proxies send 503 after
+    /// forwarding a request; a node sends it only if it has done nothing.
     var mayBeDone: Bool {
         isForeign ? !(300..<500).contains(status) : ![408, 429, 503].contains(status)
     }
@@ -61,7 +59,7 @@ extension Parley.Answer {
         if status == 409, let index = json["operation"].int { return batchError(at: index) }
         let kind: ParleyError.Kind =
             switch status {
-            // These refuse the last try before the cluster looks for an earlier one.
+            // The node sends these before it checks whether an earlier attempt was applied.
             case 401 where isRetryInDoubt, 403 where isRetryInDoubt, 429 where isRetryInDoubt,
                 507 where isRetryInDoubt:
                 .outcomeUnknown
@@ -73,7 +71,7 @@ extension Parley.Answer {
         return ParleyError(problem.detail, kind: kind, status: status, node: node)
     }
 
-    /// Why a batch was not done. `index` is the failed operation as the caller counts them.
+    /// `index` is the failed operation's index in the caller's array.
     func batchError(at index: Int) -> ParleyError {
         let answer = json["answer"]
         let cause = answer["detail"].string ?? answer.description
@@ -83,14 +81,14 @@ extension Parley.Answer {
             node: node)
     }
 
-    /// Throws unless it is a success, or has one of these statuses.
+    /// Throws unless the response is a success or has one of these statuses.
     @discardableResult
     func checked(allowing statuses: Int...) throws -> Self {
         guard (200..<300).contains(status) || statuses.contains(status) else { throw error }
         return self
     }
 
-    /// Throws if a part is missing that nodes always send.
+    /// Unwraps a part of the response that nodes always send, or throws.
     func required<Value>(_ part: Value?) throws -> Value {
         guard let part else {
             throw ParleyError("This is not an answer of Parley.", status: status, node: node)

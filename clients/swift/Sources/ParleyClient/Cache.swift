@@ -1,29 +1,28 @@
 import Foundation
 
 extension Parley {
-    /// Values that every node has in memory.
+    /// The replicated cache, which every node keeps in memory.
     public var cache: Cache { Cache(cluster: cluster) }
 
     /// Reads and writes the cache. Without `as:` a value is read as `JSON`.
     public struct Cache: Sendable {
         /// A value with its version.
         public struct Entry<Value: Decodable>: Decodable {
-            /// The value.
             public let data: Value
-            /// Give it to `set` or `delete`, and they act only if nobody has written since.
+            /// Pass it to `set` or `delete` to make them fail if the value has changed since.
             public let version: Int
         }
 
         let cluster: Cluster
 
-        /// The value; nil if there is none.
+        /// Returns nil if the key is absent.
         public func get<Value: Decodable>(
             _ key: String, as type: Value.Type = JSON.self
         ) async throws -> Value? {
             try await entry(key, as: type).map(\.data)
         }
 
-        /// The value and its version; nil if there is none.
+        /// Returns the value and its version, or nil if the key is absent.
         public func entry<Value: Decodable>(
             _ key: String, as type: Value.Type = JSON.self
         ) async throws -> Entry<Value>? {
@@ -34,8 +33,8 @@ extension Parley {
         /// Writes a value, and returns its new version.
         ///
         /// - Parameters:
-        ///   - ttl: the value ends after this time; without it, never.
-        ///   - version: throw `conflict` unless the value has this version; 0 stands for no value.
+        ///   - ttl: the value expires after this time; by default, never.
+        ///   - version: throw `conflict` unless the value has this version; 0 means absent.
         @discardableResult
         public func set(
             _ key: String, _ value: some Encodable, ttl: Double? = nil, version: Int? = nil
@@ -47,24 +46,24 @@ extension Parley {
             return try answer.required(answer.json["version"].int)
         }
 
-        /// Removes a value if there is one. With `version`, throws `conflict` if it has another.
+        /// Deletes a value if it exists. Throws `conflict` if `version` does not match.
         public func delete(_ key: String, version: Int? = nil) async throws {
             var request = try Request("cache.delete", key)
             request.expect(version: version)
             try await cluster.perform(request).checked(allowing: 404)
         }
 
-        /// The value. If there is none, `loader` makes it, and it is written for `ttl`.
+        /// Returns the value. On a miss, calls `loader` and stores its result for `ttl`.
         ///
-        /// One loader runs for a key at a time; other callers of this client wait for it. If
-        /// another client has written meanwhile, its value stays and is returned.
+        /// Only one loader runs per key at a time; other callers of this client wait for it. If
+        /// another client has set the key meanwhile, its value is kept and returned.
         public func load<Value: Codable>(
             _ key: String, ttl: Double? = nil, loader: () async throws -> Value
         ) async throws -> Value {
             if let value = try await get(key, as: Value.self) { return value }
             let queue = try await LoadQueue.acquire(key, of: cluster)
             defer { spawn { queue.release() } }
-            // A loader may have finished between our read and our turn.
+            // Another loader may have finished while we were queued.
             do {
                 if let value = try await get(key, as: Value.self) { return value }
             } catch let error as ParleyError where error.kind == .unavailable {
@@ -72,7 +71,7 @@ extension Parley {
                 throw error
             }
             let value = try await loader()
-            // No Idempotency-Key: if a repeated write is refused, the read finds the first one.
+            // No Idempotency-Key is needed: if a retry is refused, the read finds the first write.
             var request = try Request("cache.set", key, ["ttl": ttl, "If-None-Match": "*"])
             try request.setBody(["data": value])
             let answer = try await cluster.perform(request).checked(allowing: 412)

@@ -1,14 +1,14 @@
 import Foundation
 
 extension Parley {
-    /// Uploads a file, and returns the id of the image. After a failure it resumes at any node.
+    /// Uploads a file, and returns the image ID. After a failure it resumes at any node.
     ///
-    /// The client's `timeout` begins anew with every progress.
+    /// The client's `timeout` restarts whenever the upload makes progress.
     ///
     /// - Parameters:
-    ///   - name: its extension decides the image's `Content-Type`. The default is the file's name.
+    ///   - name: its extension determines the image's `Content-Type`. Defaults to the file name.
     ///   - pieceSize: how many bytes are read and sent at a time.
-    ///   - progress: gets the number of bytes that are safe, and the number of all.
+    ///   - progress: receives the number of durable bytes, and the total.
     @discardableResult
     public func upload(
         _ path: String, name: String? = nil, pieceSize: Int = 4 << 20,
@@ -21,7 +21,7 @@ extension Parley {
             file, name: name ?? url.lastPathComponent, pieceSize: pieceSize, progress: progress)
     }
 
-    /// The same, with the rest of an open file, such as `.standardInput`. It stays open.
+    /// Uploads the rest of an open file, such as `.standardInput`. The file stays open.
     ///
     /// A pipe or a socket is first copied to a temporary file. Reading it blocks the task's thread.
     @discardableResult
@@ -48,10 +48,10 @@ extension Parley {
         }
     }
 
-    /// The same, with the chunks of a stream.
+    /// Uploads the chunks of a stream.
     ///
     /// - Parameter length: the number of bytes in the stream. With it, pieces are sent as they
-    ///   arrive, and another length is an error. Without it, the stream is first copied to a
+    ///   arrive, and a different length is an error. Without it, the stream is first copied to a
     ///   temporary file.
     @discardableResult
     public func upload<Chunks: AsyncSequence>(
@@ -68,12 +68,12 @@ extension Parley {
         }
         guard length >= 0 else { throw ParleyError("length must be at least 0.") }
         var pieces = StreamPieces(chunks.makeAsyncIterator(), length: length)
-        // An upload without bytes is complete as soon as it begins.
+        // An empty upload is complete as soon as it is created, so check the stream first.
         if length == 0 { _ = try await pieces.read(0..<0) }
         return try await upload(length, name, pieceSize, progress) { try await pieces.read($0) }
     }
 
-    /// The same, with bytes from memory.
+    /// Uploads bytes from memory.
     @discardableResult
     public func upload(
         _ bytes: Data, name: String? = nil, pieceSize: Int = 4 << 20,
@@ -84,13 +84,13 @@ extension Parley {
         }
     }
 
-    /// The bytes of an image. They come in pieces of 4 MiB, each within the client's `timeout`.
+    /// Downloads an image in pieces of 4 MiB. The client's `timeout` applies to each piece.
     public func download(_ id: String) async throws -> Data {
         var bytes = Data()
         while true {
             let range = "bytes=\(bytes.count)-\(bytes.count + (4 << 20) - 1)"
             let answer = try await cluster.perform(Request("image.get", id, ["Range": range]))
-            // An empty image has no first byte.
+            // An empty image satisfies no range.
             if answer.status == 416, bytes.isEmpty { return bytes }
             guard try answer.checked().status == 206 else { return answer.bytes }
             let total = answer.headers["content-range"]?.split(separator: "/").last
@@ -99,7 +99,7 @@ extension Parley {
         }
     }
 
-    /// Removes an image or an unfinished upload, if there is one.
+    /// Deletes an image or an unfinished upload, if it exists.
     public func deleteImage(_ id: String) async throws {
         try await cluster.perform(Request("image.delete", id)).checked(allowing: 404)
     }
@@ -118,11 +118,11 @@ extension Parley {
             do {
                 piece = try await read(done..<done + min(pieceSize, total - done))
             } catch {
-                // Nobody can complete it, and it would count towards the quota for a day.
+                // The unfinished upload would count against the quota for a day.
                 try? await deleteImage(id)
                 throw error
             }
-            // A slow source is no fault of the cluster.
+            // Time spent reading the source does not count toward the timeout.
             deadline += now() - readAt
             let (offset, failure) = try await append(piece, at: done, to: id, until: deadline)
             if offset > done {
@@ -142,7 +142,7 @@ extension Parley {
         return id
     }
 
-    /// It may be repeated: the cluster removes an upload that nobody continues.
+    /// Safe to retry: the cluster removes abandoned uploads.
     private func begin(_ total: Int, _ name: String?) async throws -> String {
         let metadata = name.flatMap {
             $0.isEmpty ? nil : "filename " + Data($0.utf8).base64EncodedString()
@@ -153,7 +153,7 @@ extension Parley {
         return String(try answer.required(answer.headers["location"]?.split(separator: "/").last))
     }
 
-    /// How many bytes the cluster has afterwards, and why it did not take the piece.
+    /// Returns the new upload offset, and the error if the piece was not accepted.
     private func append(
         _ piece: Data, at offset: Int, to id: String, until deadline: Double
     ) async throws -> (offset: Int, failure: ParleyError?) {
@@ -168,7 +168,7 @@ extension Parley {
         } catch let error as ParleyError
             where [.outcomeUnknown, .conflict, .locked].contains(error.kind)
         {
-            // A part of the piece may be safe. Without Tus-Resumable, HEAD gets 503 and not 423.
+            // Part of the piece may be durable. Without Tus-Resumable, HEAD gets 503, not 423.
             failure = error
             do {
                 answer = try await cluster.perform(Request("image.progress", id)).checked()

@@ -3,45 +3,35 @@ import Foundation
 /// Any JSON value, for data that has no type of its own. Write it as a literal:
 /// `["file": "cat.png", "width": 80] as JSON`.
 public enum JSON: Sendable, Hashable {
-    /// No value.
     case null
-    /// True or false.
     case bool(Bool)
-    /// A whole number that fits into `Int`.
+    /// An integer that fits in `Int`.
     case int(Int)
     /// Any other number.
     case double(Double)
-    /// A text.
     case string(String)
-    /// A list.
     case array([JSON])
-    /// Named fields.
     case object([String: JSON])
 
-    /// The field of an object; `null` if there is none.
+    /// The field of an object, or `null` if it is missing.
     public subscript(key: String) -> JSON { object?[key] ?? .null }
 
-    /// The element of a list; `null` if there is none.
+    /// The element of an array, or `null` if it is missing.
     public subscript(index: Int) -> JSON {
         if let array, array.indices.contains(index) { array[index] } else { .null }
     }
 
-    /// The value if it is true or false.
     public var bool: Bool? { if case .bool(let value) = self { value } else { nil } }
-    /// The value if it is a whole number.
     public var int: Int? { if case .int(let value) = self { value } else { nil } }
-    /// The value if it is a number, whole or not.
+    /// The value of any number, including an integer.
     public var double: Double? {
         if case .double(let value) = self { value } else { int.map(Double.init) }
     }
-    /// The value if it is a text.
     public var string: String? { if case .string(let value) = self { value } else { nil } }
-    /// The value if it is a list.
     public var array: [JSON]? { if case .array(let value) = self { value } else { nil } }
-    /// The value if it is an object.
     public var object: [String: JSON]? { if case .object(let value) = self { value } else { nil } }
 
-    /// With sorted keys, so that the same value is the same request for an `Idempotency-Key`.
+    /// Sorts the keys, so that equal values make identical requests for an `Idempotency-Key`.
     static func encode(_ value: some Encodable) throws -> Data {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
@@ -50,7 +40,6 @@ public enum JSON: Sendable, Hashable {
 }
 
 extension JSON: Codable, CustomStringConvertible {
-    /// Reads any value.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         if container.decodeNil() {
@@ -70,7 +59,6 @@ extension JSON: Codable, CustomStringConvertible {
         }
     }
 
-    /// Writes the value itself, without the name of its case.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         switch self {
@@ -93,17 +81,11 @@ extension JSON: Codable, CustomStringConvertible {
 extension JSON: ExpressibleByBooleanLiteral, ExpressibleByIntegerLiteral, ExpressibleByFloatLiteral,
     ExpressibleByStringInterpolation, ExpressibleByArrayLiteral, ExpressibleByDictionaryLiteral
 {
-    /// Makes `bool`.
     public init(booleanLiteral value: Bool) { self = .bool(value) }
-    /// Makes `int`.
     public init(integerLiteral value: Int) { self = .int(value) }
-    /// Makes `double`.
     public init(floatLiteral value: Double) { self = .double(value) }
-    /// Makes `string`.
     public init(stringLiteral value: String) { self = .string(value) }
-    /// Makes `array`.
     public init(arrayLiteral elements: JSON...) { self = .array(elements) }
-    /// Makes `object`.
     public init(dictionaryLiteral fields: (String, JSON)...) {
         self = .object(Dictionary(fields) { $1 })
     }

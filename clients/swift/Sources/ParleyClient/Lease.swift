@@ -1,27 +1,27 @@
 import Synchronization
 
-/// Keeps a lock or a job, and knows by the local clock when it is lost.
+/// Renews the lease of a lock or job, and detects its loss by the local clock.
 ///
-/// A lease is counted from the sending of the request that got or renewed it. The cluster counts
-/// from a later moment, so the lease ends here first.
+/// A lease is measured from when the request that acquired or renewed it was sent. The cluster
+/// starts counting later, so the lease expires here first.
 @Loop
 final class Lease {
     private enum State {
         case held(until: Double)
         case lost
-        /// The holder has given it up in time.
+        /// The holder ended it before it expired.
         case ended
     }
 
     private let cluster: Cluster
-    /// What is held, for messages: "The lock report".
+    /// Used in messages, such as "The lock report".
     private nonisolated let subject: String
     private let duration: Double
     private let renewal: Request
     private nonisolated let state: Mutex<State>
     private var renewalTask: Task<Void, any Error>?
     private var onLoss: (@Loop () -> Void)?
-    /// How many commits are under way that end the lease, and so make renewals fail.
+    /// The number of in-flight commits that end the lease, and so make renewals fail.
     private var finalCommits = 0
 
     init(
@@ -45,12 +45,12 @@ final class Lease {
 
     nonisolated var lossError: ParleyError { ParleyError("\(subject) is lost.", kind: .leaseLost) }
 
-    /// Seconds until it is lost.
+    /// Seconds until it expires.
     var remaining: Double {
         state.withLock { if case .held(let end) = $0 { end - now() } else { 0 } }
     }
 
-    /// Renews a lease whose grant is old, as it is after a wait. False if it is gone.
+    /// Renews a lease whose grant is old, as after a long wait. Returns false if it has expired.
     func confirm() async throws -> Bool {
         guard remaining < duration * 2 / 3 else { return true }
         let deadline = now() + cluster.timeout
@@ -63,7 +63,7 @@ final class Lease {
         return remaining > 0
     }
 
-    /// Renews the lease after each third of its length, until it is ended or lost.
+    /// Renews the lease after each third of its duration, until it is ended or lost.
     func startRenewing(onLoss: @escaping @Loop () -> Void) {
         self.onLoss = onLoss
         renewalTask = spawn { [self] in
@@ -76,7 +76,7 @@ final class Lease {
         }
     }
 
-    /// False if the cluster says that the lease is gone. After other failures there is still time.
+    /// False if the cluster reports the lease as gone. Other failures can still be retried.
     private func renew() async -> Bool {
         guard let answer = try? await send(renewal, within: remaining) else { return true }
         if answer.status == 200, !isLost {
@@ -85,7 +85,7 @@ final class Lease {
         return ![404, 409].contains(answer.status) || finalCommits > 0
     }
 
-    /// Asks about the lease. A silent node is left soon enough to reach another one in time.
+    /// Sends a request about the lease, failing over early enough to reach another node in time.
     func send(_ request: Request, within seconds: Double) async throws -> Parley.Answer {
         var request = request
         (request.keepsLease, request.timeout) = (true, seconds)
@@ -107,7 +107,7 @@ final class Lease {
         (renewalTask, onLoss) = (nil, nil)
     }
 
-    /// Does a batch that begins with `leaseCheck`, an operation that fails without the lease.
+    /// Applies a batch that starts with `leaseCheck`, an operation that fails without the lease.
     func commit(
         _ operations: [Parley.Operation], leaseCheck: Request, isFinal: Bool
     ) async throws -> [JSON] {
@@ -116,7 +116,7 @@ final class Lease {
         let request = try Request(batch: [Parley.Operation(leaseCheck)] + operations)
         if isFinal { finalCommits += 1 }
         defer { if isFinal { finalCommits -= 1 } }
-        // The loss of the lease cancels the holder, which must still learn what its commit did.
+        // Losing the lease cancels the holder, which must still learn the commit's outcome.
         let task = spawn { try await self.cluster.perform(request) }
         let answer = try await withTaskCancellationHandler {
             try await task.value

@@ -1,6 +1,6 @@
 import Foundation
 
-/// The callers of one client that want to load one key. They take turns.
+/// Serializes the callers of one client that want to load the same key.
 @Loop
 final class LoadQueue {
     private let cluster: Cluster
@@ -11,7 +11,7 @@ final class LoadQueue {
 
     private init(_ key: Data, of cluster: Cluster) { (self.key, self.cluster) = (key, cluster) }
 
-    /// Returns when it is the caller's turn. Then call `release`.
+    /// Returns when it is the caller's turn. The caller must then call `release`.
     static func acquire(_ key: String, of cluster: Cluster) async throws -> LoadQueue {
         let queue = cluster.loading[Data(key.utf8)] ?? LoadQueue(Data(key.utf8), of: cluster)
         cluster.loading[queue.key] = queue
@@ -28,7 +28,7 @@ final class LoadQueue {
         throw error
     }
 
-    /// Those who are in line during an outage fail with it, not each a timeout later.
+    /// Callers queued during an outage fail together, instead of timing out one by one.
     func failWaiters(with error: ParleyError) { outage = (outage.count + 1, error) }
 
     func release() {

@@ -3,35 +3,35 @@ import Foundation
 extension Parley {
     /// A lock that you hold.
     public struct Lock: Sendable {
-        /// The name of the lock.
         public let name: String
-        /// Greater than the fence of every earlier holder. Send it with each write to the resource.
+        /// The fencing token, greater than that of every earlier holder. Send it with each write to
+        /// the protected resource.
         public let fence: Int
         let lease: Lease
         let renewal: Request
 
-        /// True once the lease is over. Code that blocks, and so misses its cancellation, asks
-        /// here.
+        /// True once the lease is lost. Blocking code, which misses its cancellation, can poll
+        /// this.
         public var lost: Bool { lease.isLost }
 
-        /// Does a batch only while the lock is held, and returns the answers. Else it throws
-        /// `leaseLost`.
+        /// Applies a batch only if the lock is still held, and returns the results. Otherwise
+        /// throws `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
             try await lease.commit(operations, leaseCheck: renewal, isFinal: false)
         }
     }
 
-    /// Runs `body` while it holds a lock, renews the lock meanwhile, and releases it.
+    /// Acquires a lock, renews it while `body` runs, and releases it.
     ///
-    /// If the lock is lost, `body` is cancelled, and this throws `leaseLost` when it has ended.
+    /// If the lock is lost, `body` is cancelled, and this throws `leaseLost` once it has returned.
     ///
     /// - Parameters:
-    ///   - ttl: the length of the lease: others get the lock so long after this process dies.
+    ///   - ttl: the lease duration: others can get the lock this long after this process dies.
     ///   - wait: how long to wait for other holders before throwing `locked`.
     ///   - shared: hold it together with other shared holders.
-    ///   - keep: in the end, hold the lock for so long instead of releasing it, also if `body`
-    ///     throws. Then a host whose clock is late does not run the same job again.
+    ///   - keep: afterwards, hold the lock for this long instead of releasing it, even if `body`
+    ///     throws. This keeps a host whose clock is behind from running the same job again.
     @discardableResult
     public func lock<Value: Sendable>(
         _ name: String, ttl: Double = 30, wait: Double = .infinity, shared: Bool = false,
@@ -45,14 +45,14 @@ extension Parley {
     }
 }
 
-/// Takes one lock once, under an owner's name that nobody else has.
+/// Acquires one lock once, under a unique owner name.
 @Loop
 private struct Locker {
     let cluster: Cluster
     let name: String
     let ttl: Double
     let isShared: Bool
-    /// The host and the process are for people who look at `/locks`.
+    /// Includes the host name and process ID, for people who look at `/locks`.
     private let owner: String
 
     nonisolated init(cluster: Cluster, name: String, ttl: Double, isShared: Bool) {
@@ -80,7 +80,7 @@ private struct Locker {
         } onCancel: {
             holder.cancel()
         }
-        // A task of its own, because the lock is released also when the caller is cancelled.
+        // In a separate task, so that the lock is released even if the caller is cancelled.
         let release = await spawn { try await finish(lock, keep: keep) }.result
         if case .failure(let error) = result, !(error is CancellationError) { throw error }
         try release.get()
@@ -101,7 +101,7 @@ private struct Locker {
             } catch let error as ParleyError where error.kind == .outcomeUnknown {
                 (inDoubtError, failure) = (error, error)
             } catch let error as ParleyError where error.kind == .locked || error.status == 409 {
-                // 409 is a deadlock, which a unique owner can have only with its own lost try.
+                // 409 is a deadlock, which a unique owner can only have with its own lost attempt.
                 failure = error
             } catch is ParleyError where inDoubtError != nil {
                 throw inDoubtError!
@@ -126,7 +126,7 @@ private struct Locker {
         return request
     }
 
-    /// The lock, if a try whose answer was lost has got it.
+    /// Returns the lock if an attempt whose response was lost acquired it.
     private func recover(
         from inDoubtError: ParleyError, until deadline: Double
     ) async throws -> Parley.Lock? {
@@ -139,7 +139,7 @@ private struct Locker {
         }
     }
 
-    /// The caller has stopped waiting, perhaps just as the node sent the grant.
+    /// Cleans up after a caller that stopped waiting, perhaps just as the lock was granted.
     private func abandon() async throws {
         guard let fence = try await fenceIfHeld(within: 2) else { return }
         var request = try Request("lock.release", name, ["token": fence])
@@ -147,7 +147,7 @@ private struct Locker {
         _ = try await cluster.perform(request)
     }
 
-    /// The node shows the fence of the last holder only. An earlier share of ours runs out.
+    /// The node only reports the last holder's fence. An earlier shared hold of ours expires.
     private func fenceIfHeld(within seconds: Double) async throws -> Int? {
         var request = try Request("lock.get", name)
         request.timeout = seconds
@@ -180,7 +180,7 @@ private struct Locker {
                 throw lease.lossError
             }
         } else {
-            // The work is done. If no node hears of that, the lease runs out.
+            // The work is done. If the release reaches no node, the lease expires.
             let request = try Request("lock.release", name, ["token": lock.fence])
             let answer = try? await lease.send(request, within: min(remaining, cluster.timeout))
             if let answer, [404, 409].contains(answer.status), !answer.isRetryInDoubt {

@@ -1,13 +1,13 @@
 import Foundation
 
 extension Parley {
-    /// Parameters of a route by name: texts, numbers, true and false. `if_match` and `ifMatch`
-    /// both mean the header field `If-Match`.
+    /// A route's parameters by name: strings, numbers and Booleans. `if_match` and `ifMatch` both
+    /// mean the header `If-Match`.
     public typealias Parameters = [String: any LosslessStringConvertible & Sendable]
 
     /// One operation of a batch.
     public struct Operation: Sendable {
-        /// Its JSON text. The body is kept as it was encoded, so that numbers keep their digits.
+        /// The operation as JSON. The body stays as it was encoded, so numbers keep their digits.
         let text: Data
 
         init(_ request: Request) throws {
@@ -23,12 +23,12 @@ extension Parley {
 
     /// Calls any route by its `operationId` in `/openapi.yaml`, and throws if it is refused.
     ///
-    /// After a lost answer, a read is repeated, and so is a change that takes an
-    /// `Idempotency-Key`. Other changes throw `outcomeUnknown`.
+    /// After a lost response, reads are retried, and so are writes that take an `Idempotency-Key`.
+    /// Other writes throw `outcomeUnknown`.
     ///
     /// - Parameters:
-    ///   - name: the lock, queue, key or id in the path.
-    ///   - body: `Data` is sent as it is, all else as JSON.
+    ///   - name: the lock, queue, key or ID in the path.
+    ///   - body: `Data` is sent unchanged, anything else as JSON.
     @discardableResult
     public func call(
         _ id: String, _ name: String? = nil, body: (any Encodable)? = nil,
@@ -46,7 +46,7 @@ extension Parley {
         return try await cluster.perform(request).checked(allowing: 304)
     }
 
-    /// Describes a change for `batch` or `commit`, with the arguments of `call`.
+    /// Creates an operation for `batch` or `commit`. It takes the same arguments as `call`.
     public func operation(
         _ id: String, _ name: String? = nil, body: (any Encodable)? = nil,
         parameters: Parameters = [:]
@@ -56,7 +56,7 @@ extension Parley {
         return try Operation(request)
     }
 
-    /// Does all operations and returns their answers, or does none and throws `conflict`.
+    /// Applies all operations and returns their results, or applies none and throws `conflict`.
     @discardableResult
     public func batch(_ operations: [Operation]) async throws -> [JSON] {
         guard !operations.isEmpty else { return [] }

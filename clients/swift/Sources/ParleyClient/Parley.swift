@@ -1,32 +1,32 @@
 import Foundation
 
-/// A client of one Parley cluster. Make one, and share it among all tasks.
+/// A client for one Parley cluster. Create one, and share it among all tasks.
 ///
 /// ```swift
 /// let parley = Parley("http://a:8000,http://b:8000,http://c:8000")
 /// try await parley.lock("report") { try await write(report, fence: $0.fence) }
 /// ```
 ///
-/// All times are seconds. Cancelling a task closes the socket of its request.
+/// All durations are in seconds. Cancelling a task closes the socket of its request.
 public struct Parley: Sendable {
     /// The version of this library.
     public static let version = Route.version
 
     let cluster: Cluster
 
-    /// Connects to nothing yet, so a malformed address is thrown by the first request.
+    /// Does not connect yet, so a malformed address makes the first request throw.
     ///
     /// - Parameters:
-    ///   - nodes: addresses with commas or spaces between them. A bare host means port 8000. An
-    ///     address may have a path prefix, and each IP address of a name counts as a node. The
-    ///     default is `PARLEY_HTTP_NODES`, or ports 8001 to 8003 of this machine.
-    ///   - token: for closed nodes. The default is `PARLEY_ACCESS`: a token, or a file as
-    ///     `/PATH` or `@PATH`, which is read again for every request.
-    ///   - timeout: the time for all tries of a request. A `wait` comes on top.
+    ///   - nodes: addresses separated by commas or spaces. A bare host means port 8000. An address
+    ///     may have a path prefix, and each IP address of a name counts as a node. Defaults to
+    ///     `PARLEY_HTTP_NODES`, or ports 8001 to 8003 of this machine.
+    ///   - token: for closed clusters. Defaults to `PARLEY_ACCESS`: a token, or a file as `/PATH`
+    ///     or `@PATH`, which is reread for every request.
+    ///   - timeout: the time limit for a request, including retries. A `wait` is added to it.
     ///   - ca: the path of a PEM file with the certificates to trust for https. The default is
     ///     `PARLEY_CA`, or those of the system.
-    ///   - log: gets the failures that no call can throw, such as that of a job. It must not
-    ///     block. The default writes to standard error.
+    ///   - log: receives failures that no call can throw, such as a job's. It must not block. The
+    ///     default writes to standard error.
     public init(
         _ nodes: String? = nil, token: String? = nil, timeout: Double = 30,
         ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
@@ -37,8 +37,8 @@ public struct Parley: Sendable {
         self.init(nodes, source, timeout, ca, log)
     }
 
-    /// The same, with a function for tokens that expire. It is called before every try of a
-    /// request, so it should remember its token. After a 401 it is asked once more.
+    /// Takes a function for tokens that expire. It is called before every attempt, so it should
+    /// cache its token. After a 401 it is called once more.
     public init(
         _ nodes: String? = nil, token: @escaping @Sendable () async throws -> String,
         timeout: Double = 30, ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
@@ -46,7 +46,6 @@ public struct Parley: Sendable {
         self.init(nodes, .function(token), timeout, ca, log)
     }
 
-    /// The same, with a list of addresses.
     public init(
         _ nodes: [String], token: String? = nil, timeout: Double = 30, ca: String? = nil,
         log: (@Sendable (String) -> Void)? = nil
@@ -55,7 +54,6 @@ public struct Parley: Sendable {
         self.init(nodes, token: token, timeout: timeout, ca: ca, log: log)
     }
 
-    /// The same, with a list of addresses and a function for tokens.
     public init(
         _ nodes: [String], token: @escaping @Sendable () async throws -> String,
         timeout: Double = 30, ca: String? = nil, log: (@Sendable (String) -> Void)? = nil
@@ -80,9 +78,9 @@ public struct Parley: Sendable {
         ProcessInfo.processInfo.environment[name].flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// Closes all connections at once, and waits for no node.
+    /// Closes all connections immediately, without waiting for any node.
     ///
-    /// Requests under way throw, rooms and workers end, and the holders of locks and jobs are
-    /// cancelled. Their leases run out by themselves.
+    /// In-flight requests throw, rooms and workers end, and the holders of locks and jobs are
+    /// cancelled. Their leases are left to expire.
     public func close() async { await cluster.close() }
 }

@@ -2,34 +2,33 @@ import Foundation
 
 /// Why a request failed.
 ///
-/// A cancelled task gets `CancellationError` instead, and errors of your own closures and of your
-/// types' coding are passed on.
+/// A cancelled task gets `CancellationError` instead. Errors from your own closures and `Codable`
+/// types are rethrown.
 public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedError {
     /// What the failure means for the caller.
     public enum Kind: String, Sendable {
-        /// No node served the request in time. Nothing was done.
+        /// No node served the request in time. Nothing was changed.
         case unavailable = "Unavailable"
-        /// The request may or may not have been done.
+        /// The request may or may not have been applied.
         case outcomeUnknown = "OutcomeUnknown"
-        /// A condition is not met, such as the version of a value. Nothing was done.
+        /// A precondition, such as a version, was not met. Nothing was changed.
         case conflict = "Conflict"
-        /// Others hold the lock.
+        /// Someone else holds the lock.
         case locked = "Locked"
-        /// The lock or the job is not yours any more.
+        /// You no longer hold the lock or job.
         case leaseLost = "LeaseLost"
         /// The queue, the room or the cluster has reached its limit.
         case full = "Full"
-        /// The request is wrong or not allowed; `status` and `detail` say why.
+        /// The request is invalid or not allowed; `status` and `detail` say why.
         case other = "ParleyError"
     }
 
-    /// What the failure means for the caller.
     public internal(set) var kind: Kind
-    /// The HTTP status, if a node answered. Refusals in chat get the status that fits them.
+    /// The HTTP status, if a node responded. Chat errors get the equivalent status.
     public let status: Int?
-    /// The cause, for people.
+    /// The human-readable cause.
     public internal(set) var detail: String
-    /// The URL of the node that was asked last.
+    /// The URL of the node that was tried last.
     public let node: String?
 
     init(_ detail: String, kind: Kind = .other, status: Int? = nil, node: String? = nil) {
@@ -38,15 +37,13 @@ public struct ParleyError: Error, Sendable, CustomStringConvertible, LocalizedEr
 
     static let closed = ParleyError("The client is closed.")
 
-    /// Trying again later may help.
+    /// A later retry may succeed.
     var isTemporary: Bool { kind == .unavailable || kind == .outcomeUnknown }
 
-    /// The kind, the cause, the status and the node.
     public var description: String {
         let source = [status.map(String.init), node].compactMap { $0 }.joined(separator: " from ")
         return "\(kind.rawValue): \(detail)" + (source.isEmpty ? "" : " [\(source)]")
     }
 
-    /// The same as `description`.
     public var errorDescription: String? { description }
 }

@@ -1,35 +1,34 @@
 extension Parley {
-    /// A message of a queue that you work on.
+    /// A queue message that a handler is processing.
     public struct Job<Value: Sendable>: Sendable {
-        /// The id that `send` returned.
+        /// The ID that `send` returned.
         public let id: String
-        /// The message.
         public let data: Value
-        /// How often it was delivered, this time included.
+        /// How many times the job has been delivered, including this time.
         public let deliveries: Int
         let lease: Lease
         let acknowledgement: Request
 
-        /// True once the job may be another worker's. Code that blocks, and so misses its
-        /// cancellation, asks here.
+        /// True once the job may belong to another worker. Blocking code, which misses its
+        /// cancellation, can poll this.
         public var lost: Bool { lease.isLost }
 
-        /// Does a batch and acknowledges the job in one step, and returns the answers. If the job
-        /// is not yours any more, it does nothing and throws `leaseLost`.
+        /// Applies a batch and acknowledges the job atomically, and returns the results. If you no
+        /// longer hold the job, it changes nothing and throws `leaseLost`.
         @discardableResult
         public func commit(_ operations: [Operation]) async throws -> [JSON] {
             try await lease.commit(operations, leaseCheck: acknowledgement, isFinal: true)
         }
     }
 
-    /// Puts a message into a queue once, also if answers are lost, and returns its id.
+    /// Enqueues a message exactly once, even if responses are lost, and returns its ID.
     ///
     /// - Parameters:
     ///   - data: a value that encodes as a JSON object.
-    ///   - delay: no worker gets it for so long.
+    ///   - delay: how long the message stays invisible to workers.
     ///   - priority: 0 to 9; the highest is taken first.
-    ///   - dedup: messages with the same text here count as one for five minutes.
-    ///   - attempts: after so many deliveries it is a dead letter; the node's default is 5.
+    ///   - dedup: messages with the same key are deduplicated for five minutes.
+    ///   - attempts: it becomes a dead letter after this many deliveries, by default 5.
     @discardableResult
     public func send(
         _ queue: String, _ data: some Encodable, delay: Double? = nil, priority: Int? = nil,
@@ -48,20 +47,21 @@ extension Parley {
         return try answer.required(answer.json["id"].string)
     }
 
-    /// Runs `handler` for each message of a queue, until the task is cancelled, or SIGTERM or SIGINT
-    /// comes.
+    /// Runs `handler` for each message of a queue, until the task is cancelled or the process
+    /// receives SIGTERM or SIGINT.
     ///
-    /// Returning acknowledges the job. If the handler throws, or the message is no `Value`, that
-    /// is logged and the job is given back with a delay that doubles from 1 to 60 seconds. A
-    /// handler whose job is lost is cancelled.
+    /// Returning acknowledges the job. If the handler throws, or the message does not decode as
+    /// `Value`, the error is logged and the job is requeued with a delay that doubles from 1 to 60
+    /// seconds. A handler whose job is lost is cancelled.
     ///
-    /// It throws if it reaches no node at its start, or is refused. Later outages are only logged.
+    /// Throws if it reaches no node at startup, or is refused. Later outages are only logged.
     ///
     /// - Parameters:
-    ///   - concurrency: the most handlers that run at once.
-    ///   - lease: others get a job so long after this process dies.
-    ///   - grace: how long handlers may go on after the stop. Then they are cancelled, their jobs
-    ///     are given back without spending an attempt, and this returns. A second SIGINT ends it.
+    ///   - concurrency: the maximum number of concurrent handlers.
+    ///   - lease: others can get a job this long after this process dies.
+    ///   - grace: how long handlers may continue after a stop. Then they are cancelled, their jobs
+    ///     are requeued without using up an attempt, and this returns. A second SIGINT ends the
+    ///     grace period.
     ///   - stopsOnSIGTERM: false leaves both signals to your program.
     public func work<Value: Decodable & Sendable>(
         _ queue: String, as type: Value.Type, concurrency: Int = 1, lease: Double = 30,
@@ -76,7 +76,7 @@ extension Parley {
         try await worker.run(grace: grace, stopsOnSIGTERM: stopsOnSIGTERM)
     }
 
-    /// The same, with messages as `JSON`.
+    /// Runs a worker that receives messages as `JSON`.
     public func work(
         _ queue: String, concurrency: Int = 1, lease: Double = 30, grace: Double = 25,
         stopsOnSIGTERM: Bool = true, handler: @escaping @Sendable (Job<JSON>) async throws -> Void

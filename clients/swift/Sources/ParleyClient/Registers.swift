@@ -1,12 +1,11 @@
 extension Parley {
-    /// Texts with versions, which are never removed.
+    /// Versioned strings that are never removed.
     public var registers: Registers { Registers(cluster: cluster) }
 
     /// Reads and writes registers.
     public struct Registers: Sendable {
-        /// The content of a register.
+        /// A register's value with its version.
         public struct Entry: Decodable, Sendable, Equatable {
-            /// The text.
             public let value: String
             /// Counts the writes.
             public let version: Int
@@ -14,14 +13,14 @@ extension Parley {
 
         let cluster: Cluster
 
-        /// The text and its version; nil if the register was never written.
+        /// Returns nil if the register was never written.
         public func get(_ key: String) async throws -> Entry? {
             let answer = try await cluster.perform(Request("register.get", key))
             return answer.status == 404 ? nil : try answer.checked().decode(Entry.self)
         }
 
-        /// Writes a text, and returns its new version. With `version`, throws `conflict` if the
-        /// register has another; 0 stands for never written.
+        /// Writes a string, and returns its new version. Throws `conflict` if `version` does not
+        /// match; 0 means never written.
         @discardableResult
         public func set(_ key: String, _ text: String, version: Int? = nil) async throws -> Int {
             var request = try Request("register.set", key)

@@ -1,17 +1,17 @@
 import Foundation
 
-/// Reads the pieces of an upload from a stream, and keeps those that may have to be sent again.
+/// Reads the pieces of an upload from a stream, and buffers those that may have to be resent.
 struct StreamPieces<Chunks: AsyncIteratorProtocol> where Chunks.Element == Data {
     private var chunks: Chunks
     private let length: Int
-    /// The bytes that were read and are not yet safe in the cluster.
+    /// The bytes that have been read but are not yet durable in the cluster.
     private var buffer = Data()
     private var bufferOffset = 0
 
     init(_ chunks: Chunks, length: Int) { (self.chunks, self.length) = (chunks, length) }
 
-    /// Forgets all bytes before the range. The last piece is returned only once the stream has
-    /// ended, so that a stream with another length never becomes an image.
+    /// Discards all bytes before the range. The last piece is only returned once the stream has
+    /// ended, so that a stream of the wrong length never becomes an image.
     mutating func read(_ range: Range<Int>) async throws -> Data {
         guard (0...buffer.count).contains(range.lowerBound - bufferOffset) else {
             throw ParleyError("The upload must resume at a byte that the stream no longer has.")
@@ -38,7 +38,7 @@ struct StreamPieces<Chunks: AsyncIteratorProtocol> where Chunks.Element == Data 
 }
 
 extension FileHandle {
-    /// A file without a name, for input whose length is not known: an upload announces its length.
+    /// An unlinked file for buffering input of unknown length, which an upload must declare first.
     static func temporary() throws -> FileHandle {
         let folder = FileManager.default.temporaryDirectory.path
         var path = Array("\(folder)/parley-upload-XXXXXX".utf8CString)

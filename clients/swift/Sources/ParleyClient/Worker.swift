@@ -1,12 +1,11 @@
 import Foundation
 
-/// Takes as many messages as it has free hands, and settles each when its handler has ended.
+/// Receives up to `concurrency` jobs at a time, and settles each when its handler has ended.
 @Loop
 final class Worker<Value: Decodable & Sendable> {
     private let cluster: Cluster
     private let queue: String
     private let concurrency: Int
-    /// The length of a lease.
     private let leaseDuration: Double
     private let handler: @Sendable (Parley.Job<Value>) async throws -> Void
     private let changed = AsyncCondition()
@@ -14,7 +13,7 @@ final class Worker<Value: Decodable & Sendable> {
     private var jobCount = 0
     /// A second Ctrl-C has ended the grace period.
     private var isGraceOver = false
-    /// Until then each request takes one message, so that one that makes a whole answer
+    /// Until then, each request receives one message, so that a message that makes a whole response
     /// undecodable does not use up the attempts of others.
     private var receivesOneUntil = -Double.infinity
 
@@ -51,7 +50,7 @@ final class Worker<Value: Decodable & Sendable> {
             let result = await receiver.result
             try await changed.wait(until: now() + grace) { jobs.isEmpty || isGraceOver }
             for job in jobs.values { job.cancel() }
-            // Each job is given back now. That must not hold up the end if the cluster is away.
+            // The jobs are now requeued. That must not delay shutdown if the cluster is down.
             try await changed.wait(until: now() + 4) { jobs.isEmpty }
             if !receiver.isCancelled, !cluster.isClosed { try result.get() }
         }
@@ -73,7 +72,7 @@ final class Worker<Value: Decodable & Sendable> {
                 "visibility": leaseDuration,
                 "wait": hasConnected ? Request.maxWait : 0,
             ]
-            // It may be repeated: messages whose answer was lost return to the queue.
+            // Safe to retry: messages whose response was lost return to the queue.
             let request = try Request("queue.receive", queue, parameters)
             do {
                 let answer = try await cluster.perform(request)
@@ -164,7 +163,7 @@ final class Worker<Value: Decodable & Sendable> {
         }
         guard !lease.isEnded, !cluster.isClosed else { return lease.end() }
         lease.end()
-        // Even after a loss by our clock, the cluster may still take it.
+        // Even if the lease has expired by our clock, the cluster may still accept this.
         let answer = try await spawn { [settlement, refund, cluster] in
             if let refund {
                 let answer = try await lease.send(refund, within: cluster.timeout)
@@ -178,7 +177,7 @@ final class Worker<Value: Decodable & Sendable> {
         try answer.checked(allowing: 409)
     }
 
-    /// If this is cancelled, it does not wait for the handler, which may never end.
+    /// When cancelled, this does not wait for the handler, which may never return.
     private func handle(_ job: Parley.Job<Value>) async throws {
         let done = AsyncCondition()
         let task = ExternalTask(notifying: done) { [handler] in try await handler(job) }
@@ -196,7 +195,7 @@ final class Worker<Value: Decodable & Sendable> {
     }
 }
 
-/// One message as the node delivers it. If it is no `Value`, only this job fails.
+/// One message as the node delivers it. If it does not decode as `Value`, only this job fails.
 private struct Delivery<Value: Decodable & Sendable>: Decodable {
     enum CodingKeys: CodingKey { case id, receipt, deliveries, message }
 
@@ -214,7 +213,7 @@ private struct Delivery<Value: Decodable & Sendable>: Decodable {
     }
 }
 
-/// With `max=1` the answer is the delivery itself, and otherwise it has a list of them.
+/// With `max=1` the response is the delivery itself; otherwise it contains a list of them.
 private struct Deliveries<Value: Decodable & Sendable>: Decodable {
     enum CodingKeys: CodingKey { case messages }
 

@@ -6,20 +6,20 @@
 
 enum { PARLEY_AGAIN = -1, PARLEY_BROKEN = -2, PARLEY_CAUSE_SIZE = 256 };
 
-// Writes the IP addresses of a host with spaces between them, those of IPv6 in brackets. Blocks.
-// Writes none if the lookup fails.
+// Writes the IP addresses of a host, separated by spaces, with IPv6 addresses in brackets. Writes
+// none if the lookup fails. Blocks.
 void parley_resolve(const char *host, char *addresses, size_t size);
 
-// Connects, with TLS if the URL begins with https, and sends no request. Blocks. Returns NULL and
-// fills `cause` if it fails. `ip` is where to connect; NULL resolves the URL's host. `certificates`
-// is the PEM text of the file `authority`; both are NULL for the system's.
+// Connects, with TLS if the URL starts with https, without sending a request. Blocks. On failure,
+// returns NULL and fills `cause`. `ip` is the address to connect to; NULL resolves the URL's host.
+// `certificates` is the PEM text of the CA file `authority`; both are NULL for the system's CAs.
 void *parley_connect(const char *url, const char *ip, const char *authority,
                      const char *certificates, long milliseconds, char *cause);
 int parley_socket(void *stream);
 void parley_close(void *stream);
 
-// These never block. They return a number of bytes, PARLEY_AGAIN or PARLEY_BROKEN. After
-// PARLEY_AGAIN, TLS needs the same bytes at the same address again.
+// These never block. They return a byte count, PARLEY_AGAIN or PARLEY_BROKEN. After PARLEY_AGAIN,
+// TLS requires a retry with the same bytes at the same address.
 long parley_write(void *stream, const void *bytes, size_t count);
 long parley_read(void *stream, void *bytes, size_t count);
 

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A WebSocket message of a node, with the fields of all types that the client reads.
+/// A WebSocket message from a node, with the fields of all types that the client reads.
 struct ChatEvent: Decodable {
     struct Fields: Decodable {
         var roomId: String?
@@ -38,7 +38,7 @@ struct ChatEvent: Decodable {
 
     var isRefusal: Bool { data.errorCode != nil || type == "error" }
 
-    /// The node is well, and wants the client to slow down.
+    /// The node is healthy, but wants the client to slow down.
     var isThrottled: Bool { data.errorCode == "RATE_LIMITED" || data.errorCode == "OVERLOADED" }
 
     func error(from node: Node) -> ParleyError {

@@ -1,7 +1,7 @@
 /// An authenticated WebSocket to one node.
 @Loop
 final class ChatLink {
-    /// Seconds after which a request moves on, even if the node answers pings.
+    /// Seconds after which a request fails over, even if the node answers pings.
     static let requestTimeout = 10.0
 
     let node: Node
@@ -10,7 +10,7 @@ final class ChatLink {
     private var authentication: Task<Void, any Error>?
     private var watch: Task<Void, any Error>?
 
-    /// Tries the nodes until `prepare` succeeds at one. The caller closes the link.
+    /// Tries the nodes until `prepare` succeeds on one. The caller closes the link.
     static func open<Value>(
         _ cluster: Cluster, _ prepare: @Loop (ChatLink, _ deadline: Double) async throws -> Value
     ) async throws -> (ChatLink, Value) {
@@ -21,7 +21,8 @@ final class ChatLink {
             let token = try await cluster.token(until: retry.deadline)
             var link: ChatLink?
             do {
-                // A frozen node still accepts connections. If all nodes seem so, the network is slow.
+                // A frozen node still accepts connections. If all nodes time out, assume a slow
+                // network.
                 let deadline = min(retry.deadline, now() + (retry.hasTriedAll ? 5 : 3.5))
                 let new = try await ChatLink(cluster, node, until: deadline)
                 link = new
@@ -48,7 +49,7 @@ final class ChatLink {
         }
     }
 
-    /// Nil if another try cannot help.
+    /// Nil if a retry cannot help.
     static func temporaryCause(of error: any Error) -> String? {
         if let error = error as? ParleyError, error.isTemporary { return error.detail }
         return (error as? ConnectionError)?.cause
@@ -67,7 +68,7 @@ final class ChatLink {
 
     var isOpen: Bool { socket.connection.cause == nil }
 
-    /// With a cause, the node has failed, and the client moves on.
+    /// A `cause` marks the node as failed, and makes the client fail over.
     func close(because cause: String? = nil) {
         if let cause {
             node.lastFailure = cause
@@ -79,7 +80,7 @@ final class ChatLink {
         node.discard(socket.connection)
     }
 
-    /// A node that has lost the others still answers pings, but hears of no new messages.
+    /// A partitioned node still answers pings, but receives no new messages.
     func closeWhenNotReady() {
         watch = spawn { [self] in
             var failures = 0
@@ -93,13 +94,13 @@ final class ChatLink {
         }
     }
 
-    /// Fields that are `null` are left out.
+    /// Omits `null` fields.
     func post(_ type: String, _ fields: [String: JSON]) throws {
         let data = JSON.object(fields.filter { $0.value != .null })
         socket.post(try JSON.encode(["type": .string(type), "data": data]))
     }
 
-    /// The answer, which has the type `answer`. Only for a link that is in no room yet.
+    /// Waits for a response of type `answer`. Only for a link that has not joined a room.
     func request(
         _ type: String, _ fields: [String: JSON] = [:], for answer: String, until deadline: Double
     ) async throws -> ChatEvent {
@@ -107,7 +108,7 @@ final class ChatLink {
         let deadline = min(deadline, now() + Self.requestTimeout)
         while true {
             let event = try await next(until: deadline)
-            // The refusal of a name that is taken has the id of the room, and so is an answer.
+            // NAME_TAKEN includes the room's ID, so it counts as a success.
             let isTaken = event.data.errorCode == "NAME_TAKEN"
             if event.isRefusal, !isTaken { throw event.error(from: node) }
             if event.type == answer { return event }
@@ -122,7 +123,7 @@ final class ChatLink {
         return event
     }
 
-    /// Shows a new token after half of the time, and again until the node has accepted one.
+    /// Sends a fresh token after half of the remaining lifetime, and repeats until one is accepted.
     private func authenticate(before end: Double) {
         guard cluster.token.isRenewable, isOpen else { return }
         authentication?.cancel()

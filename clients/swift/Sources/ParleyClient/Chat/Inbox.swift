@@ -1,14 +1,14 @@
 import Foundation
 
-/// The messages of a room that the program has not taken yet, and where the next join begins.
+/// Buffers a room's unread messages, and tracks where the next join starts.
 ///
-/// When it is full it skips all further messages. The room's history has them, so a join with
-/// `since` fetches them once the program has caught up.
+/// When full, it drops all further messages. They stay in the room's history, so a join with
+/// `since` refetches them once the program has caught up.
 struct Inbox {
     private static let capacity = 1_000
 
     private var messages: ArraySlice<Parley.Message> = []
-    /// The number and the epoch of the last message that was put in.
+    /// The sequence number and epoch of the last buffered message.
     private var since: Int?
     private var epoch: Int?
     /// Only for the first join.
@@ -23,7 +23,7 @@ struct Inbox {
     var isEmpty: Bool { messages.isEmpty }
     var isFull: Bool { messages.count >= Self.capacity }
 
-    /// The fields of `join_room` that say where to begin.
+    /// The fields of `join_room` that say where to start.
     var position: [String: JSON] {
         let fields = ["since": since, "epoch": since == nil ? nil : epoch, "limit": history]
         return fields.compactMapValues { $0.map(JSON.int) }
@@ -53,7 +53,7 @@ struct Inbox {
 
     mutating func take() -> Parley.Message? { messages.popFirst() }
 
-    /// Legacy nodes of a federation may leave out the fraction of the second.
+    /// Legacy nodes in a federation may omit fractional seconds.
     private static func date(_ text: String) -> Date {
         let style = Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
         return (try? style.parse(text)) ?? .distantPast

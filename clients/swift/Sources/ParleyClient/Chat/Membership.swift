@@ -1,4 +1,4 @@
-/// Keeps a user in a room: one task joins, reads, and joins again at another node.
+/// Keeps a user in a room: one task joins, reads, and rejoins at another node after a failure.
 @Loop
 final class Membership {
     private let cluster: Cluster
@@ -9,11 +9,11 @@ final class Membership {
     private var members: [String] = []
     private let changed = AsyncCondition()
     private var task: Task<Void, any Error>?
-    /// The link on which the user is in the room.
+    /// The link that has joined the room.
     private var link: ChatLink?
     private var hasJoined = false
     private var isRejoining = false
-    /// Messages are sent one after the other, so that retries keep their order.
+    /// Messages are sent one at a time, so that retries cannot reorder them.
     private let sending = AsyncSemaphore(permits: 1)
     private var pending: (id: String, answer: ChatEvent?)?
     private var isClosed = false
@@ -49,7 +49,7 @@ final class Membership {
     }
 
     func send(_ text: String) async throws -> Int {
-        // The node would close the connection instead of saying so.
+        // The node would close the connection without giving a reason.
         guard text.utf8.count <= 100_000 else {
             throw ParleyError("A message has at most 5,000 characters.")
         }
@@ -66,7 +66,7 @@ final class Membership {
             if let answer, answer.isThrottled {
                 link.node.lastFailure = error?.detail
             } else if error?.status == 401, mayRenewToken {
-                // The next join asks for the token.
+                // The next join fetches a fresh token.
                 mayRenewToken = false
                 link.close()
                 changed.notify()
@@ -97,7 +97,7 @@ final class Membership {
         return link
     }
 
-    /// Nil if no answer came.
+    /// Returns nil if no response arrived.
     private func submit(
         _ text: String, id: String, over link: ChatLink, until deadline: Double
     ) async throws -> ChatEvent? {
@@ -142,15 +142,15 @@ final class Membership {
         changed.notify()
         guard failure == nil else { return }
         guard !cluster.isClosed else { return close() }
-        // The next join asks for the token, and ends the membership if that is refused, too.
+        // The next join fetches a fresh token, and ends the membership if that is refused too.
         if wasJoined, (error as? ParleyError)?.status == 401, cluster.token.isRenewable { return }
-        // The error of a token function that has worked before may pass.
+        // An error from a token function that has worked before may be temporary.
         guard cause != nil || hasJoined && !(error is ParleyError) else { return end(error) }
         if hasJoined, !wasJoined { cluster.log("The room \(name) is joined again later. \(error)") }
     }
 
     private func join(over link: ChatLink, until deadline: Double) async throws -> ChatEvent {
-        // Looking comes first: a token may allow joining and not creating.
+        // Look it up first: a token may allow joining but not creating.
         if roomID == nil {
             let rooms = try await link.rooms(named: name, until: deadline)
             // Older nodes list all rooms.
@@ -167,7 +167,7 @@ final class Membership {
             "join_room", fields(inbox.position), for: "join_room_success", until: deadline)
     }
 
-    /// Asks for the messages that the inbox has skipped.
+    /// Refetches the messages that the inbox has dropped.
     private func rejoin() throws {
         guard let link, !isRejoining else { return }
         isRejoining = true
@@ -182,7 +182,7 @@ final class Membership {
     }
 
     private func listen(to link: ChatLink) async throws {
-        // A program that is reading a long history soon makes room, which is cheaper than skipping.
+        // A program reading a long history soon frees space, so waiting is cheaper than dropping.
         try await changed.wait(until: now() + 1) {
             !inbox.isFull || inbox.isSkipping || pending != nil
         }
@@ -199,7 +199,7 @@ final class Membership {
         case "room_deleted":
             throw ParleyError(
                 "The room \(name) was deleted.", status: 404, node: link.node.address.url)
-        // It does not say which request it refuses, and nobody else would repeat the join.
+        // A plain error does not identify its request, and nothing else would retry the join.
         case "error" where isRejoining: throw event.error(from: link.node)
         case "message_sent", "message_error", "error":
             if let id = pending?.id, event.data.clientMessageId ?? id == id {

@@ -1,25 +1,23 @@
 import Foundation
 
 extension Parley {
-    /// A message of a room.
+    /// A chat message.
     public struct Message: Sendable, Equatable {
-        /// The UUID of the message.
+        /// A UUID.
         public let id: String
-        /// Its sender.
         public let username: String
-        /// Its text.
         public let content: String
-        /// Counts the messages of the room from 1. Give it to `room` as `since` to go on from here.
+        /// Starts at 1 in each room. Pass it to `room` as `since` to resume after this message.
         public let sequence: Int
-        /// Give it to `room` together with `since`. It is 0 unless the cluster was restored.
+        /// Pass it to `room` together with `since`. It is 0 unless the cluster was restored.
         public let epoch: Int
-        /// When the cluster took the message.
+        /// When the cluster accepted the message.
         public let timestamp: Date
-        /// True if messages before this one are missing, or if a restore has begun a new count.
+        /// True if messages before this one are missing, or if a restore has started a new epoch.
         public let gap: Bool
     }
 
-    /// A room in the list of all.
+    /// An entry in the list of rooms.
     public struct RoomSummary: Decodable, Sendable, Equatable {
         enum CodingKeys: String, CodingKey {
             case id = "roomId"
@@ -28,29 +26,25 @@ extension Parley {
             case description, memberCount
         }
 
-        /// The UUID of the room.
+        /// A UUID.
         public let id: String
-        /// The name for `room`.
         public let name: String
-        /// What its creator says about it.
         public let description: String?
-        /// The user who created it.
         public let creator: String?
-        /// How many users are in it.
         public let memberCount: Int
     }
 
-    /// A user's place in a chat room. Iterate it for the messages, in one task at a time.
+    /// A user's membership in a chat room. Iterate over it, in one task at a time, for messages.
     ///
-    /// It joins at its first use, and again whenever the connection is lost. From then on the
-    /// iteration outlasts times without a cluster. It ends after `close`, and throws if the room
-    /// is deleted or the token refused. The user leaves when the last reference is gone.
+    /// It joins on first use, and rejoins whenever the connection is lost. After the first join,
+    /// iteration survives cluster outages. It ends after `close`, and throws if the room is deleted
+    /// or the token is refused. The user leaves when the last reference is released.
     public final class Room: AsyncSequence, Sendable {
-        /// Takes the messages of a room. A later iterator goes on where this one stopped.
+        /// Yields the room's messages. A later iterator resumes where this one stopped.
         public struct AsyncIterator: AsyncIteratorProtocol {
             let room: Room
 
-            /// The next message; nil after `close`.
+            /// Returns nil after `close`.
             public func next() async throws -> Message? {
                 defer { withExtendedLifetime(room) {} }
                 return try await room.membership.next()
@@ -63,10 +57,9 @@ extension Parley {
 
         deinit { spawn { [membership] in membership.close() } }
 
-        /// Begins with the first message that no iterator has taken.
         public func makeAsyncIterator() -> AsyncIterator { AsyncIterator(room: self) }
 
-        /// Returns when the user is in the room. With `history: 0`, messages count from then on.
+        /// Returns once the user has joined. With `history: 0`, only later messages are delivered.
         public func join() async throws { _ = try await members }
 
         /// The names of the users who are in the room.
@@ -77,24 +70,25 @@ extension Parley {
             }
         }
 
-        /// Says something once, also if answers are lost, and returns its sequence number.
+        /// Sends a message exactly once, even if responses are lost, and returns its sequence
+        /// number.
         @discardableResult
         public func send(_ text: String) async throws -> Int {
             defer { withExtendedLifetime(self) {} }
             return try await membership.send(text)
         }
 
-        /// Leaves the room at once, and ends the iteration.
+        /// Leaves the room immediately, and ends the iteration.
         public func close() async { await membership.close() }
     }
 
-    /// The room with this name, which is created if there is none.
+    /// Returns the room with this name, which is created if it does not exist.
     ///
     /// - Parameters:
-    ///   - since: begin after the message with this sequence number.
+    ///   - since: start after the message with this sequence number.
     ///   - epoch: the epoch of that message.
-    ///   - history: the most earlier messages that come first; without it, all that the room has.
-    ///     It is ignored if `since` is given, so that no message is skipped.
+    ///   - history: how many earlier messages come first; by default, all that the room has. It is
+    ///     ignored if `since` is given, so that no message is skipped.
     public func room(
         _ name: String, user: String, since: Int? = nil, epoch: Int? = nil, history: Int? = nil
     ) -> Room {
@@ -108,7 +102,7 @@ extension Parley {
         return Room(Membership(cluster, name: name, user: user, inbox: inbox))
     }
 
-    /// The rooms of this cluster and of those that it is federated with.
+    /// Lists the rooms of this cluster and of federated clusters.
     public func rooms() async throws -> [RoomSummary] {
         let (link, rooms) = try await ChatLink.open(cluster) { try await $0.rooms(until: $1) }
         await link.close()

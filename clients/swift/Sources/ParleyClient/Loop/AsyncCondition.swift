@@ -1,6 +1,6 @@
 import Foundation
 
-/// Lets tasks of the loop wait for a change. All waits throw when their task is cancelled.
+/// A condition variable for the loop's tasks. All waits throw when their task is cancelled.
 @Loop
 final class AsyncCondition {
     private var sleepers: [ObjectIdentifier: Sleeper] = [:]
@@ -13,8 +13,8 @@ final class AsyncCondition {
 
     /// Returns after `notify`, at the deadline, or when the socket is ready.
     ///
-    /// Other tasks may run at every `await`, also at the one that calls this. So a caller that
-    /// waits for `notify` says in `unless` how to see that it has come already.
+    /// Other tasks may run at every `await`, including the one that calls this. To avoid a lost
+    /// wakeup, a caller that waits for `notify` passes its condition as `unless`.
     func sleep(
         until deadline: Double, orFor socket: pollfd? = nil, unless: () -> Bool = { false }
     ) async throws {
@@ -33,7 +33,7 @@ final class AsyncCondition {
         try Task.checkCancellation()
     }
 
-    /// False if the deadline came before the condition was true.
+    /// Returns false if the deadline passes before the condition is true.
     @discardableResult
     func wait(until deadline: Double = .infinity, for condition: () -> Bool) async throws -> Bool {
         while !condition() {
@@ -45,7 +45,7 @@ final class AsyncCondition {
     }
 }
 
-/// Lets a limited number of tasks in, in the order in which they came.
+/// A counting semaphore. Waiters are served in FIFO order.
 @Loop
 final class AsyncSemaphore {
     private var free: Int
@@ -53,7 +53,7 @@ final class AsyncSemaphore {
 
     nonisolated init(permits: Int) { free = permits }
 
-    /// False if the deadline came first. After true, call `release`.
+    /// Returns false if the deadline passes first. After true, the caller must call `release`.
     func acquire(until deadline: Double) async throws -> Bool {
         let waiter = AsyncCondition()
         waiters.append(waiter)

@@ -1,12 +1,12 @@
 import Dispatch
 
-/// Code of the program that runs outside the loop, while the loop waits for its result.
+/// Runs the program's code outside the loop, while the loop waits for its result.
 @Loop
 final class ExternalTask<Value: Sendable> {
     private(set) var result: Result<Value, any Error>?
     private var task: Task<Void, Never>?
 
-    /// Notifies `done` when there is a result. Without an executor the work runs in Swift's pool.
+    /// Notifies `done` when there is a result. Without an executor, the work runs on Swift's pool.
     init(
         on executor: (any TaskExecutor)? = nil, notifying done: AsyncCondition,
         _ work: @escaping @Sendable () async throws -> Value
@@ -25,8 +25,8 @@ final class ExternalTask<Value: Sendable> {
     func cancel() { task?.cancel() }
 }
 
-/// Runs token functions. A renewal needs a token also when Swift's pool is busy, and a serial
-/// queue gets a thread of its own.
+/// Runs token functions. A renewal needs a token even when Swift's pool is busy, and a serial queue
+/// gets its own thread.
 final class TokenExecutor: TaskExecutor {
     private let queue = DispatchQueue(label: "parley.token")
 

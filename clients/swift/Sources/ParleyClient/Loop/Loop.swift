@@ -1,11 +1,11 @@
 import Foundation
 import Synchronization
 
-/// The one thread on which all sockets, timers and leases of the library live.
+/// The single thread that runs all sockets, timers and leases of the library.
 ///
-/// Swift's own pool has one thread a core, and `Task.sleep` needs one of them to wake up. A few
-/// busy tasks of the program would stop all renewals there. So the library has its own timers, and
-/// starts its tasks with `spawn`.
+/// Swift's cooperative pool has one thread per core, and `Task.sleep` needs one of them to wake up.
+/// A few busy tasks in the program would stall all renewals there. The library therefore has its
+/// own timers, and starts its tasks with `spawn`.
 @globalActor
 actor Loop {
     static let shared = Loop()
@@ -36,7 +36,7 @@ private final class SpawnExecutor: TaskExecutor {
 
 private let origin = ContinuousClock.now
 
-/// Seconds on a clock that never jumps, and that goes on while the machine sleeps.
+/// Seconds on a monotonic clock that keeps running while the machine sleeps.
 func now() -> Double { origin.duration(to: .now) / .seconds(1) }
 
 /// A suspended task. Only the loop's thread touches it.
@@ -56,7 +56,7 @@ final class Sleeper: @unchecked Sendable {
     }
 }
 
-/// A pipe whose ends never block: one thread or signal handler wakes another through it.
+/// A nonblocking pipe with which a thread or signal handler wakes another thread.
 struct WakeupPipe {
     let reader: Int32
     let writer: Int32
@@ -75,7 +75,7 @@ struct WakeupPipe {
 
     func wake() { _ = write(writer, "!", 1) }
 
-    /// The bytes that were written since the last call.
+    /// Returns the bytes written since the last call.
     func drain() -> ArraySlice<UInt8> {
         var bytes = [UInt8](repeating: 0, count: 256)
         let count = read(reader, &bytes, bytes.count)
@@ -83,14 +83,14 @@ struct WakeupPipe {
     }
 }
 
-/// Runs the jobs of `Loop`, and wakes sleepers when their socket is ready or their time has come.
+/// Runs the jobs of `Loop`, and wakes sleepers when their socket is ready or their deadline passes.
 final class LoopThread: SerialExecutor, @unchecked Sendable {
     private let jobs = Mutex<[@Sendable () -> Void]>([])
     private let wakeup = WakeupPipe()
-    // Only the loop's thread touches the rest.
-    /// Sleepers that are looked at in every turn: they have a socket, or were due at once.
+    // Only the loop's thread touches the remaining fields.
+    /// Sleepers that are checked in every iteration: they have a socket, or were already due.
     private var watchers: [Sleeper] = []
-    /// The others. Thousands may stand in line, so they are looked at only when one may be due, or
+    /// All other sleepers. There may be thousands, so they are only scanned when one may be due, or
     /// when their number has doubled.
     private var timers: [Sleeper] = []
     private var nextTimer = Double.infinity
@@ -111,7 +111,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
         if isFirst { wakeup.wake() }
     }
 
-    /// For the loop's thread only.
+    /// Must be called on the loop's thread.
     func add(_ sleeper: Sleeper) {
         guard sleeper.socket == nil, sleeper.deadline > now() else {
             return watchers.append(sleeper)
@@ -138,7 +138,7 @@ final class LoopThread: SerialExecutor, @unchecked Sendable {
         let polled = watchers.filter { $0.socket != nil }
         var sockets = polled.compactMap(\.socket) + [wakeup.readable]
         let next = watchers.reduce(nextTimer) { min($0, $1.deadline) }
-        // The time of `poll` stands still while the machine sleeps, so look at the clock often.
+        // The timeout of `poll` pauses while the machine sleeps, so check the clock every second.
         let milliseconds = (min(1, max(0, next - now())) * 1000).rounded(.up)
         poll(&sockets, nfds_t(sockets.count), next == .infinity ? -1 : Int32(milliseconds))
         for (sleeper, socket) in zip(polled, sockets) where socket.revents != 0 { sleeper.wake() }

@@ -1,6 +1,6 @@
 import CParleyClient
 
-/// Tells workers of SIGTERM and SIGINT. The signals have their earlier meaning again when the last
+/// Forwards SIGTERM and SIGINT to workers. The previous signal handlers are restored when the last
 /// worker has ended.
 @Loop
 enum Termination {

@@ -3,18 +3,18 @@ import Foundation
 /// Where a node listens.
 struct Address: Sendable, Hashable {
     let isEncrypted: Bool
-    /// A name or an IP address; those of IPv6 in brackets.
+    /// A host name or an IP address. IPv6 addresses are in brackets.
     let host: String
-    /// The host, and the port unless it is that of the scheme.
+    /// The host, and the port unless the scheme implies it.
     let authority: String
-    /// The path under which a proxy serves the node, without a slash at its end; mostly empty.
+    /// The path under which a proxy serves the node, without a trailing slash; usually empty.
     let prefix: String
 
     var url: String { (isEncrypted ? "https://" : "http://") + authority + prefix }
 
     var isNumeric: Bool { host.contains(":") || host.allSatisfy { $0.isNumber || $0 == "." } }
 
-    /// Reads addresses with commas, semicolons or white space between them.
+    /// Parses addresses separated by commas, semicolons or whitespace.
     static func list(_ text: String) throws -> [Address] {
         let words = text.split { $0 == "," || $0 == ";" || $0.isWhitespace }
         guard !words.isEmpty else { throw ParleyError("The list of nodes is empty.") }

@@ -1,11 +1,12 @@
 import Foundation
 
 extension Parley.Answer {
-    /// False for a page of a proxy, a load balancer or a captive portal. Its status says nothing
-    /// about locks, jobs or values: the 404 of a proxy without a backend does not mean "no value".
+    /// False for a response from a proxy, a load balancer or a captive portal. Its status says
+    /// nothing about locks, jobs or values: a 404 from a proxy without a backend does not mean "no
+    /// value".
     func isFromNode(method: String, path: String) -> Bool {
         let isTus = headers["tus-resumable"] != nil
-        // A response to HEAD has no body to tell by.
+        // A response to HEAD has no body to identify it by.
         if method == "HEAD", path.hasPrefix("/images"), !isTus { return false }
         switch status {
         case 304: return true
@@ -25,7 +26,8 @@ extension Parley.Answer {
         }
     }
 
-    /// A field that every success of a node has, by path. A proxy's `{"status": "ok"}` lacks it.
+    /// By path, a field in every successful response of a node. A proxy's `{"status": "ok"}` lacks
+    /// it.
     private static let signatures = [
         ("/lock/", "lock_name"), ("/queue/", "queue"), ("/cache/", "key"), ("/registers/", "key"),
         ("/batch", "answers"), ("/images", "next"),

@@ -1,9 +1,9 @@
 import Foundation
 
-/// Chooses the node, and repeats requests as far as that is safe.
+/// Selects the node, and retries requests where that is safe.
 @Loop
 final class Cluster {
-    /// More requests at once stand in line, so that a burst does not use up the descriptors.
+    /// Further requests are queued, so that a burst does not exhaust the file descriptors.
     nonisolated static let maxConcurrentRequests = 64
 
     nonisolated let timeout: Double
@@ -15,7 +15,7 @@ final class Cluster {
     /// Notified when the client is closed, and when a token arrives.
     private let changed = AsyncCondition()
     private(set) var isClosed = false
-    /// The keys that `cache.load` is loading. Strings would take two spellings of é as one.
+    /// The keys that `cache.load` is loading. `String` would treat two encodings of é as equal.
     var loading: [Data: LoadQueue] = [:]
 
     nonisolated init(
@@ -37,7 +37,7 @@ final class Cluster {
 
     // MARK: - Requests
 
-    /// The first answer that is final. The caller judges its status.
+    /// Returns the first response that is not retryable. The caller checks its status.
     func perform(_ request: Request) async throws -> Parley.Answer {
         var retry = RetryState(self, until: now() + (request.timeout ?? timeout))
         retry.maxBackoff = min(request.keepsLease ? request.attemptTimeout / 2 : .infinity, timeout)
@@ -63,7 +63,7 @@ final class Cluster {
                     attemptTimeout: request.attemptTimeout, wait: wait)
                 (answer.sentAt, answer.isRetryInDoubt) = (sentAt, retry.isInDoubt)
                 retry.deadline += min(wait, now() - sentAt)
-                // A wait outlived its token, or the timeout of a proxy.
+                // A long poll may outlast its token, or a proxy's timeout.
                 let hasWaited = wait > 0 && now() - sentAt > 1
                 if hasWaited {
                     mayRenewToken = token.isRenewable
@@ -90,7 +90,7 @@ final class Cluster {
                 retry.markInDoubt()
                 if !request.isRetryable { retry.deadline = 0 }
             }
-            // The limit on a caller's rate is not a fault of the node.
+            // Being rate limited is no reason to fail over.
             try await retry.recordFailure(at: node, retryAfter: retryAfter, keepNode: isRateLimited)
         }
     }
@@ -110,7 +110,7 @@ final class Cluster {
             to: node.address, headers: headers, body: request.body)
     }
 
-    /// Empty if there is none.
+    /// Returns an empty string if there is no token.
     func token(until deadline: Double) async throws -> String {
         switch token {
         case .text(let text, let origin): return try CredentialParser.token(text, origin: origin)

@@ -1,8 +1,7 @@
 import Foundation
 
-/// HTTP/1.1 (RFC 9112), as far as a client of nodes and of proxies before them needs it.
+/// The subset of HTTP/1.1 (RFC 9112) needed to talk to nodes and the proxies in front of them.
 extension Connection {
-    /// The bytes of a request.
     static func request(
         _ method: String, _ target: String, to address: Address, headers: [String: String] = [:],
         body: Data? = nil

@@ -1,7 +1,7 @@
 import CParleyClient
 import Foundation
 
-/// A connection has failed. Callers try another node; programs never see this error.
+/// A connection failed. Callers fail over to another node; programs never see this error.
 struct ConnectionError: Error {
     let cause: String
     /// The status of a response that refused a WebSocket.
@@ -10,10 +10,10 @@ struct ConnectionError: Error {
     init(_ cause: String, status: Int? = nil) { (self.cause, self.status) = (cause, status) }
 }
 
-/// A stream of bytes to a node. libcurl connects and does TLS, and nothing else.
+/// A byte stream to a node. libcurl only connects and handles TLS.
 ///
-/// `URLSession` cannot serve. On Linux it has no WebSocket, and it sends a POST again by itself
-/// when a connection that was used before ends without an answer.
+/// `URLSession` is unsuitable: on Linux it has no WebSocket, and it silently resends a POST when a
+/// reused connection closes without a response.
 @Loop
 final class Connection {
     private final class Stream: @unchecked Sendable {
@@ -32,15 +32,15 @@ final class Connection {
 
     private var stream: Stream?
     private let changed = AsyncCondition()
-    /// Why it is closed.
+    /// Why it was closed.
     private(set) var cause: String?
-    /// Bytes that have arrived. Readers remove what they have used.
+    /// Received bytes. Readers remove what they have consumed.
     var input: ArraySlice<UInt8> = []
 
     func open(
         _ address: Address, ip: String?, caFile: String?, until deadline: Double
     ) async throws {
-        // Looking up a name and loading certificates block, so they get a thread.
+        // Resolving a name and loading certificates both block, so they run on a new thread.
         Thread.detachNewThread {
             let result = Self.connect(address, ip: ip, caFile: caFile)
             spawn {
@@ -73,7 +73,7 @@ final class Connection {
         return .success(Stream(handle))
     }
 
-    /// Closes the socket at once. Reads and writes under way throw `ConnectionError` with the cause.
+    /// Closes the socket immediately. Pending reads and writes throw `ConnectionError(cause)`.
     func close(_ cause: String = "the connection was closed") {
         self.cause = self.cause ?? cause
         stream = nil
@@ -99,9 +99,9 @@ final class Connection {
         }
     }
 
-    /// Appends to `input`. False if nothing came before the deadline.
+    /// Appends to `input`. Returns false if nothing arrived before the deadline.
     func read(until deadline: Double) async throws -> Bool {
-        // A socket that always has bytes must leave time for the others.
+        // Yield, so that a busy socket cannot starve the others.
         try await changed.sleep(until: 0)
         while try !readOnce() {
             guard now() < deadline else { return false }
@@ -120,7 +120,7 @@ final class Connection {
         return true
     }
 
-    /// The cause after an orderly end of the stream.
+    /// The cause that is reported after a clean end of the stream.
     static let ended = "the node closed the connection"
 
     private func sleep(until deadline: Double, orFor event: Int32) async throws {

@@ -17,18 +17,18 @@ enum TokenSource: Sendable {
         self = .function { try file.read() }
     }
 
-    /// True if asking again may give another token.
+    /// True if fetching again may return a different token.
     var isRenewable: Bool { if case .function = self { true } else { false } }
 }
 
-/// A file with a token. It is read for every try, because mounted secrets rotate.
+/// A token file. It is reread for every attempt, because mounted secrets rotate.
 private final class TokenFile: Sendable {
     private let path: String
     private let lastToken = Mutex<String?>(nil)
 
     init(path: String) { self.path = path }
 
-    /// A file may be missing or empty while it is replaced. The last token serves meanwhile.
+    /// A file may be missing or empty while it is replaced. The last token is used meanwhile.
     func read() throws -> String {
         let origin = "The file \(path) of PARLEY_ACCESS"
         let content = Result { try CredentialParser.text(ofFile: path, origin: origin) }
@@ -46,7 +46,7 @@ private final class TokenFile: Sendable {
     }
 }
 
-/// Tokens and certificates as people paste them: indented, quoted, or with a header's name.
+/// Reads pasted tokens and certificates, which may be indented, quoted or include a header name.
 enum CredentialParser {
     private static let maxFileBytes = 4 << 20
 
@@ -82,7 +82,7 @@ enum CredentialParser {
     /// The certificates of a file as plain PEM (RFC 7468). Blocks.
     static func certificates(inFile path: String) throws -> String {
         let origin = "The CA file \(path)"
-        // A string of JSON or of a shell has its line breaks as escapes.
+        // In a JSON or shell string, line breaks are escaped.
         var text = try text(ofFile: path, origin: origin)
         for escape in ["\\n", "\\r"] { text = text.replacingOccurrences(of: escape, with: "\n") }
         let parts = text.components(separatedBy: "-----")

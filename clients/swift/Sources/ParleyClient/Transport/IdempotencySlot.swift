@@ -11,10 +11,10 @@ struct IdempotencySlot {
     private let name = uniqueName().filter { $0 != "-" }
     private var sequence = 0
 
-    /// The key for all tries of the present call.
+    /// The key for all attempts of the current call.
     var key: String { "parley-slot/\(name)/\(sequence)" }
 
-    /// A slot with an unused key. Call `release` when the call has ended, however it ends.
+    /// Returns a slot with an unused key. Always call `release` when the call ends.
     static func take() -> IdempotencySlot {
         var slot = free.popLast() ?? IdempotencySlot()
         slot.sequence += 1

@@ -1,21 +1,20 @@
 import Foundation
 
-/// One node: its connections, and single tries of requests.
+/// One node: its connection pool, and single request attempts.
 @Loop
 final class Node {
-    /// A try that got no answer.
     struct NoResponseError: Error {
         let cause: String
-        /// False if the node cannot have the request.
+        /// False if the node cannot have received the request.
         let wasSent: Bool
-        /// Until when the node may have been working on it.
+        /// The latest time at which the node may have been processing it.
         let aliveUntil: Double
     }
 
     private static let silent = "no answer, and none from /health"
 
     nonisolated let address: Address
-    /// Which address of the host name this is; nil to connect to the host as it is written.
+    /// One resolved address of the host name, or nil to connect to the host as written.
     nonisolated let ip: String?
     private let caFile: String?
     private var idle: [(connection: Connection, since: Double)] = []
@@ -23,21 +22,21 @@ final class Node {
     private var isClosed = false
     private var isRetired = false
     private var lastResponseAt = -Double.infinity
-    /// The question for `/health` that is under way. Waiting requests share it.
+    /// The `/health` request in flight, shared by all waiting requests.
     private var probe: Task<Void, any Error>?
-    /// Why the last try failed; nil if it did not.
+    /// Nil if the last attempt succeeded.
     var lastFailure: String?
 
     nonisolated init(_ address: Address, ip: String?, caFile: String?) {
         (self.address, self.ip, self.caFile) = (address, ip, caFile)
     }
 
-    /// For errors.
+    /// Identifies the node in errors.
     var label: String { address.url + (ip.map { " at \($0)" } ?? "") }
 
     var isBusy: Bool { !busy.isEmpty }
 
-    /// A new connection. Give it to `discard` in the end.
+    /// Opens a new connection. Pass it to `discard` when done.
     func connect(until deadline: Double) async throws -> Connection {
         guard !isClosed else { throw ConnectionError("the client is closed") }
         let connection = Connection()
@@ -62,7 +61,7 @@ final class Node {
         idle = []
     }
 
-    /// Lets the requests under way finish, and keeps no connection for later ones.
+    /// Lets in-flight requests finish, and stops pooling connections.
     func retire() {
         isRetired = true
         idle = []
@@ -71,9 +70,10 @@ final class Node {
     /// Sends a request once. If that fails or is cancelled, the socket is closed.
     ///
     /// - Parameters:
-    ///   - route: the method and the path, which decide what a node's answer looks like.
-    ///   - patience: seconds for the connection, and seconds until the answer begins.
-    ///   - wait: seconds that the node may keep the request, on top of `attemptTimeout` and `deadline`.
+    ///   - route: the method and path, which determine what a node's response looks like.
+    ///   - attemptTimeout: seconds to connect, and again until the response starts.
+    ///   - wait: seconds that the node may hold the request, added to `attemptTimeout` and
+    ///     `deadline`.
     func send(
         _ request: [UInt8], to route: (method: String, path: String), until deadline: Double,
         attemptTimeout: Double = .infinity, wait: Double = 0, isWatched: Bool = true
@@ -88,7 +88,7 @@ final class Node {
         let watch = isWatched ? spawn { try await self.watch(connection) } : nil
         defer { watch?.cancel() }
         do {
-            // A node that refuses a large body answers and closes before it has read all of it.
+            // A node that refuses a large body responds and closes before it has read all of it.
             let wasWritten = (try? await connection.write(request, until: deadline)) != nil
             let limit = min(deadline, now() + attemptTimeout) + wait
             var answer = try await connection.readHead(from: address.url, until: limit)
@@ -114,7 +114,7 @@ final class Node {
     private func idleOrNewConnection(until deadline: Double) async throws -> Connection {
         try Task.checkCancellation()
         while let (connection, since) = idle.popLast() {
-            // Nodes and firewalls drop idle connections, and a request that meets this is lost.
+            // Nodes and firewalls drop idle connections, which would lose the request.
             guard now() - since < 20, connection.isUsable else { continue }
             busy[ObjectIdentifier(connection)] = connection
             return connection
@@ -128,7 +128,7 @@ final class Node {
         if idle.count > Cluster.maxConcurrentRequests { idle.removeFirst() }
     }
 
-    /// A paused node keeps its sockets open. Only `/health` tells it from one that lets us wait.
+    /// A paused node keeps its sockets open. Only `/health` distinguishes it from a long poll.
     private func watch(_ connection: Connection) async throws {
         var (due, failures) = (now() + 5, 0)
         while failures < 2 {
@@ -146,7 +146,7 @@ final class Node {
 
     private func probeHealth() async throws {
         defer { probe = nil }
-        // A proxy may hide the route, and refuse it by itself.
+        // A proxy may hide the route, so a 4xx response counts as healthy.
         if try await check("/health").status < 500 { lastResponseAt = now() }
     }
 

@@ -1,7 +1,7 @@
 import CParleyClient
 import Foundation
 
-/// The nodes that a client tries in turn. Each IP address of a host name is a node of its own.
+/// The nodes that a client rotates through. Each IP address of a host name counts as a node.
 @Loop
 final class NodeList {
     private struct Lookup {
@@ -9,12 +9,12 @@ final class NodeList {
         var isDone = false
     }
 
-    /// The least number of seconds between two lookups of a name.
+    /// The minimum number of seconds between two lookups of a name.
     private static let lookupInterval = 1.0
 
     private(set) var all: [Node]
     private var index = 0
-    /// Nodes that a name no longer leads to, and that still have open requests.
+    /// Nodes that a name no longer resolves to, but that still have requests in flight.
     private var retired: [Node] = []
     private var lookups: [Address: Lookup] = [:]
     private let caFile: String?
@@ -39,7 +39,7 @@ final class NodeList {
         return all[index]
     }
 
-    /// Many requests fail together when a node does. Only the first of them moves the client on.
+    /// Many requests fail together when a node does. Only the first one switches nodes.
     func failOver(from node: Node) {
         guard all[index] === node else { return }
         index = (index + 1) % all.count
@@ -58,7 +58,7 @@ final class NodeList {
             guard last.isDone, now() - last.startedAt >= Self.lookupInterval else { return }
         }
         lookups[address] = Lookup(startedAt: now())
-        // The resolver blocks, so it gets a thread.
+        // The resolver blocks, so it runs on a new thread.
         Thread.detachNewThread {
             var buffer = [UInt8](repeating: 0, count: 8_192)
             parley_resolve(address.host, &buffer, 8_192)
@@ -67,7 +67,7 @@ final class NodeList {
         }
     }
 
-    /// A failed lookup keeps the addresses that are known.
+    /// A failed lookup keeps the known addresses.
     private func onResolved(_ address: Address, to ips: [String]) {
         lookups[address]?.isDone = true
         changed.notify()

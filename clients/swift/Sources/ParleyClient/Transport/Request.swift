@@ -1,8 +1,8 @@
 import Foundation
 
-/// A request, and how it may be repeated.
+/// A request and its retry policy.
 struct Request: Sendable {
-    /// The longest wait of one request of the named methods. Proxies end longer ones.
+    /// The longest wait of one request by `lock` or `work`. Proxies cut off longer ones.
     static let maxWait = 240.0
 
     let route: Route
@@ -15,23 +15,23 @@ struct Request: Sendable {
     var isRetryable = true
     /// It gets an `Idempotency-Key` when it is sent.
     private(set) var needsKey = false
-    /// Seconds that the node may keep the request. Each try asks for the rest of them.
+    /// Seconds that the node may hold the request. Each attempt asks for the remaining time.
     var wait = 0.0
-    /// Seconds for all tries, if not those of the client.
+    /// Seconds for all attempts; overrides the client's timeout.
     var timeout: Double?
-    /// Seconds after which a request moves on, even if the node is healthy.
+    /// Seconds after which the request fails over, even if the node is healthy.
     var attemptTimeout = 10.0
-    /// It keeps a lease, so it must not stand in line behind others.
+    /// Such a request is never queued behind others.
     var keepsLease = false
 
-    /// Parameters go where the table of routes says; nil leaves one out.
+    /// The route table says where each parameter goes. Nil parameters are omitted.
     init(_ id: String, _ name: String? = nil, _ parameters: [String: Any?] = [:]) throws {
         guard let route = Route.all[id] else { throw ParleyError("There is no operation \(id).") }
         self.route = route
         isRead = (route.method == "GET" || route.method == "HEAD") && id != "queue.take"
         if let placeholder = route.path.firstRange(of: #/\{\w+\}/#) {
             guard let name, !name.isEmpty else { throw ParleyError("\(id) needs a name.") }
-            // The name of a file has the slashes of its folders.
+            // A file name keeps the slashes between its directories.
             let parts = id == "node.file" ? name.components(separatedBy: "/") : [name]
             let text = parts.map(Self.escaped).joined(separator: "/")
             path = route.path.replacingCharacters(in: placeholder, with: text)
@@ -51,7 +51,7 @@ struct Request: Sendable {
         return query.isEmpty ? path : path + "?" + query.joined(separator: "&")
     }
 
-    /// `Data` is sent as it is, all else as JSON.
+    /// `Data` is sent unchanged, anything else as JSON.
     mutating func setBody(_ value: some Encodable) throws {
         guard route.method != "GET", route.method != "HEAD" else {
             throw ParleyError("\(route.method) \(route.path) takes no body.")
@@ -61,10 +61,10 @@ struct Request: Sendable {
         headers["Content-Type"] = isImage ? "application/offset+octet-stream" : "application/json"
     }
 
-    /// Lets the cluster recognise a repeated request.
+    /// Lets the cluster deduplicate retries of this request.
     mutating func addKey() { needsKey = headers["Idempotency-Key"] == nil }
 
-    /// Makes a write depend on the version of the value; 0 stands for no value.
+    /// Makes a write conditional on the value's version; 0 means absent.
     mutating func expect(version: Int?) {
         guard let version else { return }
         set(version == 0 ? "If-None-Match" : "If-Match", to: version == 0 ? "*" : "\(version)")
@@ -80,18 +80,18 @@ struct Request: Sendable {
         } else if ["wait", "timeout"].contains(key), let seconds = Double(text), seconds > 0 {
             wait = seconds
         } else {
-            // The node knows the synonyms, and names what it does not understand.
+            // The node accepts synonyms, and reports unknown parameters.
             query.append(Self.escaped(key) + "=" + Self.escaped(text))
         }
     }
 
-    /// Without an exponent, and whole numbers without a point. A short time must not become 0.
+    /// Formats without an exponent, and integers without a point. A short time must not become 0.
     private static func text(_ number: Double) -> String {
         Int(exactly: number).map(String.init)
             ?? String(format: "%.3f", number > 0 ? max(0.001, number) : number)
     }
 
-    /// Dots are escaped where they would mean a folder (RFC 3986, 5.2.4).
+    /// Also escapes the dot segments "." and ".." (RFC 3986, 5.2.4).
     private static func escaped(_ text: String) -> String {
         let unreserved = text == "." || text == ".." ? "" : "-._~"
         return text.utf8.map { byte in
@@ -102,5 +102,5 @@ struct Request: Sendable {
     }
 }
 
-/// A text that no other request, message or owner has.
+/// A unique ID for a request, message or owner.
 func uniqueName() -> String { UUID().uuidString.lowercased() }

@@ -1,4 +1,4 @@
-/// Pauses that double from 0.1 to 2 seconds. The jitter keeps clients from returning together.
+/// Exponential backoff from 0.1 to 2 seconds. Jitter keeps clients from retrying in lockstep.
 struct Backoff {
     private var limit = 0.1
 
@@ -8,7 +8,7 @@ struct Backoff {
     }
 }
 
-/// The tries of one request: where the next one goes, when, and what to say if none succeeds.
+/// The attempts of one request: where and when to retry, and what to report if none succeeds.
 @Loop
 struct RetryState {
     private let cluster: Cluster
@@ -17,9 +17,9 @@ struct RetryState {
     private var lastNode: Node?
     var deadline: Double
     var maxBackoff = Double.infinity
-    /// The status of the last answer.
+    /// The status of the last response.
     var status: Int?
-    /// A try may have been done.
+    /// An attempt may have been applied.
     private(set) var isInDoubt = false
 
     init(_ cluster: Cluster, until deadline: Double) {
@@ -27,26 +27,25 @@ struct RetryState {
         self.deadline = deadline
     }
 
-    /// The node for the next try. A lookup of its name may take `seconds`.
+    /// Returns the node for the next attempt. Resolving its name may take up to `seconds`.
     func node(within seconds: Double = 5) async throws -> Node {
         let node = try await cluster.currentNode(until: min(deadline, now() + seconds))
         guard !cluster.isClosed else { throw failure }
         return node
     }
 
-    /// True once as many tries have failed as there are nodes.
+    /// True once as many attempts have failed as there are nodes.
     var hasTriedAll: Bool { failures >= (try? cluster.allNodes().count) ?? 0 }
 
-    /// The next pause is short again.
     mutating func resetBackoff() { backoff = Backoff() }
 
     mutating func markInDoubt() {
-        // The cluster forgets a `dedup` after five minutes, and would then do the request again.
+        // The cluster forgets a `dedup` after five minutes, and would then apply a retry again.
         if !isInDoubt { deadline = min(deadline, now() + 240) }
         isInDoubt = true
     }
 
-    /// Moves on, and pauses after every round of the nodes. Throws when the time is over.
+    /// Fails over, and backs off after each round of the nodes. Throws when time is up.
     mutating func recordFailure(at node: Node, retryAfter: Double = 0, keepNode: Bool = false)
         async throws
     {
@@ -57,7 +56,7 @@ struct RetryState {
             let pause = min(maxBackoff, max(backoff.next(), retryAfter))
             try await cluster.sleep(until: min(deadline, now() + pause))
         }
-        // A try that has no time for its answer could only turn "not done" into "unknown".
+        // A last-moment attempt could only turn `unavailable` into `outcomeUnknown`.
         guard now() + 0.05 < deadline else { throw failure }
     }
 

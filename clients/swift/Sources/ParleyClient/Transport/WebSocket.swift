@@ -1,15 +1,15 @@
 import Foundation
 
-/// The client's side of a WebSocket (RFC 6455): text messages, no extensions.
+/// The client side of a WebSocket (RFC 6455): text messages, no extensions.
 @Loop
 final class WebSocket {
     private enum Opcode: UInt8 {
         case continuation = 0, text = 1, close = 8, ping = 9, pong = 10
     }
 
-    /// After so many seconds without a frame the node is pinged.
+    /// The node is pinged after this many seconds without a frame.
     private static let pingInterval = 1.5
-    /// So many seconds later it is given up.
+    /// The connection fails after this many more.
     private static let pongTimeout = 2.0
     private static let writeTimeout = 8.0
     private static let maxMessageSize = 16 << 20
@@ -28,7 +28,7 @@ final class WebSocket {
         try await connection.write(request, until: deadline)
         let head = try await connection.readHead(from: address.url, until: deadline)
         // Foundation has no SHA-1 to check Sec-WebSocket-Accept. That check protects other servers
-        // from web pages; a server that is no node fails at the first message.
+        // from web pages; a server that is not a node fails at the first message.
         guard head.status == 101 else {
             throw ConnectionError(
                 "it answers a WebSocket handshake with \(head.status)", status: head.status)
@@ -68,7 +68,7 @@ final class WebSocket {
         throw ConnectionError(now() < deadline ? "no answer to a ping" : "no answer in time")
     }
 
-    /// Nil until a whole frame has arrived (section 5.2).
+    /// Returns nil until a complete frame has arrived (section 5.2).
     private func takeFrame() throws -> (Opcode, isLast: Bool, [UInt8])? {
         let head = Array(connection.input.prefix(10))
         guard head.count >= 2 else { return nil }
@@ -95,7 +95,7 @@ final class WebSocket {
         frame += mask
         frame += payload.enumerated().map { $1 ^ mask[$0 % 4] }
         outbox.append(frame)
-        // One task writes, so that frames do not mix and no caller is cancelled inside a frame.
+        // A single task writes, so frames never interleave and no caller is cancelled mid-frame.
         if outbox.count == 1 { spawn { await self.flush() } }
     }
 
