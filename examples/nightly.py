@@ -30,7 +30,7 @@ async def output_of(command: list[str]) -> str:
         await process.wait()
         raise
     if process.returncode:
-        raise ChildProcessError(f"{command[0]} has ended with code {process.returncode}")
+        raise ChildProcessError(f"{command[0]} exited with code {process.returncode}")
     # A message is limited to 1 MiB, and JSON may escape one byte as six.
     return output[-150_000:].decode(errors="replace")
 
@@ -44,7 +44,7 @@ async def run_once(day: str, command: list[str]) -> None:
         # repeating the job, however late it starts.
         last = await parley.registers.get("nightly")
         if last and last.value >= day:
-            print(f"The report of {day} is made already.")
+            print(f"The report for {day} already exists.")
             return
         report = {"day": day, "host": socket.gethostname(), "text": await output_of(command)}
         # Atomic, and only while we hold the lock, so each day gets exactly one report.
@@ -54,7 +54,7 @@ async def run_once(day: str, command: list[str]) -> None:
                 parley.operation("register.set", "nightly", {"value": day}),
             ]
         )
-        print(f"The report of {day} was made here.")
+        print(f"The report for {day} was created on this host.")
 
 
 if __name__ == "__main__":

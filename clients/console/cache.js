@@ -104,7 +104,7 @@ const writeForm = (key) =>
     !key && field("Key", { name: "key", required: true, autocapitalize: "off" }),
     field("Value, as JSON or text", { name: "value", class: "code", required: true }),
     field("Seconds to live", {
-      name: "ttl", type: "number", min: 0.1, step: "any", placeholder: "for ever",
+      name: "ttl", type: "number", min: 0.1, step: "any", placeholder: "no expiry",
     }),
     h("button.solid", {}, "Set"));
 
@@ -114,7 +114,7 @@ const writeForm = (key) =>
  */
 async function write(key, form) {
   const old = await listed(key);
-  if (old && !await confirmed(`Replace ${key}?`, "Its present value is lost.", "Replace")) return;
+  if (old && !await confirmed(`Replace ${key}?`, "Its current value is lost.", "Replace")) return;
   await parley.call("cache.set", key, {
     body: new TextEncoder().encode(`{"data":${asJSON(formValue(form, "value"))}}`),
     ttl: formValue(form, "ttl") || undefined,
@@ -140,7 +140,7 @@ function asJSON(text) {
 
 /** @param {Entry} entry */
 async function remove({ key, version }) {
-  if (!await confirmed(`Delete ${key}?`, "Its value is gone for good.", "Delete")) return;
+  if (!await confirmed(`Delete ${key}?`, "This cannot be undone.", "Delete")) return;
   await parley.cache.delete(key, { version });
   location.hash = link("cache");
   return `Deleted ${key}.`;

@@ -24,7 +24,7 @@ export function clusterView({ name }) {
     load() {
       const topology = readTopology();
       if (topology.members.length === 0 && addresses.some((each) => each.isForbidden)) {
-        const detail = "The status of the nodes needs the right to read node*:.";
+        const detail = "Viewing the nodes' status requires read access to node*:.";
         return Promise.reject(new ParleyError(detail, { status: 403 }));
       }
       return Promise.resolve(topology);
@@ -40,7 +40,7 @@ function overview(topology) {
   const summary = leader ? `${leader.name} leads in term ${topology.term}` : "No known leader";
   const blocker = leader?.status?.change_waits;
   return [
-    blocker && h("p.notice.warn", {}, h("b", {}, "A change of members waits: "), blocker, "."),
+    blocker && h("p.notice.warn", {}, h("b", {}, "A membership change is waiting: "), blocker, "."),
     h("div.overview", {},
       card("Members", summary, drawTopology(topology, (now?.entries ?? 0) >= 1)),
       throughput(now),
@@ -55,7 +55,7 @@ function overview(topology) {
 const throughput = (now) =>
   card("Throughput",
     h("span.reading", {}, h("b", { id: "throughput" }, number(now?.requests)), " requests/s"),
-    chart("Requests a second", [(rates) => rates.requests], number, 10));
+    chart("Requests per second", [(rates) => rates.requests], number, 10));
 
 /** @param {Rates | undefined} now */
 const latencies = (now) =>
@@ -74,8 +74,8 @@ function totals(now) {
   const all = (name) => answering().flatMap(({ meter }) => meter.samples.get(name) ?? []);
   const [limit] = all("state_limit_bytes");
   return tiles([
-    ["Log entries", number(now?.entries), "a second"],
-    ["Chat deliveries", number(now?.deliveries), "a second"],
+    ["Log entries", number(now?.entries), "per second"],
+    ["Chat deliveries", number(now?.deliveries), "per second"],
     ["Connections", number(all("connections").reduce((a, b) => a + b, 0)), "open"],
     ["Replicated state", bytes(all("state_bytes")[0]), limit > 0 && `of ${bytes(limit)}`],
   ]);
@@ -110,10 +110,10 @@ function details(name) {
   const address = answering().find((each) => each.name === name);
   if (!address?.status) {
     return card("Status", null,
-      empty(`This browser does not reach ${name}`, "Ask from a server:", "parley doctor"));
+      empty(`This browser cannot reach ${name}`, "Check from a server:", "parley doctor"));
   }
   return [
-    card("Status", h("a", { href: `${address.url}/openapi.yaml` }, "The HTTP routes"),
+    card("Status", h("a", { href: `${address.url}/openapi.yaml` }, "HTTP API"),
       longText(JSON.stringify(address.status, null, 2), "Status")),
     card("Metrics", null, longText(address.meter.text, "Metrics")),
   ];

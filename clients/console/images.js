@@ -184,7 +184,7 @@ async function download({ id, name }) {
 
 /** @param {Picture} picture */
 async function remove({ id, name }) {
-  if (!await confirmed(`Delete ${name || id}?`, "It is removed from all nodes.", "Delete")) return;
+  if (!await confirmed(`Delete ${name || id}?`, "All nodes will remove it.", "Delete")) return;
   await parley.deleteImage(id);
   uploads = uploads.filter((each) => each.id !== id);
   location.hash = link("images");

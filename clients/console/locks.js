@@ -89,7 +89,7 @@ function oneLock(name) {
         h("div.halves", {},
           card("Holders", h("button.danger", { onclick: action(() => release(lock)) }, label),
             nameList(lock.owners, lock.owner_count)),
-          card("Waiters", "In the order in which they are served",
+          card("Waiters", "In the order they will be served",
             lock.waiter_count > 0
               ? nameList(lock.waiters, lock.waiter_count)
               : h("p.note", {}, "Nobody waits."))),
@@ -109,7 +109,7 @@ const nameList = (names, count) => [
 
 /** @param {Lock} lock */
 async function release({ lock_name: name, owners, fence }) {
-  const text = `${owners.at(-1)} may still be working, and learns of it only at its next renewal.`;
+  const text = `${owners.at(-1)} may still be working, and will only notice at its next renewal.`;
   if (!await confirmed(`Release ${name}?`, text, "Release")) return;
   // Passing the fence protects a holder that acquired the lock while the dialog was open.
   await parley.call("lock.release", name, { token: fence });

@@ -154,15 +154,15 @@ function notice() {
   const address = addressInUse();
   if (address?.state === "silent") {
     return h("p.notice.bad", {}, h("b", {}, "No node answers. "),
-      "You see the last known state. The console keeps trying.");
+      "Showing the last known state. The console keeps retrying.");
   }
   if (address?.state === "not ready") {
     const why = address.status?.leader === null ? "There is no leader. " : "No node is ready. ";
     const name = address.name || "this node";
     // After a restart, a node serves stale reads only once it has caught up.
     const what = screen.error && screen.data === undefined
-      ? `The copy of ${name} cannot be read yet. `
-      : `You see the copy that ${name} has, which may be out of date. `;
+      ? `The state of ${name} cannot be read yet. `
+      : `Showing the local state of ${name}, which may be out of date. `;
     return h("p.notice.warn", {}, h("b", {}, why), what, "Changes need a majority of the members.");
   }
   return Boolean(screen.error) && !screen.isForbidden &&
@@ -184,13 +184,13 @@ function tokenForm() {
         class: "secret",
         required: true,
         pattern: PASTED_TOKEN,
-        title: "Three parts with dots between them",
+        title: "Three parts separated by dots",
         created: (/** @type {HTMLElement} */ input) => {
           if (isRefused && screen.data === undefined) input.focus();
         },
       }),
       h("button.solid", {}, "Use the token")),
-    h("p.note", {}, "It stays in this tab. To make one, run this on a server of the cluster:"),
+    h("p.note", {}, "It stays in this tab. To create one, run this on one of the servers:"),
     h("code.command", {}, "parley access token --user admin --write '*' --for 12h"),
   ));
 }

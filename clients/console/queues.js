@@ -64,7 +64,7 @@ function allQueues(route) {
       const deepest = Math.max(1, ...page.items.map((queue) => queue.depth));
       return listCard("All queues", route, page,
         table(columns, page.items.map((queue) => row(queue, deepest))),
-        empty("There are no queues", "A queue begins with its first message:",
+        empty("There are no queues", "A queue is created by its first message:",
           `parley queue send jobs '{"file": "cat.png"}' ${nodeOption()}`));
     },
   };
@@ -101,7 +101,7 @@ function oneQueue(route) {
           h("button.danger", { onclick: action(() => purgeDead(queue)) }, "Purge dead letters")),
         queue.dead_letters > 0
           ? [deadLetters.items.map((each) => deadLetter(each, opened)), pager(route, deadLetters)]
-          : empty("No dead letters", "A message comes here when its deliveries are used up.")),
+          : empty("No dead letters", "Messages end up here after their last failed attempt.")),
       card("Send a message", null,
         h("form.row", { onsubmit: action((form) => send(name, form)) },
           field("Message, a JSON object", {
@@ -167,21 +167,21 @@ async function forAllDead(id, { queue, dead_letters: wanted }) {
 /** @param {Queue} queue */
 async function resend(queue) {
   const title = `Resend ${pluralize(queue.dead_letters, "dead letter")}?`;
-  if (!await confirmed(title, `The workers of ${queue.queue} get them again.`, "Resend")) return;
+  if (!await confirmed(title, `They will be requeued in ${queue.queue}.`, "Resend")) return;
   return `Resent ${await forAllDead("queue.requeue", queue)}.`;
 }
 
 /** @param {Queue} queue */
 async function purgeDead(queue) {
   const title = `Purge ${pluralize(queue.dead_letters, "dead letter")}?`;
-  const text = `They are gone for good. The other messages of ${queue.queue} stay.`;
+  const text = `This cannot be undone. The other messages of ${queue.queue} are kept.`;
   if (!await confirmed(title, text, "Purge")) return;
   return `Purged ${await forAllDead("queue.purgeDead", queue)}.`;
 }
 
 /** @param {Queue} queue */
 async function purge({ queue }) {
-  const text = "All its messages are gone for good, also those in flight and the dead letters.";
+  const text = "This deletes all its messages, including those in flight and the dead letters.";
   if (!await confirmed(`Purge ${queue}?`, text, "Purge")) return;
   const { count } = await parley.call("queue.purge", queue);
   return `Purged ${pluralize(count, "message")}.`;

@@ -27,7 +27,7 @@ export function create() {
           bytes: new Uint8Array(await response.arrayBuffer()),
         };
       } catch (error) {
-        throw new AttemptError(`the node is away or does not allow this page (${describe(error)})`);
+        throw new AttemptError(`the node is down or rejects this origin (${describe(error)})`);
       }
     },
 
@@ -40,7 +40,7 @@ export function create() {
     },
 
     openFile() {
-      throw new TypeError("A page cannot open a path. Give upload a File or a Blob.");
+      throw new TypeError("A page cannot open a path. Pass a File or a Blob to upload.");
     },
 
     readText: () => Promise.reject(new TypeError("A page cannot read a file.")),

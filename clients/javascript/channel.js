@@ -123,11 +123,11 @@ export class Channel {
     const text = JSON.stringify({ type, data });
     // The node would close the connection, which would look like a retryable failure.
     if (new TextEncoder().encode(text).length > 1 << 20) {
-      throw new ParleyError("A request has 1 MiB at the most.", { status: 413 });
+      throw new ParleyError("A request must not exceed 1 MiB.", { status: 413 });
     }
     // The node's error for such JSON would not identify the request.
     if (Object.values(data).some((value) => /\p{Surrogate}/u.test(String(value)))) {
-      throw new ParleyError("A text has half a character, such as a cut emoji.", { status: 400 });
+      throw new ParleyError("A string has half a character, as in a cut emoji.", { status: 400 });
     }
     const scope = new Scope(signal, this.signal);
     try {
@@ -198,7 +198,7 @@ export class Channel {
       for (let step = 0; step < 2 && isSilent(); step++) await sleep(pongTimeout, this.signal);
       if (isSilent()) {
         silentCounts.set(client, (silentCounts.get(client) ?? 0) + 1);
-        this.close(new AttemptError("no answer, also not to a ping"));
+        this.close(new AttemptError("no answer, not even to a ping"));
       } else if (now() - (this.#leaderlessSince ?? Infinity) > limit + Math.min(2, limit)) {
         this.close(new AttemptError("the node has no leader"));
       }

@@ -174,7 +174,7 @@ export class Client {
     if (!await this.#permits.acquire(timeout - minAttemptTime(timeout), signal, this.closing)) {
       signal?.throwIfAborted();
       this.closing.throwIfAborted();
-      throw new Unavailable("Earlier calls of this client took all the time.");
+      throw new Unavailable("Earlier calls of this client used up the timeout.");
     }
     return this.#tryNodes(policy, action, deadline).finally(() => this.#permits.release());
   }
@@ -195,7 +195,7 @@ export class Client {
       : Math.max(3, timeout * 2 / 3);
     let [isInDoubt, wasUnauthorized] = [false, false];
     /** @type {{cause: string, node?: string, status?: number}} */
-    let last = { cause: "the time was over" };
+    let last = { cause: "timed out" };
     const onAlive = () => deadline = Math.max(deadline, Math.min(now(), waitUntil) + timeout);
 
     for (let attempts = 1; now() < deadline && !end.aborted && !signal?.aborted; attempts++) {
@@ -254,7 +254,7 @@ export class Client {
     signal?.throwIfAborted();
     const cause = end.aborted ? describe(end.reason) : last.cause;
     throw isInDoubt
-      ? new OutcomeUnknown(`The change may have been done: ${cause}`, last)
+      ? new OutcomeUnknown(`The change may have been applied: ${cause}`, last)
       : new Unavailable(`No node could serve the request: ${cause}`, last);
   }
 
@@ -289,7 +289,7 @@ export class Client {
       if (scope.signal.aborted) return;
       const probe = () => this.#isAlive(attempt, probeTimeout(timeout));
       if (await probe() || await probe()) onAlive();
-      else scope.abort(new AttemptError("no answer, also not to /health"));
+      else scope.abort(new AttemptError("no answer, not even to /health"));
     }
   }
 
@@ -357,5 +357,5 @@ function encode(body) {
 function asOutcomeUnknown(error) {
   const isEarly = error instanceof ParleyError && [401, 403, 429, 507].includes(error.status ?? 0);
   if (!isEarly) return error;
-  return new OutcomeUnknown(`An earlier try may have been done. ${error.detail}`, error);
+  return new OutcomeUnknown(`An earlier attempt may have been applied. ${error.detail}`, error);
 }

@@ -71,7 +71,7 @@ export function refusal({ status, node, json }) {
   // For a batch, `answer` holds the error of the operation that failed.
   const inner = json?.answer;
   const detail = inner
-    ? `Operation ${json.operation} could not be done, so none was: ${inner.detail}`
+    ? `Operation ${json.operation} failed, so none was applied: ${inner.detail}`
     : json?.detail ?? `The node refused the request with status ${status}.`;
   const Kind = kinds[inner?.status] ?? kinds[status] ?? ParleyError;
   return new Kind(detail, { status, node, answer: json });

@@ -44,7 +44,7 @@ export async function upload(client, image, given) {
     // After a lost response, this starts another upload. The cluster removes the unused one.
     const { header, node } = await client.request(withHeaders(request, TUS), { signal, timeout });
     const id = header("location")?.split("/").pop();
-    if (!id) throw new ParleyError("The answer to a new upload has no Location.", { node });
+    if (!id) throw new ParleyError("The response to a new upload has no Location.", { node });
     progress?.(0, source.size);
     for (let done = 0; done < source.size;) {
       const end = Math.min(source.size, done + pieceSize);
@@ -82,7 +82,7 @@ function append(client, id, offset, body, policy) {
     const answer = await client.send(attempt, withHeaders(request, IMAGE_BYTES), [409, 423]);
     const durable = Number(answer.header("upload-offset"));
     if (answer.status < 300 && durable > offset) return durable;
-    throw new AttemptError(answer.json?.detail ?? "the node took no bytes", { keepNode: true });
+    throw new AttemptError(answer.json?.detail ?? "the node accepted no bytes", { keepNode: true });
   });
 }
 
@@ -97,7 +97,7 @@ async function getProgress(client, attempt, id) {
   const { status, header } = answer;
   if (status === 404) throw new ParleyError(`There is no image ${id}.`, answer);
   if (status === 423) {
-    throw new AttemptError("the node cannot tell how far the upload is", { status });
+    throw new AttemptError("the node cannot report the upload offset", { status });
   }
   return { durable: Number(header("upload-offset")), size: Number(header("upload-length")) };
 }

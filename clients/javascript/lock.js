@@ -27,13 +27,13 @@ export async function withLock(client, name, body, given) {
   const { ttl = 30, keep = 0, signal, timeout = client.timeout } = options;
   // The node would only refuse it after the work is done.
   if (checkSeconds("keep", keep) > 0 && (keep < 0.1 || keep > 86_400)) {
-    throw new TypeError(`keep must be from 0.1 seconds to a day, not ${keep}.`);
+    throw new TypeError(`keep must be between 0.1 seconds and a day, not ${keep}.`);
   }
   const { fence, since, spec } = await acquire(client, name, checkSeconds("ttl", ttl), options);
   const lease = new Lease(client, spec, since, signal);
 
   /** @param {unknown} error */
-  const report = (error) => client.log(`Parley could not give back the ${spec.what}.`, error);
+  const report = (error) => client.log(`Parley could not release the ${spec.what}.`, error);
   const release = async () => {
     const request = build("lock.release", name, { token: fence });
     // After `ttl` the lock is free anyway.
@@ -151,7 +151,7 @@ async function acquire(client, name, ttl, { wait = Infinity, shared, signal, tim
         if (since !== undefined) return { fence, since, spec };
       }
       if (++losses >= 3 && now() >= end) {
-        throw new Locked(`Each lease of ${name} ended before it could be used. Raise ttl.`);
+        throw new Locked(`Each lease of ${name} expired before it could be used. Raise ttl.`);
       }
       await sleep(backoff(losses - 1), signal, client.closing);
     }

@@ -40,7 +40,7 @@ export function connect(begin, crypto, events) {
     socket = upgraded.setNoDelay();
     socket.on("error", fail).on("close", () => fail("the connection ended"));
     if (response.headers["sec-websocket-accept"] !== accept.digest("base64")) {
-      return fail("the answer to the WebSocket handshake is wrong");
+      return fail("the WebSocket handshake response is invalid");
     }
     const read = reader(events, (payload) => write(PONG, payload));
     socket.on("data", read);

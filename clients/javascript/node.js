@@ -186,7 +186,7 @@ async function source(file, name) {
     async read(from, to) {
       const bytes = new Uint8Array(to - from);
       const { bytesRead } = await file.read(bytes, 0, bytes.length, from);
-      if (bytesRead === 0) throw new Error(`${name} became shorter during the upload.`);
+      if (bytesRead === 0) throw new Error(`${name} was truncated during the upload.`);
       return bytes.subarray(0, bytesRead);
     },
     close: () => file.close(),

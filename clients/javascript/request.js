@@ -94,7 +94,7 @@ function normalize(name) {
 function segment(name) {
   // Browsers and proxies resolve "." and "..", even if they are percent-encoded.
   if (typeof name !== "string" || ["", ".", ".."].includes(name)) {
-    throw new TypeError(`A name must be a text other than "", "." and "..", not "${name}".`);
+    throw new TypeError(`A name must be a string other than "", "." and "..", not "${name}".`);
   }
   return encodeURIComponent(checkUnicode("A name", name));
 }

@@ -71,7 +71,7 @@ export function isFromNode({ method, path, headers, acceptsInvalidJSON }, incomi
  * @param {boolean} hasWaited The request may have waited at a node before the proxy timed out.
  */
 export function foreignError({ status, header }, hasWaited) {
-  return new AttemptError(`the answer with status ${status} is not from a Parley node`, {
+  return new AttemptError(`the response with status ${status} is not from a Parley node`, {
     status,
     isForeign: true,
     // Some proxies send 503 even after they have forwarded the request.

@@ -96,7 +96,7 @@ export class Room {
     client.check("room", options);
     this.#since = options.since ?? undefined;
     if (this.#since !== undefined && (options.history ?? undefined) !== undefined) {
-      warnOnce(client.log, "room ignores history if there is since, so that it skips no message.");
+      warnOnce(client.log, "room ignores history if since is given, to skip no message.");
     }
     this.name = name;
     this.#client = client;

@@ -85,7 +85,7 @@ function chunksOf(stream, [signal, closing]) {
 function reader(next, size) {
   let [start, end, kept] = [0, 0, new Uint8Array()];
   return async (from, to) => {
-    if (from < start) throw new Error("The upload would have to go back in the stream.");
+    if (from < start) throw new Error("The upload would have to rewind the stream.");
     const parts = [kept.subarray(from - start)];
     // The last piece completes the image, so the stream must have ended before that is sent.
     while (end < to || to === size) {

@@ -68,7 +68,7 @@ export class Token {
       const token = clean(text.replace(/\s+/g, " "), origin);
       if (!token) throw new ParleyError(`${origin} is empty.`);
       if (token.includes(" ")) {
-        throw new ParleyError(`${origin} must have only the token, but has white space inside.`);
+        throw new ParleyError(`${origin} must contain only the token, but has whitespace.`);
       }
       return this.#lastGood = token;
     } catch (error) {
@@ -92,7 +92,7 @@ function clean(text, origin) {
   const token = unquote(unquote(text).replace(/^(authorization:\s*)?(bearer\s+)?/i, ""));
   if (/^[ -~]*$/.test(token)) return token;
   throw new ParleyError(
-    `${origin} has a line break, an invisible character or another one outside printable ASCII.`,
+    `${origin} has a line break or another character that is not printable ASCII.`,
   );
 }
 

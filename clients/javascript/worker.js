@@ -42,7 +42,7 @@ export class Worker {
     const options = client.check("work", given);
     const { concurrency = 1, lease = 30, grace = 25, timeout = client.timeout, signal } = options;
     if (!Number.isInteger(concurrency) || concurrency < 1) {
-      throw new TypeError(`concurrency must be a whole number from 1, not ${concurrency}.`);
+      throw new TypeError(`concurrency must be a positive integer, not ${concurrency}.`);
     }
     this.#client = client;
     this.#queue = queue;
@@ -59,8 +59,8 @@ export class Worker {
     closing.throwIfAborted();
     const receiving = new Scope(this.#signal, closing);
     const stopHandlers = () => {
-      this.#handlers.abort(new LeaseLost("The worker stops, and gives the job back."));
-      this.#requests.defer(after(CLOSE_TIMEOUT, () => this.#requests.abort("the worker stops")));
+      this.#handlers.abort(new LeaseLost("The worker is stopping, and requeues the job."));
+      this.#requests.defer(after(CLOSE_TIMEOUT, () => this.#requests.abort("the worker stopped")));
     };
     this.#requests.defer(onTerminate(() => receiving.abort(), stopHandlers));
     this.#requests.defer(onAbort(closing, stopHandlers));
@@ -96,12 +96,12 @@ export class Worker {
         if (deliveries.length > 0) undecodable = 0;
         if (deliveries.length > 0 && deliveries.length === received.length) continue;
         // It cannot be requeued without its receipt, and eventually becomes a dead letter.
-        const error = new ParleyError("The answer has no job in valid JSON.", { status, node });
+        const error = new ParleyError("The response has no valid job.", { status, node });
         this.#client.log(`Parley skips a job of "${this.#queue}" that it cannot decode.`, error);
         await sleep(backoff(undecodable++), signal);
       } catch (error) {
         if (!(error instanceof Unavailable) || wait === 0 || signal.aborted) throw error;
-        this.#client.log(`Parley takes no jobs from "${this.#queue}", and keeps trying.`, error);
+        this.#client.log(`Parley cannot receive from "${this.#queue}", and is retrying.`, error);
         await sleep(1, signal);
       }
     }

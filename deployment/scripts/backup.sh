@@ -6,7 +6,7 @@
 #
 #   -o, --output DIR   where to put the archive (backups, in the directory of the stack)
 #   -s, --stack NAME   the stack (chat-system)
-#   -h, --help         this text
+#   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

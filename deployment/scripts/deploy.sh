@@ -7,8 +7,8 @@
 #   -e, --env FILE     the settings (.env.prod; .env.example explains them)
 #   -s, --stack NAME   the stack (chat-system)
 #   -b, --build        first build the image, and push it unless REGISTRY is localhost
-#   -v, --verify       at the end, say what health-check.sh says
-#   -h, --help         this text
+#   -v, --verify       run health-check.sh at the end
+#   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

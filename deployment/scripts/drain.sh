@@ -6,7 +6,7 @@
 #
 #   -n, --node NODE    the node, such as node1
 #   -s, --stack NAME   the stack (chat-system)
-#   -h, --help         this text
+#   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

@@ -5,8 +5,8 @@
 #
 #   -s, --stack NAME   the stack (chat-system)
 #   -n, --node NODE    only this node, such as node1
-#   -v, --verbose      also each node's containers, the latest first, and its last lines of log
-#   -h, --help         this text
+#   -v, --verbose      also show each node's containers, newest first, and its last log lines
+#   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

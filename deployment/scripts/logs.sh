@@ -5,10 +5,10 @@
 #
 #   -s, --stack NAME   the stack (chat-system)
 #   -n, --node NODE    only this node, such as node1
-#   -t, --tail LINES   how many lines of each node (100)
+#   -t, --tail LINES   lines per node (100)
 #   -a, --all          all lines
-#   -f, --follow       go on with new lines as they come
-#   -h, --help         this text
+#   -f, --follow       keep printing new lines
+#   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

@@ -12,11 +12,11 @@
 #
 #   -n, --node NODE    the node of this machine, such as node1
 #   -s, --stack NAME   the stack (chat-system)
-#   -i, --image IMAGE  the version that restores, the same on all machines: the one that deploy.sh will
-#                      start, such as localhost/chat-node:v1.1 (the one that ran at the time of the backup)
-#   -r, --round N      if any backup was restored since this one was made 2, if two were 3, and so on,
+#   -i, --image IMAGE  the image to restore with, on all machines the one that deploy.sh will start, such as
+#                      localhost/chat-node:v1.1 (the image that ran when the backup was made)
+#   -r, --round N      1 plus the number of restores, of any backup, since this backup was made; the same
 #                      on all machines (1)
-#   -h, --help         this text
+#   -h, --help         show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

@@ -8,9 +8,9 @@
 #
 #   -n, --node NODE        the node, such as node1
 #   -r, --replicas COUNT   0 or 1
-#   -v, --verify           wait until the node serves
+#   -v, --verify           wait until the node is ready
 #   -s, --stack NAME       the stack (chat-system)
-#   -h, --help             this text
+#   -h, --help             show this help
 
 # shellcheck source=deployment/scripts/lib.sh
 source "$(dirname "$0")/lib.sh"

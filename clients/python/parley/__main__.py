@@ -4,7 +4,7 @@ import argparse
 
 from ._routes import VERSION
 
-parser = argparse.ArgumentParser("python -m parley", description="The Python client of Parley.")
+parser = argparse.ArgumentParser("python -m parley", description="The Python client for Parley.")
 parser.add_argument("--version", action="version", version=f"parley-client {VERSION}")
 parser.parse_args()
 parser.print_help()

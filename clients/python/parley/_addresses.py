@@ -40,7 +40,7 @@ def parse_addresses(nodes: str | Iterable[str] | None) -> list[Address]:
         nodes = os.environ.get("PARLEY_HTTP_NODES", "").strip() or _LOCAL_NODES
     words = re.findall(r"[^\s,;]+", nodes if isinstance(nodes, str) else ",".join(nodes))
     if not words:
-        raise ValueError("Name at least one node, such as 127.0.0.1:8001.")
+        raise ValueError("Specify at least one node, such as 127.0.0.1:8001.")
     return list(dict.fromkeys(map(_parse, words)))
 
 

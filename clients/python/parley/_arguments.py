@@ -57,7 +57,7 @@ def _check_keys(value: object) -> None:
                 if (name := json.dumps(key)) in item:
                     raise ValueError(f"The keys {key!r} and {name!r} are the same in JSON.")
                 kind = type(key).__name__
-                warn_once(f"Keys of type {kind} become strings in JSON, and are read back so.")
+                warn_once(f"Keys of type {kind} become strings in JSON, and are read back as such.")
 
 
 def check_has_run(result: object, what: str) -> None:

@@ -68,7 +68,7 @@ class Locking(contextlib.AbstractContextManager[Lock]):
         if inspect.iscoroutinefunction(function):
             raise TypeError("An async function needs the lock of AsyncParley.")
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
-            raise TypeError("A generator would run without the lock. Use `with` inside of it.")
+            raise TypeError("A generator would run without the lock. Use `with` inside it.")
 
         @functools.wraps(function)
         def locked(*args: P.args, **kwargs: P.kwargs) -> T:

@@ -152,7 +152,7 @@ class Chat:
             if self._socket.silent_ticks == _PING_TICKS:
                 # In a separate task, because sending blocks while a frozen node does not read.
                 self._cluster.spawn(self._socket.ping())
-        self.end("it does not answer pings")
+        self.end("no response to pings")
 
     async def watch_readiness(self, probe_interval: float) -> None:
         """A partitioned node still answers pings, but receives no new messages."""

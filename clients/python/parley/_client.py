@@ -42,7 +42,7 @@ class Core:
     ) -> None:
         timeout = seconds(timeout)
         if not 0 < timeout < math.inf:
-            raise ValueError(f"timeout must be a number of seconds above 0, not {timeout}.")
+            raise ValueError(f"timeout must be a positive number of seconds, not {timeout}.")
         if json_default is not None and not callable(json_default):
             raise TypeError("json_default must be a function, like `default` of json.dumps.")
         addresses = parse_addresses(nodes)
@@ -51,7 +51,7 @@ class Core:
             authority = ca or os.environ.get("PARLEY_CA")
             tls = authority if isinstance(authority, ssl.SSLContext) else tls_context(authority)
         elif ca:
-            warn_once("ca has no effect, because no address begins with https://.")
+            warn_once("ca has no effect, because no address starts with https://.")
         self.json_default = json_default
         self._settings = Settings(addresses, token_source(token), timeout, tls)
         self._clusters: dict[asyncio.AbstractEventLoop, Cluster] = {}

@@ -102,13 +102,13 @@ class RetryState:
 
     def error(self, cause: str = "") -> ParleyError:
         causes = [f"{node.label}: {failure}" for node, failure in self._failures.items()] + [cause]
-        detail = "; ".join(filter(None, causes)) or f"no answer within {self.timeout:g} s"
+        detail = "; ".join(filter(None, causes)) or f"no response within {self.timeout:g} s"
         node, status = None, None
         for failed_node, failure in self._failures.items():
             node, status = str(failed_node), failure.status
         if self.in_doubt_since:
-            return OutcomeUnknown(f"It may or may not have been done. {detail}", status, node)
-        return Unavailable(f"No node could do it, and nothing was done. {detail}", status, node)
+            return OutcomeUnknown(f"The change may have been applied. {detail}", status, node)
+        return Unavailable(f"No node could serve the request. {detail}", status, node)
 
 
 class Cluster:
@@ -155,7 +155,7 @@ class Cluster:
                 return await function(*args, **kwargs)
             except asyncio.CancelledError:
                 if self.is_closed:
-                    raise OutcomeUnknown("The client was closed before the answer came.") from None
+                    raise OutcomeUnknown("The client was closed before a response came.") from None
                 raise
 
         self._callers_hub = gevent_hub()
@@ -268,7 +268,7 @@ class Cluster:
             async with asyncio.timeout(retry.remaining):
                 await self._permits.acquire()
         except TimeoutError:
-            raise retry.error("earlier calls of this client took all the time") from None
+            raise retry.error("timed out behind earlier calls of this client") from None
         try:
             return await self._send_with_failover(request, retry)
         finally:
@@ -318,7 +318,7 @@ class Cluster:
                 async with asyncio.timeout_at(deadline):
                     token = await self.token(stale)
             except TimeoutError:
-                raise AttemptError("the token function gave no answer in time") from None
+                raise AttemptError("the token function timed out") from None
             limit = asyncio.timeout_at(deadline)
             watch = self.loop.create_task(self._watch(node, limit, probe_interval))
             try:
@@ -341,7 +341,7 @@ class Cluster:
             async with asyncio.timeout(seconds):
                 await self.nodes.ensure_resolved(node)
         except TimeoutError:
-            raise AttemptError("its name was not resolved in time") from None
+            raise AttemptError("name resolution timed out") from None
         except OSError as error:
             raise attempt_error(error) from error
 

@@ -17,12 +17,14 @@ def clean_token(token: object, source: str) -> str:
     if inspect.iscoroutine(token):
         token.close()
     if not isinstance(token, str):
-        raise TypeError(f"A token is a string, but {source} is of type {type(token).__name__}.")
+        raise TypeError(
+            f"A token must be a string, but {source} is of type {type(token).__name__}."
+        )
     text = _unquoted(token.removeprefix("\ufeff"))
     text = _unquoted(re.sub(r"(?i)^(authorization:\s*)?(bearer\s+)?", "", text))
     if invalid := re.search(r"[^ -~]", text):
         what = "a line break" if invalid[0] in "\r\n" else f"the character U+{ord(invalid[0]):04X}"
-        raise ValueError(f"A token has only printable ASCII characters, but {source} has {what}.")
+        raise ValueError(f"A token must be printable ASCII, but {source} has {what}.")
     return text
 
 
@@ -62,7 +64,7 @@ class TokenFile:
 def token_source(option: str | Callable[[], str] | None) -> str | Callable[[], str]:
     """The token, or the function that supplies it."""
     if option is not None:
-        return option if callable(option) else clean_token(option, "the option token")
+        return option if callable(option) else clean_token(option, "the token option")
     variable = os.environ.get("PARLEY_ACCESS", "").strip()
     if variable.startswith(("/", "@")):
         return TokenFile(variable.removeprefix("@"))

@@ -46,7 +46,7 @@ class _Connection:
         while (event := self._parser.next_event()) is h11.NEED_DATA:
             data = await self._reader.read(1 << 18)
             if not data and self._parser.their_state is h11.SEND_RESPONSE:
-                raise ConnectionError("the connection ended before the answer")
+                raise ConnectionError("the connection closed before the response")
             self._parser.receive_data(data)
         return event
 
@@ -161,9 +161,9 @@ def attempt_error(error: Exception, in_doubt: bool = False) -> AttemptError:
                 f"its certificate is refused: {error.verify_message}", is_permanent=True
             )
         case TimeoutError():
-            cause = "no answer in time"
+            cause = "timed out"
         case socket.gaierror():
-            cause = f"its name was not found: {error.strerror}"
+            cause = f"name resolution failed: {error.strerror}"
         case OSError(errno=int(number)) if not isinstance(error, ssl.SSLError):
             cause = os.strerror(number)
         case _:

@@ -66,7 +66,7 @@ class Upload:
                 answer = await self._cluster.send(build_request("image.progress", self.id), retry)
                 if answer.status == 423:
                     retry.record(
-                        self._cluster.node, AttemptError("it cannot tell how far the upload is")
+                        self._cluster.node, AttemptError("it cannot report the upload offset")
                     )
                     self._cluster.nodes.fail_over(self._cluster.node)
                     answer = None
@@ -87,7 +87,7 @@ class Upload:
         self._file.seek(self._start + self.done)
         if piece := self._file.read(min(self._piece_size, self.total - self.done)):
             return piece
-        raise ParleyError(f"The file {self._name!r} has become shorter during its upload.")
+        raise ParleyError(f"The file {self._name!r} was truncated during the upload.")
 
 
 @contextlib.contextmanager
@@ -170,7 +170,7 @@ async def _async_chunks(source: Any) -> AsyncIterator[object]:
 def _as_bytes(chunk: object) -> bytes:
     if not isinstance(chunk, bytes | bytearray | memoryview):
         check_has_run(chunk, "stream")
-        raise TypeError(f"A stream must give bytes, not {type(chunk).__name__}.")
+        raise TypeError(f"A stream must yield bytes, not {type(chunk).__name__}.")
     return bytes(chunk)
 
 

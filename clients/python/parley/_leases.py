@@ -62,7 +62,7 @@ class Lease:
         self._subject = subject
         self._renewal = renewal
         self._seconds = seconds
-        self._cause = "its time ran out before it was renewed"
+        self._cause = "it expired before it was renewed"
         self._renewal_task: asyncio.Task[None] | None = None
 
     @property
@@ -103,7 +103,7 @@ class Lease:
         if self.lost:
             raise self.error()
         if self.is_ended:
-            raise LeaseLost(f"The lease of {self._subject} has been given up.")
+            raise LeaseLost(f"The lease of {self._subject} has already been released.")
         try:
             return (await batch(self.cluster, [lease_check, *operations]))[1:]
         except ParleyError as error:
@@ -123,7 +123,7 @@ class Lease:
                     break
                 if answer.status == 200:
                     self.lost.at = answer.sent_at + self._seconds
-                    self._cause = "its time ran out before it was renewed"
+                    self._cause = "it expired before it was renewed"
                 elif self.is_ending:
                     await asyncio.sleep(min(self.remaining, self._seconds / 10))
                 else:

@@ -39,7 +39,7 @@ class Hold:
             raise ValueError(f"wait must be a number of seconds or None, not {wait}.")
         # The node would only refuse it after the work is done.
         if keep and not 0.1 <= keep <= 86_400:
-            raise ValueError(f"keep must be from 0.1 seconds to a day, not {keep}.")
+            raise ValueError(f"keep must be between 0.1 seconds and a day, not {keep}.")
         self.cluster = cluster
         self.name = name
         self._ttl = ttl
@@ -82,7 +82,7 @@ class Hold:
                 # one.
                 self._owner = _new_owner()
                 retry.record(
-                    self.cluster.node, AttemptError("the lease ended before it could be used")
+                    self.cluster.node, AttemptError("the lease expired before it could be used")
                 )
             if time.monotonic() < end and (not answer or answer.status == 423):
                 retry = RetryState(self.cluster)
@@ -155,7 +155,7 @@ class Hold:
         except ParleyError as error:
             if self._keep:
                 raise
-            log.warning("The lock %r stays until its lease ends: %s", self.name, error)
+            log.warning("The lock %r stays held until its lease expires: %s", self.name, error)
             return
         if answer.status != 200 and (self._keep or not retry.in_doubt_since):
             detail = f"The lease of the lock {self.name!r} was lost before its release."

@@ -59,7 +59,7 @@ class Delivery:
 
     async def acknowledge(self) -> None:
         if not await self._settle("queue.ack"):
-            log.warning("The lease of %s ended before its handler; it may run again.", self.subject)
+            log.warning("The lease of %s expired too early; the job may run again.", self.subject)
 
     async def nack(self, delay: float = 0) -> None:
         await self._settle("queue.nack", False, delay=delay)
@@ -166,7 +166,7 @@ class Worker:
                     return delivery
             except Exception as error:
                 if isinstance(error, Unavailable | OutcomeUnknown) and self._cluster.has_answered:
-                    log.warning("The worker of %r keeps trying: %s", self._queue, error)
+                    log.warning("The worker of %r is retrying: %s", self._queue, error)
                     await asyncio.sleep(1)
                 else:
                     self._failure = self._failure or error
@@ -216,9 +216,9 @@ class Worker:
         if not error and delivery.lease.lost and not delivery.is_committed:
             error = delivery.lease.error()
         if isinstance(error, LeaseLost):
-            log.warning("The handler of %s has ended: %s", delivery.subject, error)
+            log.warning("The handler of %s stopped: %s", delivery.subject, error)
         elif error:
-            log.error("The handler of %s has failed.", delivery.subject, exc_info=error)
+            log.error("The handler of %s failed.", delivery.subject, exc_info=error)
         if not delivery.is_committed:
             delay = min(60, 2 ** (delivery.count - 1))
             await (delivery.nack(delay) if error else delivery.acknowledge())

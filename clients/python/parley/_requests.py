@@ -121,7 +121,7 @@ class Answer:
         detail = problem.get("detail") or "The request was refused."
         kind = BY_STATUS.get(self.status, ParleyError)
         if cause := problem.get("answer"):
-            detail = f"An operation of the batch failed, so none was done: {cause.get('detail')}"
+            detail = f"An operation of the batch failed, so none was applied: {cause.get('detail')}"
             kind = BY_STATUS.get(cause.get("status"), kind)
         return kind(detail, self.status, self.node, problem)
 
@@ -134,13 +134,13 @@ class Answer:
         self.check()
         if isinstance(self._decoded, dict):
             return self._decoded
-        raise ParleyError(f"The answer cannot be decoded: {self._decoded}", self.status, self.node)
+        raise ParleyError(f"The response is invalid: {self._decoded}", self.status, self.node)
 
     def header(self, name: str) -> str:
         """Returns a header that a successful response must have, or raises."""
         self.check()
         if name not in self.headers:
-            raise ParleyError(f"The answer has no {name} header.", self.status, self.node)
+            raise ParleyError(f"The response has no {name} header.", self.status, self.node)
         return self.headers[name]
 
     @property
@@ -212,7 +212,7 @@ def _path(operation_id: str, template: str, name: str | None) -> str:
             raise ValueError(f"{operation_id} takes no name.")
         return template
     if not isinstance(name, str) or not name:
-        raise ValueError(f"{operation_id} needs a name, a text that is not empty; not {name!r}.")
+        raise ValueError(f"{operation_id} needs a name as a non-empty string, not {name!r}.")
     return re.sub(
         r"\{\w+\}", quote(name, safe="/" if operation_id == "node.file" else ""), template
     )

@@ -64,7 +64,7 @@ async def _discover(chat: Chat, retry: RetryState, name: str | None = None) -> l
     while True:
         answer = await chat.request("discover_rooms", query, retry.remaining)
         if answer.get("outdated"):
-            raise AttemptError("it knows no leader", status=503)
+            raise AttemptError("it has no leader", status=503)
         rooms += [RoomInfo(*(room[field] for field in fields)) for room in answer["rooms"]]
         if answer.get("next") is None:
             return rooms
@@ -84,7 +84,7 @@ class Membership:
         history: int | None,
     ) -> None:
         if since is not None and history is not None:
-            warn_once("history is ignored together with since, so that no message is skipped.")
+            warn_once("history is ignored if since is given, so that no message is skipped.")
             history = None
         if since is None and epoch:
             warn_once("epoch has no effect without since.")
@@ -139,7 +139,7 @@ class Membership:
         message = {"username": self._user, "content": text, "client_message_id": new_key()}
         # A node would close the connection on a very long message, without giving a reason.
         if not isinstance(text, str) or len(text) > 100_000:
-            raise ParleyError("A message is a text of 1 to 5,000 characters.", 400)
+            raise ParleyError("A message must be a string of 1 to 5,000 characters.", 400)
         while True:
             await retry.wait_for_attempt()
             chat = await self._joined_chat(retry)
@@ -202,7 +202,7 @@ class Membership:
                 except Unavailable as error:
                     if not self._has_joined:
                         raise
-                    log.warning("The room %r keeps trying: %s", self._name, error)
+                    log.warning("The room %r is reconnecting: %s", self._name, error)
                     await asyncio.sleep(1)
         except Exception as error:
             self._failure = error

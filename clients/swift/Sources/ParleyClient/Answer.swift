@@ -76,7 +76,7 @@ extension Parley.Answer {
         let answer = json["answer"]
         let cause = answer["detail"].string ?? answer.description
         return ParleyError(
-            "Operation \(index) failed, so none was done: \(cause)",
+            "Operation \(index) failed, so none was applied: \(cause)",
             kind: [429, 507].contains(answer["status"].int) ? .full : .conflict, status: status,
             node: node)
     }
@@ -91,7 +91,7 @@ extension Parley.Answer {
     /// Unwraps a part of the response that nodes always send, or throws.
     func required<Value>(_ part: Value?) throws -> Value {
         guard let part else {
-            throw ParleyError("This is not an answer of Parley.", status: status, node: node)
+            throw ParleyError("The response is not from Parley.", status: status, node: node)
         }
         return part
     }

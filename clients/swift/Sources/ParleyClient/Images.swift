@@ -43,7 +43,7 @@ extension Parley {
         return try await upload(total, name, pieceSize, progress) { range in
             try source.seek(toOffset: start + UInt64(range.lowerBound))
             guard let piece = try source.read(upToCount: range.count), piece.count == range.count
-            else { throw ParleyError("\(name ?? "The file") became shorter during its upload.") }
+            else { throw ParleyError("\(name ?? "The file") was truncated during the upload.") }
             return piece
         }
     }
@@ -108,7 +108,7 @@ extension Parley {
         _ total: Int, _ name: String?, _ pieceSize: Int, _ progress: (Int, Int) -> Void,
         read: (Range<Int>) async throws -> Data
     ) async throws -> String {
-        guard pieceSize > 0 else { throw ParleyError("pieceSize must be more than 0.") }
+        guard pieceSize > 0 else { throw ParleyError("pieceSize must be greater than 0.") }
         let id = try await begin(total, name)
         progress(0, total)
         var (done, deadline, backoff) = (0, now() + cluster.timeout, Backoff())

@@ -38,7 +38,7 @@ extension Parley {
         keep: Double? = nil, body: @escaping @Sendable (Lock) async throws -> Value
     ) async throws -> Value {
         guard (0.1...86_400).contains(keep ?? 1) else {
-            throw ParleyError("keep must be from 0.1 seconds to a day.")
+            throw ParleyError("keep must be between 0.1 seconds and a day.")
         }
         let locker = Locker(cluster: cluster, name: name, ttl: ttl, isShared: shared)
         return try await locker.run(wait: wait, keep: keep, body)
@@ -97,7 +97,8 @@ private struct Locker {
                 let answer = try await cluster.perform(request(waiting: end - now())).checked()
                 let fence = try answer.required(answer.json["fence"].int)
                 if let lock = try await confirm(fence, grantedAfter: answer.sentAt) { return lock }
-                failure = ParleyError("The lock \(name) was lost at once.", kind: .leaseLost)
+                failure = ParleyError(
+                    "The lock \(name) expired before it could be used.", kind: .leaseLost)
             } catch let error as ParleyError where error.kind == .outcomeUnknown {
                 (inDoubtError, failure) = (error, error)
             } catch let error as ParleyError where error.kind == .locked || error.status == 409 {

@@ -44,7 +44,8 @@ extension FileHandle {
         var path = Array("\(folder)/parley-upload-XXXXXX".utf8CString)
         let descriptor = mkstemp(&path)
         guard descriptor >= 0 else {
-            throw ParleyError("No temporary file in \(folder): \(String(cString: strerror(errno)))")
+            throw ParleyError(
+                "Cannot create a file in \(folder): \(String(cString: strerror(errno)))")
         }
         unlink(path)
         _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)

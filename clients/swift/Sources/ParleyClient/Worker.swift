@@ -90,7 +90,7 @@ final class Worker<Value: Decodable & Sendable> {
             } catch {
                 let isRefused = (error as? ParleyError)?.kind == .other
                 guard hasConnected, !isRefused, !Task.isCancelled else { throw error }
-                cluster.log("The worker of \(queue) gets no jobs, and tries again. \(error)")
+                cluster.log("The worker of \(queue) cannot receive jobs, and is retrying. \(error)")
                 try await cluster.sleep(until: now() + backoff.next())
             }
         }
@@ -109,7 +109,7 @@ final class Worker<Value: Decodable & Sendable> {
                 start(try delivery.get(), takenAfter: answer.sentAt)
             } catch {
                 cluster.log(
-                    "A job of \(queue) cannot be decoded, and returns when its lease ends. \(error)"
+                    "A job of \(queue) cannot be decoded, and will be redelivered. \(error)"
                 )
             }
         }
@@ -152,7 +152,8 @@ final class Worker<Value: Decodable & Sendable> {
                     lease: lease, acknowledgement: acknowledgement))
         } catch {
             let cause = error is CancellationError && lease.isLost ? lease.lossError : error
-            let outcome = Task.isCancelled ? "is given back: the worker stops." : "failed: \(cause)"
+            let outcome =
+                Task.isCancelled ? "is requeued: the worker is stopping." : "failed: \(cause)"
             cluster.log("Job \(delivery.id) of \(queue) \(outcome)")
             let delay = Task.isCancelled ? 0 : min(60, pow(2, Double(delivery.count - 1)))
             settlement = try request("queue.nack", ["delay": delay])

@@ -31,7 +31,7 @@ struct ChatEvent: Decodable {
         let decoder = JSONDecoder()
         decoder.keyDecodingStrategy = .convertFromSnakeCase
         guard let event = try? decoder.decode(Self.self, from: text) else {
-            throw ConnectionError("a WebSocket message is not one of Parley")
+            throw ConnectionError("a WebSocket message is not from Parley")
         }
         self = event
     }

@@ -51,7 +51,7 @@ final class Membership {
     func send(_ text: String) async throws -> Int {
         // The node would close the connection without giving a reason.
         guard text.utf8.count <= 100_000 else {
-            throw ParleyError("A message has at most 5,000 characters.")
+            throw ParleyError("A message must not exceed 5,000 characters.")
         }
         var retry = RetryState(cluster, until: now() + cluster.timeout)
         guard try await sending.acquire(until: retry.deadline) else { throw retry.failure }
@@ -72,7 +72,7 @@ final class Membership {
                 changed.notify()
             } else if error?.isTemporary != false || answer?.data.errorCode == "NOT_MEMBER" {
                 if error == nil || error?.kind == .outcomeUnknown { retry.markInDoubt() }
-                if link.isOpen { link.close(because: error?.detail ?? "no answer in time") }
+                if link.isOpen { link.close(because: error?.detail ?? "timed out") }
                 changed.notify()
             } else {
                 if retry.isInDoubt { error?.kind = .outcomeUnknown }
@@ -146,7 +146,7 @@ final class Membership {
         if wasJoined, (error as? ParleyError)?.status == 401, cluster.token.isRenewable { return }
         // An error from a token function that has worked before may be temporary.
         guard cause != nil || hasJoined && !(error is ParleyError) else { return end(error) }
-        if hasJoined, !wasJoined { cluster.log("The room \(name) is joined again later. \(error)") }
+        if hasJoined, !wasJoined { cluster.log("The room \(name) is reconnecting. \(error)") }
     }
 
     private func join(over link: ChatLink, until deadline: Double) async throws -> ChatEvent {

@@ -93,10 +93,10 @@ extension Parley {
         _ name: String, user: String, since: Int? = nil, epoch: Int? = nil, history: Int? = nil
     ) -> Room {
         if since != nil, history != nil {
-            cluster.log("The room \(name) ignores history, because since says where to begin.")
+            cluster.log("The room \(name) ignores history, because since is given.")
         }
         if since == nil, epoch != nil {
-            cluster.log("The room \(name) ignores epoch, which has a meaning only with since.")
+            cluster.log("The room \(name) ignores epoch, which has no effect without since.")
         }
         let inbox = Inbox(since: since, epoch: epoch, history: since == nil ? history : nil)
         return Room(Membership(cluster, name: name, user: user, inbox: inbox))

@@ -27,7 +27,7 @@ struct Address: Sendable, Hashable {
             let isEncrypted = schemes[parts.scheme?.lowercased() ?? ""],
             let host = parts.encodedHost, !host.isEmpty, (1...65_535).contains(parts.port ?? 80),
             parts.user == nil, parts.query == nil, parts.fragment?.isEmpty != false
-        else { throw ParleyError("\(text) is no address such as http://10.0.0.1:8000.") }
+        else { throw ParleyError("\(text) is not an address such as http://10.0.0.1:8000.") }
         (self.isEncrypted, self.host) = (isEncrypted, host)
         prefix = parts.percentEncodedPath.split(separator: "/").map { "/" + $0 }.joined()
         let port = parts.port ?? (text.contains("://") ? nil : 8000)

@@ -23,7 +23,7 @@ final class Cluster {
         log: @escaping @Sendable (String) -> Void
     ) {
         self.nodes = Result {
-            guard timeout > 0 else { throw ParleyError("The timeout must be more than 0.") }
+            guard timeout > 0 else { throw ParleyError("The timeout must be greater than 0.") }
             return NodeList(try Address.list(nodes), caFile: caFile)
         }
         (self.token, self.timeout, self.log) = (token, timeout, log)
@@ -103,7 +103,7 @@ final class Cluster {
             let token = try await token(until: retry.deadline)
             if !token.isEmpty { headers["Authorization"] = "Bearer " + token }
         } catch let error where retry.isInDoubt && !(error is CancellationError) {
-            throw ParleyError("No token to ask again: \(error)", kind: .outcomeUnknown)
+            throw ParleyError("No token for a retry: \(error)", kind: .outcomeUnknown)
         }
         return try Connection.request(
             request.route.method, request.target(waiting: max(0, waitDeadline - now())),

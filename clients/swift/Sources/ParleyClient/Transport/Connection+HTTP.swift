@@ -23,12 +23,12 @@ extension Connection {
     func readHead(from node: String, until deadline: Double) async throws -> Parley.Answer {
         let words = try await line(until: deadline).split(separator: " ")
         guard words.count >= 2, words[0].hasPrefix("HTTP/1."), let status = Int(words[1]) else {
-            throw ConnectionError("the answer is not HTTP")
+            throw ConnectionError("the response is not HTTP")
         }
         var headers: [String: String] = [:]
         while case let field = try await line(until: deadline), !field.isEmpty {
             guard let colon = field.firstIndex(of: ":"), headers.count < 200 else {
-                throw ConnectionError("the answer has malformed header fields")
+                throw ConnectionError("the response has malformed header fields")
             }
             headers[field[..<colon].lowercased()] =
                 field[colon...].dropFirst().trimmingCharacters(in: .whitespaces)
@@ -66,7 +66,7 @@ extension Connection {
 
     private func take(_ count: Int?, until deadline: Double) async throws -> Data {
         guard let count, count >= 0 else {
-            throw ConnectionError("the answer has a malformed length")
+            throw ConnectionError("the response has a malformed length")
         }
         while input.count < count { try await readMore(until: deadline) }
         defer { input = ArraySlice(Array(input.dropFirst(count))) }
@@ -80,12 +80,12 @@ extension Connection {
                 input = input[(end + 1)...]
                 return String(decoding: line.dropLast(line.last == 0x0D ? 1 : 0), as: UTF8.self)
             }
-            guard input.count < 65_536 else { throw ConnectionError("the answer is not HTTP") }
+            guard input.count < 65_536 else { throw ConnectionError("the response is not HTTP") }
             try await readMore(until: deadline)
         }
     }
 
     private func readMore(until deadline: Double) async throws {
-        guard try await read(until: deadline) else { throw ConnectionError("no answer in time") }
+        guard try await read(until: deadline) else { throw ConnectionError("timed out") }
     }
 }

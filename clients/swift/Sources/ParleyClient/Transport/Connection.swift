@@ -52,7 +52,7 @@ final class Connection {
             }
         }
         try await changed.wait(until: deadline) { stream != nil || cause != nil }
-        guard stream != nil else { throw ConnectionError(cause ?? "no connection in time") }
+        guard stream != nil else { throw ConnectionError(cause ?? "timed out while connecting") }
     }
 
     private nonisolated static func connect(
@@ -93,7 +93,7 @@ final class Connection {
             if count > 0 {
                 remaining = remaining.dropFirst(count)
             } else {
-                guard now() < deadline else { throw ConnectionError("the node does not read") }
+                guard now() < deadline else { throw ConnectionError("timed out while writing") }
                 try await sleep(until: deadline, orFor: POLLOUT)
             }
         }

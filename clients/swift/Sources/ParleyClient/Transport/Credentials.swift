@@ -39,7 +39,7 @@ private final class TokenFile: Sendable {
             throw ParleyError("\(origin) is empty.")
         }
         guard !token.contains(" ") else {
-            throw ParleyError("\(origin) has white space inside its token.")
+            throw ParleyError("\(origin) has whitespace inside its token.")
         }
         lastToken.withLock { $0 = token }
         return token
@@ -75,7 +75,7 @@ enum CredentialParser {
         guard let byte = token.utf8.first(where: { $0 < 0x20 || $0 > 0x7E }) else { return token }
         let isSpace = (0x09...0x0D).contains(byte)
         throw ParleyError(
-            "\(origin) has \(isSpace ? "white space" : "a character that is not printable ASCII") "
+            "\(origin) has \(isSpace ? "whitespace" : "a character that is not printable ASCII") "
                 + "inside its token.")
     }
 

@@ -11,7 +11,7 @@ final class Node {
         let aliveUntil: Double
     }
 
-    private static let silent = "no answer, and none from /health"
+    private static let silent = "no response, not even from /health"
 
     nonisolated let address: Address
     /// One resolved address of the host name, or nil to connect to the host as written.

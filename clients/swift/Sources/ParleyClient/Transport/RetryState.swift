@@ -65,8 +65,8 @@ struct RetryState {
         let causes = ((try? cluster.allNodes()) ?? []).compactMap { node in
             node.lastFailure.map { "\(node.label): \($0)" }
         }
-        let summary = isInDoubt ? "The request may have been done" : "No node served the request"
-        let cause = causes.isEmpty ? "no answer in time" : causes.joined(separator: "; ")
+        let summary = isInDoubt ? "The request may have been applied" : "No node served the request"
+        let cause = causes.isEmpty ? "timed out" : causes.joined(separator: "; ")
         return ParleyError(
             "\(summary) (\(cause))", kind: isInDoubt ? .outcomeUnknown : .unavailable,
             status: status, node: lastNode?.address.url)

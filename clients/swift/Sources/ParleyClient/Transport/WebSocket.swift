@@ -31,7 +31,7 @@ final class WebSocket {
         // from web pages; a server that is not a node fails at the first message.
         guard head.status == 101 else {
             throw ConnectionError(
-                "it answers a WebSocket handshake with \(head.status)", status: head.status)
+                "it refused the WebSocket handshake with \(head.status)", status: head.status)
         }
     }
 
@@ -65,7 +65,7 @@ final class WebSocket {
         if try await connection.read(until: min(deadline, now() + Self.pingInterval)) { return }
         post(.ping, [])
         if try await connection.read(until: min(deadline, now() + Self.pongTimeout)) { return }
-        throw ConnectionError(now() < deadline ? "no answer to a ping" : "no answer in time")
+        throw ConnectionError(now() < deadline ? "no response to a ping" : "timed out")
     }
 
     /// Returns nil until a complete frame has arrived (section 5.2).
