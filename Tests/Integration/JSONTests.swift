@@ -142,6 +142,24 @@ struct JSONTests {
         #expect(error("[1e400, 01]") == .badNumber || error("[1e400, 01]") == .malformed)
     }
 
+    @Test("the members of an object keep the spelling of their numbers and strings")
+    func compactMembers() {
+        let object = JSONObject(
+            Array(
+                #"""
+                 {"id": "7", "message": {"a b": [1.10, -0.0, 1E400, 12345678901234567890123],
+                    "c": "x \" } , \\"}, "list": [ {"message" : 2.50 } , "q", [] ] , "last":1e0}
+                """#.utf8))
+        #expect(
+            object.compactJSON("message")
+                == #"{"a b":[1.10,-0.0,1E400,12345678901234567890123],"c":"x \" } , \\"}"#)
+        #expect(object.compactJSON("id") == #""7""# && object.compactJSON("last") == "1e0")
+        #expect(object.compactJSON("none") == nil && object.object("list")?.has("message") == false)
+        #expect(object.compactJSON("list") == #"[{"message":2.50},"q",[]]"#)
+        #expect(object.objects("list").map { $0.compactJSON("message") } == ["2.50", nil, nil])
+        #expect(!JSONObject(Array(" 1.0 ".utf8)).has("id") && !JSONObject([]).has("id"))
+    }
+
     @Test("no cut or changed byte of a document makes the reader trap")
     func fuzz() {
         let reader = JSONReader(maximumBytes: 4096, maximumDepth: 8)

@@ -91,24 +91,6 @@ struct InputTests {
         #expect(PromptWords.split("send 'my cat.gif") == nil)
     }
 
-    @Test("numbers and strings of JSON stay as they stand there")
-    func rawJSON() {
-        let value = RawJSON(
-            Array(
-                #"""
-                {"id": "7", "message": {"a b": [1.10, -0.0, 1E400, 12345678901234567890123],
-                    "c": "x \" } , \\"}, "list": [ {"message" : 2.50 } , "q", [] ] , "last":1e0}
-                """#.utf8))
-        #expect(
-            value["message"]?.line
-                == #"{"a b":[1.10,-0.0,1E400,12345678901234567890123],"c":"x \" } , \\"}"#)
-        #expect(value["id"]?.line == #""7""# && value["last"]?.line == "1e0")
-        #expect(value["none"] == nil && value["list"]?["message"] == nil)
-        #expect(value["list"]?.elements.map(\.line) == [#"{"message":2.50}"#, #""q""#, "[]"])
-        #expect(value["list"]?.elements.first?["message"]?.line == "2.50")
-        #expect(RawJSON(Array(" 1.0 ".utf8)).line == "1.0" && RawJSON([]).line == "")
-    }
-
     @Test("only the widest columns of a table give way to a narrow terminal")
     func widths() {
         #expect(TextLayout.widths([500, 9, 32], in: 80) == [35, 9, 32])

@@ -2,6 +2,9 @@
 /// of a word processor. For settings only: `JSONReader` reads what clients send, and is strict.
 ///
 /// The document keeps the order of its fields, even if a name comes twice, and an error names the line.
+///
+/// This is not a mode of `JSONScanner`: white space, strings, escapes, numbers, literals and error
+/// messages all differ, and the scanner is on the path of client requests.
 enum HandwrittenJSON {
     case null
     case bool(Bool)

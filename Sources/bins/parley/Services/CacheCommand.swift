@@ -1,7 +1,6 @@
 import Console
 import EdgeCodecs
 import Protocols
-import TerminalClient
 
 /// `parley cache`.
 enum CacheCommand {
@@ -49,7 +48,7 @@ enum CacheCommand {
         case ("get", 1):
             let response = try nodes.ask("GET", path)
             return try nodes.show(response) {
-                $0.string("data") ?? RawJSON(response.body)["data"]?.line ?? ""
+                $0.string("data") ?? JSONObject(response.body).compactJSON("data") ?? ""
             }
         case ("set", 2):
             var text = plain[1]

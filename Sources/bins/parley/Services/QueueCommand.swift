@@ -63,7 +63,7 @@ enum QueueCommand {
                 let wait = "wait=\($0.inSeconds)"
                 return "\(path)/receive?\((query + [wait]).joined(separator: "&"))"
             }
-            return try nodes.show(response) { _ in lines(RawJSON(response.body)) }
+            return try nodes.show(response) { _ in lines(JSONObject(response.body)) }
         case ("ack", 2), ("nack", 2):
             let body = JSONWriter.object { $0.field("receipt", plain[1]) }
             if refunds {
@@ -173,15 +173,15 @@ enum QueueCommand {
     }
 
     /// A line for each message that was received.
-    private static func lines(_ answer: RawJSON) -> String {
-        guard let messages = answer["messages"] else { return line(answer) }
-        return messages.elements.map(line).joined(separator: "\n")
+    private static func lines(_ answer: JSONObject) -> String {
+        guard answer.has("messages") else { return line(answer) }
+        return answer.objects("messages").map(line).joined(separator: "\n")
     }
 
-    private static func line(_ delivery: RawJSON) -> String {
+    private static func line(_ delivery: JSONObject) -> String {
         // A receipt has digits and a dash.
-        let receipt = delivery["receipt"]?.line.filter { $0 != "\"" } ?? ""
-        return "\(receipt)\t\(delivery["message"]?.line ?? "")"
+        let receipt = delivery.compactJSON("receipt")?.filter { $0 != "\"" } ?? ""
+        return "\(receipt)\t\(delivery.compactJSON("message") ?? "")"
     }
 
     private static let columns: KeyValuePairs<String, StaticString> = [

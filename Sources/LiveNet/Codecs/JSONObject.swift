@@ -1,39 +1,45 @@
-/// Looks up members of a JSON object by names that are only known at run time. `JSONReader` has accepted the text.
-struct JSONObject {
+/// Looks up the members of a JSON object by names that are only known at run time.
+///
+/// `JSONReader` must have accepted the document.
+package struct JSONObject {
     private let text: [UInt8]
     private let members: [JSONScanner.Member]
 
     /// Anything but an object has no members.
-    init(_ text: [UInt8], at offset: Int = 0) {
+    package init(_ text: [UInt8], at offset: Int = 0) {
         var scanner = JSONScanner(text, at: offset)
         self.text = text
         members = ((try? scanner.members()) ?? nil) ?? []
     }
 
-    /// True if there is a member of this name.
-    func has(_ name: String) -> Bool { range(of: name) != nil }
+    package func has(_ name: String) -> Bool { range(of: name) != nil }
 
     /// The member as an object.
-    func object(_ name: String) -> JSONObject? {
+    package func object(_ name: String) -> JSONObject? {
         range(of: name).map { JSONObject(text, at: $0.lowerBound) }
     }
 
     /// The member if it is a string.
-    func string(_ name: String) -> String? {
+    package func string(_ name: String) -> String? {
         guard let range = range(of: name), text[range.lowerBound] == UInt8(ascii: "\"") else {
             return nil
         }
         return JSONScanner.string(text[range])
     }
 
+    /// The member as JSON on one line. Numbers and strings keep their spelling: `1.10` stays `1.10`.
+    package func compactJSON(_ name: String) -> String? {
+        range(of: name).map { String(decoding: JSONScanner(text).compact($0), as: UTF8.self) }
+    }
+
     /// The elements of an array, as objects.
-    func objects(_ name: String) -> [JSONObject] {
+    package func objects(_ name: String) -> [JSONObject] {
         elements(of: name).map { JSONObject(text, at: $0.lowerBound) }
     }
 
     /// The member, or its elements if it is an array. Numbers and booleans are returned as written; null and
     /// nested values are left out.
-    func values(_ name: String) -> [String] {
+    package func values(_ name: String) -> [String] {
         elements(of: name).compactMap { range in
             switch text[range.lowerBound] {
             case UInt8(ascii: "\""): JSONScanner.string(text[range])
