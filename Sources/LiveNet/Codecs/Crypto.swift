@@ -137,4 +137,4 @@ public func hexText(_ bytes: [UInt8]) -> String {
 }
 
 /// The lower-case digit of a value below 16.
-func hexDigit(_ value: UInt8) -> UInt8 { value < 10 ? 48 + value : 87 + value }
+private func hexDigit(_ value: UInt8) -> UInt8 { value < 10 ? 48 + value : 87 + value }

@@ -46,6 +46,11 @@ func fixed(_ value: Double, _ decimals: Int = 2) -> String {
     return whole + "." + String(repeating: "0", count: decimals - rest.count) + rest
 }
 
+extension JSONLiteral {
+    /// A number with a fixed count of decimals.
+    init(_ value: Double, decimals: Int = 2) { self.init(fixed(value, decimals)) }
+}
+
 /// A time in milliseconds, without the unit.
 func milliseconds(_ nanoseconds: Int64, _ decimals: Int = 2) -> String {
     fixed(Double(nanoseconds) / 1e6, decimals)

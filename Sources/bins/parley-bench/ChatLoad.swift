@@ -248,7 +248,7 @@ final class ChatLoad {
         report.unanswered = senders.reduce(0) { $0 + $1.outstanding }
         let isGood = report.isGood(options)
         if !options.isJSONOnly { report.printTable() }
-        Output.line(report.json(options, isGood))
+        Output.line(report.json(options, isGood).line)
         return isGood ? 0 : 1
     }
 }

@@ -71,25 +71,24 @@ struct ChatReport {
     }
 
     /// The result as one JSON object.
-    func json(_ options: ChatOptions, _ isGood: Bool) -> String {
-        jsonObject([
-            ("benchmark", quoted("chat")), ("ok", isGood),
-            ("urls", jsonArray(options.urls.map { quoted("\($0)") })),
-            ("senders", options.senders), ("receivers", options.receivers),
-            ("rooms", options.rooms), ("seconds", options.seconds), ("size", options.size),
-            ("inflight", options.inflight), ("rate", options.rate ?? 0),
-            ("answers", answers), ("acknowledged", acknowledged), ("deliveries", deliveries),
-            ("acknowledged_per_s", fixed(Double(acknowledged) / seconds, 1)),
-            ("deliveries_per_s", fixed(Double(deliveries) / seconds, 1)),
-            ("ack_ms", ackLatency.json), ("delivery_ms", deliveryLatency.json),
-            ("lost", lost), ("duplicates", duplicates), ("order_violations", disorder),
-            ("rejected", rejected), ("unanswered", unanswered), ("unreadable", unreadable),
-            ("member_faults", memberFaults), ("member_lists", listsCompared),
-            ("member_events", memberEvents), ("retried", retried),
-            ("disconnects", disconnects), ("reconnects", reconnects),
-            ("longest_ack_gap_ms", milliseconds(longestGap)),
-            ("longest_ack_gap_at_s", fixed(Double(longestGapAt) / 1e9, 2)),
-            ("cpu_cores", fixed(cpu / seconds, 2)),
-        ])
+    func json(_ options: ChatOptions, _ isGood: Bool) -> JSONFields {
+        [
+            "benchmark": "chat", "ok": isGood, "urls": options.urls.map { "\($0)" },
+            "senders": options.senders, "receivers": options.receivers,
+            "rooms": options.rooms, "seconds": options.seconds, "size": options.size,
+            "inflight": options.inflight, "rate": options.rate ?? 0,
+            "answers": answers, "acknowledged": acknowledged, "deliveries": deliveries,
+            "acknowledged_per_s": JSONLiteral(Double(acknowledged) / seconds, decimals: 1),
+            "deliveries_per_s": JSONLiteral(Double(deliveries) / seconds, decimals: 1),
+            "ack_ms": ackLatency.json(), "delivery_ms": deliveryLatency.json(),
+            "lost": lost, "duplicates": duplicates, "order_violations": disorder,
+            "rejected": rejected, "unanswered": unanswered, "unreadable": unreadable,
+            "member_faults": memberFaults, "member_lists": listsCompared,
+            "member_events": memberEvents, "retried": retried,
+            "disconnects": disconnects, "reconnects": reconnects,
+            "longest_ack_gap_ms": JSONLiteral(milliseconds(longestGap)),
+            "longest_ack_gap_at_s": JSONLiteral(Double(longestGapAt) / 1e9),
+            "cpu_cores": JSONLiteral(cpu / seconds),
+        ]
     }
 }

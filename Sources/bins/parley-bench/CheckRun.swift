@@ -146,10 +146,11 @@ final class CheckRun {
         let used = checkers.exercised.filter { $0.count > 0 }
         for checker in used { Output.error("\(column("\(checker.count)", 9)) \(checker.name)") }
         if let failure { Output.error("parley-bench check: \(failure)") }
-        let head: [(String, any CustomStringConvertible)] = [
-            ("ok", failure == nil), ("operations", answers), ("reconnects", reconnects),
+        var fields: JSONFields = [
+            "ok": failure == nil, "operations": answers, "reconnects": reconnects,
         ]
-        Output.line(jsonObject(head + used.map { ($0.name, $0.count) }))
+        fields += JSONFields(used.map { ($0.name, $0.count) })
+        Output.line(fields.line)
         return failure == nil ? 0 : 1
     }
 }

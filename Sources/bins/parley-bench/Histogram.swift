@@ -25,15 +25,12 @@ struct Histogram {
             + "max \(milliseconds(maximum)) ms"
     }
 
-    /// The same as JSON, in milliseconds.
-    var json: String { jsonObject(fields()) }
-
-    /// The fields of that object, with names that end so.
-    func fields(_ suffix: String = "") -> [(String, any CustomStringConvertible)] {
+    /// The same as JSON, in milliseconds. `suffix` is appended to each name.
+    func json(suffix: String = "") -> JSONFields {
         [
-            ("p50" + suffix, milliseconds(quantile(0.5))),
-            ("p99" + suffix, milliseconds(quantile(0.99))),
-            ("max" + suffix, milliseconds(maximum)),
+            "p50" + suffix: JSONLiteral(milliseconds(quantile(0.5))),
+            "p99" + suffix: JSONLiteral(milliseconds(quantile(0.99))),
+            "max" + suffix: JSONLiteral(milliseconds(maximum)),
         ]
     }
 

@@ -24,10 +24,10 @@ struct IdleReport {
             before         \(before.text)
             with them      \(during.text)
             """)
-        var fields: [(String, any CustomStringConvertible)] = [
-            ("benchmark", quoted("idle")), ("ok", lost == 0), ("connections", count),
-            ("lost", lost), ("pinged", pinged), ("open_s", fixed(openSeconds)),
-            ("held_s", options.seconds), ("before_ms", before.json), ("with_ms", during.json),
+        var fields: JSONFields = [
+            "benchmark": "idle", "ok": lost == 0, "connections": count, "lost": lost,
+            "pinged": pinged, "open_s": JSONLiteral(openSeconds), "held_s": options.seconds,
+            "before_ms": before.json(), "with_ms": during.json(),
         ]
         if let memoryBefore, let memory {
             func each(_ part: KeyPath<ProcessMemory, Int>) -> Int {
@@ -42,10 +42,10 @@ struct IdleReport {
                 node           \(memory.resident >> 20) MiB resident, \(memory.descriptors) open files
                 """)
             fields += [
-                ("user_pss_bytes", pss), ("user_rss_bytes", rss), ("kernel_slab_bytes", slab),
-                ("kernel_tcp_bytes", tcp),
+                "user_pss_bytes": pss, "user_rss_bytes": rss, "kernel_slab_bytes": slab,
+                "kernel_tcp_bytes": tcp,
             ]
         }
-        Output.line(jsonObject(fields))
+        Output.line(fields.line)
     }
 }

@@ -51,10 +51,12 @@ final class Measurement {
         let isGood = failures == 0 && times.count > 0
         Output.line(column(name, 12) + column(rate, 10) + " a second   " + times.text)
         if failures > 0 { Output.error("\(failures) failures, such as: \(firstFailure)") }
-        let fields: [(String, any CustomStringConvertible)] = [
-            ("benchmark", quoted(name)), ("ok", isGood), ("answers", answers), ("per_s", rate),
+        var fields: JSONFields = [
+            "benchmark": name, "ok": isGood, "answers": answers, "per_s": JSONLiteral(rate),
         ]
-        Output.line(jsonObject(fields + times.fields() + [("cpu_cores", fixed(cores))]))
+        fields += times.json()
+        fields += ["cpu_cores": JSONLiteral(cores)]
+        Output.line(fields.line)
         return isGood ? 0 : 1
     }
 }

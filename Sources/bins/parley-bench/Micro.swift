@@ -54,7 +54,7 @@ enum Micro {
             }
         }
         guard !results.isEmpty else { throw UsageError("no row has \(filter) in its name") }
-        if isJSON { Output.line(json(results)) }
+        if isJSON { Output.line(json(results).line) }
         return 0
     }
 
@@ -72,16 +72,14 @@ enum Micro {
             name: row.name, median: times[last / 2], p99: times[min(last, last * 99 / 100)])
     }
 
-    private static func json(_ results: [Result]) -> String {
-        let rows = results.map {
-            jsonObject([
-                ("name", quoted($0.name)), ("median", fixed($0.median, 1)),
-                ("p99", fixed($0.p99, 1)),
-            ])
+    private static func json(_ results: [Result]) -> JSONFields {
+        let rows: [JSONFields] = results.map {
+            [
+                "name": $0.name, "median": JSONLiteral($0.median, decimals: 1),
+                "p99": JSONLiteral($0.p99, decimals: 1),
+            ]
         }
-        return jsonObject([
-            ("benchmark", quoted("micro")), ("unit", quoted("ns")), ("results", jsonArray(rows)),
-        ])
+        return ["benchmark": "micro", "unit": "ns", "results": rows]
     }
 
     /// A row whose rounds need no preparation. `body` returns something that depends on all of

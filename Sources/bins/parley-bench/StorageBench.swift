@@ -65,7 +65,7 @@ enum StorageBench {
                 return 1
             }
         }
-        if isJSON { Output.line(json(results, size: size)) }
+        if isJSON { Output.line(json(results, size: size).line) }
         return 0
     }
 
@@ -149,20 +149,20 @@ enum StorageBench {
             + column(milliseconds(result.latency.maximum), 9)
     }
 
-    private static func json(_ results: [Result], size: Int) -> String {
+    private static func json(_ results: [Result], size: Int) -> JSONFields {
         let rows = results.map { result in
             let rate = Double(result.batches) / result.seconds
-            return jsonObject(
-                [
-                    ("entries_per_batch", result.entries), ("batches_per_s", fixed(rate, 1)),
-                    ("entries_per_s", fixed(rate * Double(result.entries), 1)),
-                    ("syncs_per_s", fixed(Double(result.syncs) / result.seconds, 1)),
-                    ("mb_per_s", fixed(Double(result.bytes) / result.seconds / 1e6)),
-                ] + result.latency.fields("_ms"))
+            var row: JSONFields = [
+                "entries_per_batch": result.entries,
+                "batches_per_s": JSONLiteral(rate, decimals: 1),
+                "entries_per_s": JSONLiteral(rate * Double(result.entries), decimals: 1),
+                "syncs_per_s": JSONLiteral(Double(result.syncs) / result.seconds, decimals: 1),
+                "mb_per_s": JSONLiteral(Double(result.bytes) / result.seconds / 1e6),
+            ]
+            row += result.latency.json(suffix: "_ms")
+            return row
         }
-        return jsonObject([
-            ("benchmark", quoted("storage")), ("size", size), ("results", jsonArray(rows)),
-        ])
+        return ["benchmark": "storage", "size": size, "results": rows]
     }
 
     /// Removes the files of a data directory and the directory.

@@ -200,9 +200,7 @@ struct BranchCommand {
         let isWritten = Files.write(failed.text, to: path)
         let checker = failed.checker ?? ""
         if json {
-            let failure: [(String, any CustomStringConvertible)] = [
-                ("first_failed_seed", seed), ("checker", quoted(checker)), ("file", quoted(path)),
-            ]
+            let failure: JSONFields = ["first_failed_seed": seed, "checker": checker, "file": path]
             print(jsonLine(sum, wall, failure))
         } else {
             for line in failed.description { print(line) }
@@ -219,15 +217,15 @@ struct BranchCommand {
     }
 
     private func jsonLine(
-        _ sum: Brancher.Outcome, _ wall: Double,
-        _ failure: [(String, any CustomStringConvertible)] = []
+        _ sum: Brancher.Outcome, _ wall: Double, _ failure: JSONFields? = nil
     ) -> String {
-        jsonObject(
-            [
-                ("seeds", sum.runs), ("failed", failure.isEmpty ? 0 : 1), ("moments", sum.moments),
-                ("futures", sum.futures), ("events", sum.events), ("wall_seconds", decimal(wall)),
-                ("events_per_second", rate(sum.events, wall)),
-                ("digest", quoted(hex(sum.digest.value))), ("mix", quoted(setting.mix.rawValue)),
-            ] + failure)
+        var fields: JSONFields = [
+            "seeds": sum.runs, "failed": failure == nil ? 0 : 1,
+            "moments": JSONLiteral("\(sum.moments)"), "futures": sum.futures, "events": sum.events,
+            "wall_seconds": JSONLiteral(decimal(wall)), "events_per_second": rate(sum.events, wall),
+            "digest": hex(sum.digest.value), "mix": setting.mix.rawValue,
+        ]
+        if let failure { fields += failure }
+        return fields.line
     }
 }

@@ -137,21 +137,17 @@ private func jsonLine(
     _ result: ExploreResult, _ arguments: ExploreArguments, _ wall: Double
 ) -> String {
     let (counts, configuration) = (result.counts, arguments.configuration)
-    var fields: [(String, any CustomStringConvertible)] = [
-        ("name", quoted(configuration.name)), ("ending", quoted(result.ending.rawValue)),
-        ("states", counts.states), ("transitions", counts.transitions),
-        ("depth", counts.depth), ("cut_by_flight", counts.cutByFlight),
-        ("cut_by_term", counts.cutByTerm), ("healed", counts.healed),
-        ("liveness_sample", configuration.livenessSample),
-        ("memory_bytes", counts.memory),
-        ("wall_seconds", decimal(wall)),
-        ("states_per_second", "\(Int(Double(counts.states) / wall))"),
+    var fields: JSONFields = [
+        "name": configuration.name, "ending": result.ending.rawValue, "states": counts.states,
+        "transitions": counts.transitions, "depth": counts.depth,
+        "cut_by_flight": counts.cutByFlight, "cut_by_term": counts.cutByTerm,
+        "healed": counts.healed, "liveness_sample": configuration.livenessSample,
+        "memory_bytes": counts.memory, "wall_seconds": JSONLiteral(decimal(wall)),
+        "states_per_second": Int(Double(counts.states) / wall),
     ]
-    if arguments.plant > 0 { fields.append(("plant", arguments.plant)) }
+    if arguments.plant > 0 { fields += ["plant": arguments.plant] }
     if let violation = result.violation {
-        fields.append(("checker", quoted(violation.checker)))
-        fields.append(("length", result.length))
-        fields.append(("file", quoted(arguments.path)))
+        fields += ["checker": violation.checker, "length": result.length, "file": arguments.path]
     }
-    return jsonObject(fields)
+    return fields.line
 }

@@ -97,21 +97,20 @@ private func counts(_ statistics: Statistics) -> [(kind: String, counts: [(Strin
 /// The one line that other programs read.
 func jsonLine(_ batch: BatchResult, wall: Double, setting: Setting) -> String {
     let statistics = batch.statistics
-    var fields: [(String, any CustomStringConvertible)] = [
-        ("seeds", batch.seeds), ("failed", batch.failures.count), ("events", statistics.events),
-        ("simulated_seconds", decimal(Interval(nanoseconds: batch.simulatedNanoseconds))),
-        ("wall_seconds", decimal(wall)), ("events_per_second", rate(statistics.events, wall)),
-        ("digest", quoted(hex(batch.digest.value))), ("mix", quoted(setting.mix.rawValue)),
+    let simulated = Interval(nanoseconds: batch.simulatedNanoseconds)
+    var fields: JSONFields = [
+        "seeds": batch.seeds, "failed": batch.failures.count, "events": statistics.events,
+        "simulated_seconds": JSONLiteral(decimal(simulated)),
+        "wall_seconds": JSONLiteral(decimal(wall)),
+        "events_per_second": rate(statistics.events, wall), "digest": hex(batch.digest.value),
+        "mix": setting.mix.rawValue,
     ]
     if let first = batch.failures.first {
-        fields.append(("first_failed_seed", first.seed))
-        fields.append(("checker", quoted(first.verdict.checker)))
+        fields += ["first_failed_seed": first.seed, "checker": first.verdict.checker]
     }
-    for (kind, counts) in counts(statistics) {
-        fields.append((kind, jsonObject(counts.map { ($0, $1) })))
-    }
-    let missing = unhit(batch, setting).map { ($0, jsonArray($1.map(quoted))) }
-    return jsonObject(fields + [("unhit", jsonObject(missing))])
+    for (kind, counts) in counts(statistics) { fields += [kind: JSONFields(counts)] }
+    fields += ["unhit": JSONFields(unhit(batch, setting))]
+    return fields.line
 }
 
 /// Says how often each fault, checker and mark was hit.
@@ -145,9 +144,7 @@ func printUnhit(_ batch: BatchResult, _ setting: Setting) {
 }
 
 /// How many events there were in a second.
-func rate(_ events: UInt64, _ wall: Double) -> String {
-    "\(Int64(Double(events) / max(wall, 1e-6)))"
-}
+func rate(_ events: UInt64, _ wall: Double) -> Int64 { Int64(Double(events) / max(wall, 1e-6)) }
 
 /// Seconds with three places.
 func decimal(_ seconds: Double) -> String {

@@ -105,15 +105,14 @@ struct ShrinkCommand {
     private func jsonLine(_ shrinker: Shrinker, _ small: Scenario, wall: Double) -> String {
         let drawn = max(Workload.mostClients, small.options.load.crowd)
         let clients = small.options.load.only?.count ?? drawn
-        return jsonObject([
-            ("kept", quoted(shrinker.property)), ("lines_before", scenario.length),
-            ("lines", small.length), ("strikes_before", scenario.plan.strikes.count),
-            ("strikes", small.plan.strikes.count), ("nodes", small.options.nodes),
-            ("clients", clients + small.options.load.scripted),
-            ("for", quoted(small.options.duration.text)), ("runs", shrinker.runs),
-            ("events", shrinker.events), ("wall_seconds", decimal(wall)),
-            ("file", quoted(path)),
-        ])
+        let fields: JSONFields = [
+            "kept": shrinker.property, "lines_before": scenario.length, "lines": small.length,
+            "strikes_before": scenario.plan.strikes.count, "strikes": small.plan.strikes.count,
+            "nodes": small.options.nodes, "clients": clients + small.options.load.scripted,
+            "for": small.options.duration.text, "runs": shrinker.runs, "events": shrinker.events,
+            "wall_seconds": JSONLiteral(decimal(wall)), "file": path,
+        ]
+        return fields.line
     }
 
     /// The trials of candidates up to the first that is wanted.

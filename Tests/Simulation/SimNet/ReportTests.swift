@@ -131,15 +131,13 @@ import Testing
 
     @Test("texts of any kind become JSON that cannot end the script it stands in")
     func textsAreEscaped() throws {
-        var json = JSONBytes()
-        json.open("{")
-        json.key("text")
-        json.text("</script> \"quoted\" \\ \n\u{1} ünï")
-        json.close("}")
+        let json = JSONWriter.object {
+            $0.field("text", ScriptSafeString("</script> \"quoted\" \\ \n\u{1} ünï"))
+        }
         let reader = JSONReader()
-        try reader.parse(json.bytes)
+        try reader.parse(json)
         #expect(reader.string("text") == "</script> \"quoted\" \\ \n\u{1} ünï")
-        #expect(!json.bytes.contains(UInt8(ascii: "<")))
+        #expect(!json.contains(UInt8(ascii: "<")))
     }
 
     @Test("the page loads nothing and names no address outside of it")

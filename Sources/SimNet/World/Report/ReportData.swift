@@ -40,8 +40,8 @@ struct ReportData {
 
     /// The object.
     mutating func json() -> [UInt8] {
-        var json = JSONBytes()
-        json.open("{")
+        var json = JSONWriter()
+        json.beginObject()
         head(&json)
         messages(&json)
         json.rows("spans", book.spans) {
@@ -70,16 +70,16 @@ struct ReportData {
         }
         // Last, for operations add to them.
         json.list("strings", book.strings)
-        json.close("}")
+        json.endObject()
         return json.bytes
     }
 
-    private func head(_ json: inout JSONBytes) {
+    private func head(_ json: inout JSONWriter) {
         let result = world.result
         json.field("seed", "\(world.seed)")
-        json.field("options", "\(world.options)")
-        json.field("commit", commit)
-        json.field("replay", command)
+        json.field("options", ScriptSafeString("\(world.options)"))
+        json.field("commit", ScriptSafeString(commit))
+        json.field("replay", ScriptSafeString(command))
         switch result.verdict {
         case .held: json.list("verdict", ["held", "", ""])
         case .violated(let violation):
@@ -100,14 +100,9 @@ struct ReportData {
         json.field("settled", micro(book.settled))
         json.field("events", Int(book.steps))
         json.field("digest", String(result.digest, radix: 16))
-        json.object("counts") { json in
-            for fault in Fault.allCases where result.statistics.faults[Int(fault.rawValue)] > 0 {
-                json.field("\(fault)", Int(result.statistics.faults[Int(fault.rawValue)]))
-            }
-        }
-        json.object("checkers") { json in
-            for count in result.statistics.checkers { json.field(count.name, Int(count.count)) }
-        }
+        let faults = Fault.allCases.map { ("\($0)", result.statistics.faults[Int($0.rawValue)]) }
+        json.counts("counts", faults.filter { $0.1 > 0 })
+        json.counts("checkers", result.statistics.checkers.map { ($0.name, $0.count) })
         json.list("kinds", Recorder.kinds)
         json.list("fates", Recorder.Fate.allCases)
         json.list("barKinds", Recorder.Bar.Kind.allCases)
@@ -118,132 +113,76 @@ struct ReportData {
     /// Messages in columns, in order of sending: `t` the time since the message before, `d` how
     /// long it was under way or -1, `p` sender and receiver, `k` kind, fate and copy, `r` the
     /// term, `s` the text.
-    private func messages(_ json: inout JSONBytes) {
+    private func messages(_ json: inout JSONWriter) {
         var last = 0
-        json.object("messages") { json in
-            json.column("t", book.messages) { message in
-                defer { last = micro(message.sent) }
-                return micro(message.sent) - last
-            }
-            json.column("d", book.messages) {
-                $0.ended < 0 ? -1 : micro($0.ended) - micro($0.sent)
-            }
-            json.column("p", book.messages) { $0.from * 256 + $0.to }
-            json.column("k", book.messages) {
-                Recorder.kinds.firstIndex(of: $0.kind)! * 16 + Int($0.fate.rawValue) * 2
-                    + ($0.isCopy ? 1 : 0)
-            }
-            json.column("r", book.messages) { Int($0.term) }
-            json.column("s", book.messages) { Int($0.text) }
+        json.key("messages")
+        json.beginObject()
+        json.column("t", book.messages) { message in
+            defer { last = micro(message.sent) }
+            return micro(message.sent) - last
         }
+        json.column("d", book.messages) { $0.ended < 0 ? -1 : micro($0.ended) - micro($0.sent) }
+        json.column("p", book.messages) { $0.from * 256 + $0.to }
+        json.column("k", book.messages) {
+            Recorder.kinds.firstIndex(of: $0.kind)! * 16 + Int($0.fate.rawValue) * 2
+                + ($0.isCopy ? 1 : 0)
+        }
+        json.column("r", book.messages) { Int($0.term) }
+        json.column("s", book.messages) { Int($0.text) }
+        json.endObject()
     }
 
     private func micro(_ time: Int64) -> Int { time < 0 ? -1 : Int(time / 1_000) }
 }
 
-/// Writes JSON (RFC 8259) that may stand in a `script` element: `<` is escaped.
-struct JSONBytes {
-    private(set) var bytes: [UInt8] = []
-    private var wantsComma = false
+/// A JSON string that cannot end the `script` element around it, because `<` is escaped.
+struct ScriptSafeString: JSONValue {
+    private let text: String
 
-    /// Begins an object or array.
-    mutating func open(_ bracket: Unicode.Scalar) {
-        separate()
-        bytes.append(UInt8(ascii: bracket))
-        wantsComma = false
-    }
+    init(_ text: String) { self.text = text }
 
-    /// Ends an object or array.
-    mutating func close(_ bracket: Unicode.Scalar) {
-        bytes.append(UInt8(ascii: bracket))
-        wantsComma = true
-    }
-
-    /// Begins a member of an object.
-    mutating func key(_ name: String) {
-        text(name)
-        bytes.append(UInt8(ascii: ":"))
-        wantsComma = false
-    }
-
-    /// A member that is a number.
-    mutating func field(_ name: String, _ value: Int) {
-        key(name)
-        number(value)
-    }
-
-    /// A member that is a text.
-    mutating func field(_ name: String, _ value: String) {
-        key(name)
-        text(value)
-    }
-
-    /// A member that is an object.
-    mutating func object(_ name: String, _ members: (inout JSONBytes) -> Void) {
-        key(name)
-        open("{")
-        members(&self)
-        close("}")
-    }
-
-    /// A member that is an array of texts, one for each item.
-    mutating func list<Item>(_ name: String, _ items: [Item]) {
-        key(name)
-        open("[")
-        for item in items { text("\(item)") }
-        close("]")
-    }
-
-    /// A member that is an array of numbers, one for each item.
-    mutating func column<Item>(_ name: String, _ items: [Item], _ value: (Item) -> Int) {
-        key(name)
-        open("[")
-        for item in items { number(value(item)) }
-        close("]")
-    }
-
-    /// A member that is an array of arrays of numbers, one for each item.
-    mutating func rows<Item>(_ name: String, _ items: [Item], _ values: (Item) -> [Int]) {
-        key(name)
-        open("[")
-        for item in items {
-            open("[")
-            for value in values(item) { number(value) }
-            close("]")
-        }
-        close("]")
-    }
-
-    /// A number.
-    mutating func number(_ value: Int) {
-        separate()
-        bytes.append(contentsOf: String(value).utf8)
-        wantsComma = true
-    }
-
-    /// A text.
-    mutating func text(_ text: String) {
-        separate()
-        bytes.append(UInt8(ascii: "\""))
+    func appendJSON(to json: inout [UInt8]) {
+        json.append(UInt8(ascii: "\""))
         for byte in text.utf8 {
             switch byte {
-            case UInt8(ascii: "\""), UInt8(ascii: "\\"):
-                bytes.append(UInt8(ascii: "\\"))
-                bytes.append(byte)
+            case UInt8(ascii: "\""), UInt8(ascii: "\\"): json += [UInt8(ascii: "\\"), byte]
             case 0..<0x20, UInt8(ascii: "<"):
-                bytes.append(contentsOf: "\\u00".utf8)
-                bytes.append(JSONBytes.digits[Int(byte >> 4)])
-                bytes.append(JSONBytes.digits[Int(byte & 15)])
-            default: bytes.append(byte)
+                json += "\\u00\(byte >> 4)\(String(byte & 15, radix: 16))".utf8
+            default: json.append(byte)
             }
         }
-        bytes.append(UInt8(ascii: "\""))
-        wantsComma = true
+        json.append(UInt8(ascii: "\""))
+    }
+}
+
+extension JSONWriter {
+    /// Writes an array with the description of each item.
+    fileprivate mutating func list<Item>(_ name: StaticString, _ items: [Item]) {
+        field(name, items.map { ScriptSafeString("\($0)") })
     }
 
-    private static let digits = Array("0123456789abcdef".utf8)
+    /// Writes an array with one number for each item.
+    fileprivate mutating func column<Item>(
+        _ name: StaticString, _ items: [Item], _ value: (Item) -> Int
+    ) {
+        field(name, items.map(value))
+    }
 
-    private mutating func separate() {
-        if wantsComma { bytes.append(UInt8(ascii: ",")) }
+    /// Writes an array with an array of numbers for each item.
+    fileprivate mutating func rows<Item>(
+        _ name: StaticString, _ items: [Item], _ values: (Item) -> [Int]
+    ) {
+        field(name, items.map(values))
+    }
+
+    /// Writes an object that maps names to counts.
+    fileprivate mutating func counts(_ name: StaticString, _ counts: [(String, UInt64)]) {
+        key(name)
+        beginObject()
+        for (name, count) in counts {
+            key(name)
+            value(count)
+        }
+        endObject()
     }
 }

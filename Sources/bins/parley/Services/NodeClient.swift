@@ -285,17 +285,6 @@ extension HTTPResponse {
     }
 }
 
-extension JSONWriter {
-    /// The text of one object with these fields.
-    static func object(_ fields: (inout JSONWriter) -> Void) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        fields(&writer)
-        writer.endObject()
-        return writer.bytes
-    }
-}
-
 /// What a node says of itself and its cluster.
 struct NodeReport {
     private let reader = JSONReader()

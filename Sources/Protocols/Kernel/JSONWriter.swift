@@ -1,9 +1,3 @@
-/// A type that can be written as one JSON value.
-public protocol JSONValue {
-    /// Appends its text (RFC 8259).
-    func appendJSON(to json: inout [UInt8])
-}
-
 /// Appends one JSON text to a byte array.
 ///
 /// The writer adds the commas. The caller must match each `begin` with an `end`, and write a key before
@@ -13,8 +7,16 @@ public struct JSONWriter: Sendable {
     public private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
-    /// Makes a writer.
     public init() { bytes.reserveCapacity(256) }
+
+    /// Returns one object with the members that `body` writes.
+    public static func object(_ body: (inout JSONWriter) -> Void) -> [UInt8] {
+        var writer = JSONWriter()
+        writer.beginObject()
+        body(&writer)
+        writer.endObject()
+        return writer.bytes
+    }
 
     /// Opens an object.
     public mutating func beginObject() { open(UInt8(ascii: "{")) }
