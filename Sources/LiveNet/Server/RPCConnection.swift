@@ -137,13 +137,15 @@ public final class RPCConnection: StreamHandler {
             preconditionFailure("a call was sent on a connection that is not idle")
         }
         state = .calling(stream)
-        let head =
-            "POST \(address.path) HTTP/1.1\r\nHost: \(address.endpoint)\r\n"
-            + (address.credentials.map {
-                "Authorization: Basic \(Base64.encode(Array($0.utf8)))\r\n"
-            } ?? "")
-            + "User-Agent: parley\r\nContent-Type: text/xml\r\nContent-Length: \(body.count)\r\n\r\n"
-        stream.write(Array(head.utf8))
+        var fields = [("User-Agent", "parley"), ("Content-Type", "text/xml")]
+        if let credentials = address.credentials {
+            fields.insert(
+                ("Authorization", "Basic \(Base64.encode(Array(credentials.utf8)))"), at: 0)
+        }
+        stream.write(
+            HTTPClient.requestHead(
+                "POST", address.path, host: address.endpoint, fields: fields,
+                contentLength: body.count))
         stream.write(body)
     }
 

@@ -52,13 +52,13 @@ final class CheckRun {
 
     static func run(_ words: inout Arguments) throws -> Int32 {
         var urls: [WebSocketURL] = []
-        var servers: [HTTPServer] = []
+        var servers: [HTTPClient] = []
         var seconds = 30
         var seed = UInt64(monotonicNanoseconds())
         while let option = words.next() {
             switch option {
             case "--url": urls.append(try words.url(of: option))
-            case "--http": servers += try words.endpoints(of: option).map { HTTPServer($0) }
+            case "--http": servers += try words.endpoints(of: option).map { HTTPClient($0) }
             case "--seconds": seconds = try words.number(of: option, in: 1...86_400)
             case "--seed": seed = UInt64(try words.number(of: option, in: 0...Int.max))
             default: throw UsageError.unknown(option)
@@ -75,7 +75,7 @@ final class CheckRun {
     /// The time since the run began, which is what simulated clients know.
     var now: Instant { .zero + (loop.now - began) }
 
-    private func judge(after time: Interval, _ servers: [HTTPServer]) -> Int32 {
+    private func judge(after time: Interval, _ servers: [HTTPClient]) -> Int32 {
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 1_000, repeating: 1_000) { [unowned self] in progress() }
         loop.onSignal(SIGINT) { [unowned self] in isClosing = true }
@@ -121,7 +121,7 @@ final class CheckRun {
     }
 
     /// What the clients were told must fit what a node has kept.
-    private func compareWithState(_ servers: [HTTPServer]) {
+    private func compareWithState(_ servers: [HTTPClient]) {
         guard failure == nil else { return }
         for server in servers {
             guard let answer = try? server.ask("GET", "/backup", within: .seconds(30)),

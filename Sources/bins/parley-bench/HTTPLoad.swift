@@ -53,7 +53,7 @@ enum HTTPLoad {
     static func run(_ options: HTTPOptions) -> Int32 {
         let measurement = Measurement()
         let users = (0..<options.connections).map { number in
-            HTTPUser(
+            HTTPLoadConnection(
                 measurement, options.endpoints[number % options.endpoints.count],
                 HTTPWork(options.work, number, keys: options.keys))
         }
@@ -65,52 +65,33 @@ enum HTTPLoad {
     }
 }
 
-private final class HTTPUser: StreamHandler {
-    private unowned let measurement: Measurement
+/// One keep-alive connection with one request in flight.
+///
+/// It finds the end of a response in place, without `HTTP1ResponseParser` and its allocations: the
+/// load shares its cores with the servers that it measures.
+private final class HTTPLoadConnection: LoadConnection {
     private var work: HTTPWork
-    private var stream: Stream?
-    private var received: [UInt8] = []
     private var sentAt: Int64 = 0
 
     init(_ measurement: Measurement, _ endpoint: Endpoint, _ work: HTTPWork) {
-        self.measurement = measurement
         self.work = work
-        Connector(loop: measurement.loop, host: endpoint.host, port: endpoint.port) {
-            [weak self] result in
-            guard let self else { return }
-            switch result {
-            case .success(let stream):
-                self.stream = stream
-                stream.start(self)
-                ask(UnsafeRawBufferPointer(start: nil, count: 0))
-            case .failure(let error): measurement.fail("\(error)")
-            }
-        }
+        super.init(measurement, endpoint)
     }
 
-    func close() { stream?.close() }
+    override func onConnected() { sendRequest(after: UnsafeRawBufferPointer(start: nil, count: 0)) }
 
-    private func ask(_ body: UnsafeRawBufferPointer) {
-        let request = work.next(body)
+    private func sendRequest(after responseBody: UnsafeRawBufferPointer) {
+        let request = work.next(responseBody)
         sentAt = monotonicNanoseconds()
         stream?.write(request)
     }
 
-    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        // Nearly every answer comes in one piece.
-        if received.isEmpty, take(bytes) { return }
-        received.append(contentsOf: bytes)
-        let whole = received
-        if whole.withUnsafeBytes(take) { received.removeAll(keepingCapacity: true) }
-    }
-
-    /// Takes an answer and asks for the next; false if it is not whole yet.
-    private func take(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        guard let head = bytes.position(after: "\r\n\r\n") else { return false }
+    override func consume(_ bytes: UnsafeRawBufferPointer) -> Int {
+        guard let head = bytes.position(after: "\r\n\r\n") else { return 0 }
         if let length = bytes.number(after: "Content-Length: ") {
-            guard bytes.count >= head + length else { return false }
+            guard bytes.count >= head + length else { return 0 }
         } else if bytes.position(after: "chunked") != nil {
-            guard bytes.suffix(5).elementsEqual("0\r\n\r\n".utf8) else { return false }
+            guard bytes.suffix(5).elementsEqual("0\r\n\r\n".utf8) else { return 0 }
         }
         // An empty queue and an absent value are good answers.
         let status = bytes.dropFirst(9).prefix(3)
@@ -118,15 +99,8 @@ private final class HTTPUser: StreamHandler {
             measurement.fail(String(decoding: bytes, as: UTF8.self))
         }
         measurement.answered(sentAt: sentAt)
-        ask(UnsafeRawBufferPointer(rebasing: bytes[head...]))
-        return true
-    }
-
-    func streamReachedEnd(_ stream: Stream) { measurement.fail("a connection ended") }
-    func stream(_ stream: Stream, backlog bytes: Int) {}
-    func stream(_ stream: Stream, closed end: StreamEnd) {
-        self.stream = nil
-        measurement.fail("a connection ended: \(end)")
+        sendRequest(after: UnsafeRawBufferPointer(rebasing: bytes[head...]))
+        return bytes.count
     }
 }
 

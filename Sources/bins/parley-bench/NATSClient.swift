@@ -3,15 +3,12 @@ import LiveNet
 import Protocols
 
 /// One connection to a NATS server, in its plain-text protocol (docs.nats.io, "Client Protocol").
-final class NATSClient: StreamHandler {
+final class NATSClient: LoadConnection {
     /// Takes the first line of a message, `MSG subject subscription [answer] length`, and its payload.
     typealias Receive = (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
 
-    private unowned let measurement: Measurement
+    private let subjects: [String]
     private let receive: Receive
-    private var stream: Stream?
-    /// What came of an operation that is not whole yet.
-    private var received: [UInt8] = []
     /// The server knows what this client subscribes to.
     private(set) var isReady = false
 
@@ -19,27 +16,17 @@ final class NATSClient: StreamHandler {
         _ measurement: Measurement, _ endpoint: Endpoint, subjects: [String],
         receive: @escaping Receive
     ) {
-        self.measurement = measurement
+        self.subjects = subjects
         self.receive = receive
-        Connector(loop: measurement.loop, host: endpoint.host, port: endpoint.port) {
-            [weak self] result in
-            guard let self else { return }
-            switch result {
-            case .success(let stream):
-                self.stream = stream
-                stream.start(self)
-                var text = #"CONNECT {"verbose":false,"pedantic":false}"# + "\r\n"
-                for (number, subject) in subjects.enumerated() {
-                    text += "SUB \(subject) \(number)\r\n"
-                }
-                // The answer to PING comes when all before it is done.
-                stream.write(Array((text + "PING\r\n").utf8))
-            case .failure(let error): measurement.fail("\(error)")
-            }
-        }
+        super.init(measurement, endpoint)
     }
 
-    func close() { stream?.close() }
+    override func onConnected() {
+        var text = #"CONNECT {"verbose":false,"pedantic":false}"# + "\r\n"
+        for (number, subject) in subjects.enumerated() { text += "SUB \(subject) \(number)\r\n" }
+        // The answer to PING comes when all before it is done.
+        stream?.write(Array((text + "PING\r\n").utf8))
+    }
 
     /// Sends a message; what comes of it is sent to the subject `answer`.
     func publish(_ subject: String, answer: String, _ payload: [UInt8]) {
@@ -50,18 +37,7 @@ final class NATSClient: StreamHandler {
         }
     }
 
-    func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        if received.isEmpty {
-            received += bytes[take(bytes)...]
-        } else {
-            received += bytes
-            let taken = received.withUnsafeBytes(take)
-            received.removeFirst(taken)
-        }
-    }
-
-    /// Takes all whole operations; returns where the rest begins.
-    private func take(_ bytes: UnsafeRawBufferPointer) -> Int {
+    override func consume(_ bytes: UnsafeRawBufferPointer) -> Int {
         var start = 0
         while start < bytes.count {
             let rest = UnsafeRawBufferPointer(rebasing: bytes[start...])
@@ -92,12 +68,5 @@ final class NATSClient: StreamHandler {
             scale *= 10
         }
         return number
-    }
-
-    func streamReachedEnd(_ stream: Stream) { measurement.fail("a connection ended") }
-    func stream(_ stream: Stream, backlog bytes: Int) {}
-    func stream(_ stream: Stream, closed end: StreamEnd) {
-        self.stream = nil
-        measurement.fail("a connection ended: \(end)")
     }
 }

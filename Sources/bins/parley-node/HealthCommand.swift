@@ -28,11 +28,11 @@ enum HealthCommand {
             return 2
         }
         do {
-            let answer = try HTTPServer(endpoint.fromHere)
+            let answer = try HTTPClient(endpoint.fromHere)
                 .ask("GET", "/health", within: .seconds(2))
             guard answer.status != .ok else { return 0 }
             complain(answer.detail)
-        } catch let failure as HTTPServer.Failure {
+        } catch let failure as HTTPClient.Failure {
             complain("\(endpoint.fromHere): \(failure.reason)")
         }
         return 1

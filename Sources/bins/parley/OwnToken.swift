@@ -133,7 +133,7 @@ struct AccessRefusal: Error, CustomStringConvertible {
     }
 }
 
-extension HTTPServer {
+extension HTTPClient {
     /// Asks with the token of this user. Throws an `AccessRefusal` if that does not do.
     func askWithToken(
         _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],

@@ -43,7 +43,7 @@ enum BackupCommand {
 
     /// To gather a large state may hold a node up for a moment, and the others wait for the leader.
     private static func leaderLast(_ nodes: NodeClient) throws -> NodeClient {
-        func leads(_ node: HTTPServer) -> Bool {
+        func leads(_ node: HTTPClient) -> Bool {
             let answer = try? node.askWithToken("GET", "/cluster", within: .seconds(1))
             let report = answer.flatMap { try? NodeReport($0) }
             return report?.leader != nil && report?.leader == report?.name
@@ -156,7 +156,7 @@ enum BackupCommand {
                     isWritten = isWritten && write(part, file)
                     return isWritten
                 }
-            } catch let failure as HTTPServer.Failure {
+            } catch let failure as HTTPClient.Failure {
                 throw Problem(
                     "image \(image.id) (\(image.name)) cannot be read: \(failure.reason). If no member has it any "
                         + "more: parley images delete-image \(image.id)")

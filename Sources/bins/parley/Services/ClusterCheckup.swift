@@ -27,11 +27,11 @@ struct ClusterCheckup {
     let report: DoctorCommand.Report
     private var nodes: [Node] = []
     /// The disks' writes since each node's start.
-    private var disks: [(name: String, server: HTTPServer, count: Int64, seconds: Double)] = []
+    private var disks: [(name: String, server: HTTPClient, count: Int64, seconds: Double)] = []
 
     init(_ report: DoctorCommand.Report) { self.report = report }
 
-    mutating func look(_ servers: [HTTPServer]) {
+    mutating func look(_ servers: [HTTPClient]) {
         for server in servers { ask(server) }
         guard !nodes.isEmpty else { return }
         lookAtDisks()
@@ -49,7 +49,7 @@ struct ClusterCheckup {
         return Int64(now.tv_sec) * 1_000 + Int64(now.tv_nsec) / 1_000_000
     }
 
-    private mutating func ask(_ server: HTTPServer) {
+    private mutating func ask(_ server: HTTPClient) {
         let place = "\(server.endpoint)"
         let node: Node
         do {
@@ -71,7 +71,7 @@ struct ClusterCheckup {
             return
         } catch {
             report.bad(
-                "nobody answers at \(place): \((error as? HTTPServer.Failure)?.reason ?? "\(error)")",
+                "nobody answers at \(place): \((error as? HTTPClient.Failure)?.reason ?? "\(error)")",
                 "Look whether the node runs, and at the last line of its log. If it runs, a firewall "
                     + "may be between it and this machine.")
             return

@@ -198,7 +198,7 @@ enum ClusterCommand {
                     do {
                         let answer = try server.askWithToken("GET", "/cluster", within: time)
                         return answer.status == .ok ? try? NodeReport(answer) : nil
-                    } catch is HTTPServer.Failure { return nil }
+                    } catch is HTTPClient.Failure { return nil }
                 }
                 guard reports.isEmpty, NodeClient.now < end else { break }
                 usleep(200_000)
@@ -259,7 +259,7 @@ enum ClusterCommand {
         let answer = try first.askWithToken("POST", "/cluster/create", within: .seconds(5))
         guard answer.isFromNode(method: "POST", path: "/cluster/create") else {
             let why = answer.foreignCause
-            let failure: HTTPServer.Failure =
+            let failure: HTTPClient.Failure =
                 answer.mayBeForwarded ? .unknown(why) : .unavailable(why)
             throw failure
         }

@@ -100,7 +100,7 @@ struct ImageSender {
             var cause = ""
             do {
                 answer = try nodes.ask("PATCH", place, part, patience: .seconds(20))
-            } catch let failure as HTTPServer.Failure { cause = failure.reason }
+            } catch let failure as HTTPClient.Failure { cause = failure.reason }
             if answer?.status.code == 204,
                 let next = answer?.fields["upload-offset"].flatMap({ Int($0) })
             {

@@ -235,7 +235,7 @@ enum ImagesCommand {
             let answer: HTTPResponse
             do {
                 answer = try nodes.ask("GET", "/images/\(pathSegment(id))", patience: .seconds(20))
-            } catch let failure as HTTPServer.Failure {
+            } catch let failure as HTTPClient.Failure {
                 // Over a bad line hardly any large part comes through whole; a short answer does.
                 var short = nodes
                 short.fields = [:]

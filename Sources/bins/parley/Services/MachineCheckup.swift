@@ -56,7 +56,7 @@ struct MachineCheckup {
             ("XML-RPC", settings.xmlRPC), ("members", settings.tcp),
         ]
         for case (let name, let endpoint?) in ports {
-            guard (try? HTTPServer(endpoint.fromHere).reach(within: .seconds(1))) != nil else {
+            guard (try? HTTPClient(endpoint.fromHere).reach(within: .seconds(1))) != nil else {
                 report.ok("port \(endpoint.port) for \(name) is free")
                 continue
             }
@@ -70,12 +70,12 @@ struct MachineCheckup {
     private func lookAtMembers(_ settings: NodeSettings) {
         for member in settings.members where member.id != settings.node {
             do {
-                try HTTPServer(member.endpoint).reach(within: .seconds(2))
+                try HTTPClient(member.endpoint).reach(within: .seconds(2))
                 report.ok("\(member.id) can be reached at \(member.endpoint)")
             } catch {
                 report.warn(
                     "\(member.id) cannot be reached at \(member.endpoint): "
-                        + ((error as? HTTPServer.Failure)?.reason ?? "\(error)"),
+                        + ((error as? HTTPClient.Failure)?.reason ?? "\(error)"),
                     "Refused: it does not run yet, or PEERS has a wrong port. No answer: open the port in the "
                         + "firewall.")
             }

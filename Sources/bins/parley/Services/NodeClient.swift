@@ -8,7 +8,7 @@ import TerminalClient
 /// Asks the nodes of a cluster over HTTP: one after the other until one answers.
 struct NodeClient {
     /// Where the nodes are.
-    var nodes: [HTTPServer] = []
+    var nodes: [HTTPClient] = []
     /// How long to go on asking.
     var timeout = Interval.seconds(10)
     /// Further fields of the requests; those of images have their own type of content.
@@ -22,14 +22,14 @@ struct NodeClient {
     private static let localNodes: String = {
         func isThere(_ address: String) -> Bool {
             guard let endpoint = Endpoint(address) else { return false }
-            return (try? HTTPServer(endpoint).reach(within: .seconds(1))) != nil
+            return (try? HTTPClient(endpoint).reach(within: .seconds(1))) != nil
         }
         let nodes = ["127.0.0.1:8001", "127.0.0.1:8002", "127.0.0.1:8003"]
         if nodes.contains(where: isThere) { return nodes.joined(separator: ",") }
         // Other programs like that port, too.
         let server = "127.0.0.1:8000"
         let answer = Endpoint(server).flatMap {
-            try? HTTPServer($0).ask("GET", "/cluster", within: .seconds(1))
+            try? HTTPClient($0).ask("GET", "/cluster", within: .seconds(1))
         }
         // It gets no token before it is known to be a node. One that wants a token says so.
         let isLocked =
@@ -76,8 +76,8 @@ struct NodeClient {
 
     static func endpoints(
         _ list: String, of option: String
-    ) throws(UsageError) -> [HTTPServer] {
-        var found: [HTTPServer] = []
+    ) throws(UsageError) -> [HTTPClient] {
+        var found: [HTTPClient] = []
         for text in NodeAddresses.list(list) {
             guard let place = NodeAddresses.http(text), let endpoint = Endpoint(place.authority)
             else {
@@ -89,7 +89,7 @@ struct NodeClient {
                 ? nil
                 : try Trust.context(
                     host: endpoint.host, port: endpoint.port, isAsked: place.isEncrypted == true)
-            found.append(HTTPServer(endpoint, trust: trust, prefix: place.prefix))
+            found.append(HTTPClient(endpoint, trust: trust, prefix: place.prefix))
         }
         return found
     }
@@ -100,7 +100,7 @@ struct NodeClient {
     }
 
     /// The nodes that were named, or those of the environment.
-    func addresses() throws(UsageError) -> [HTTPServer] {
+    func addresses() throws(UsageError) -> [HTTPClient] {
         // A file without a token is the person's mistake, and not that no node answers.
         _ = try OwnToken.find(for: "127.0.0.1")
         guard nodes.isEmpty else { return nodes }
@@ -115,7 +115,7 @@ struct NodeClient {
     ) throws -> HTTPResponse {
         switch try exchange(method, path, body, patience: patience) {
         case .answered(let response): return response
-        case .interrupted(let why, _): throw HTTPServer.Failure.unknown(why)
+        case .interrupted(let why, _): throw HTTPClient.Failure.unknown(why)
         case .tokenExpired(let refusal):
             guard isJSON else { throw refusal }
             return refusal.response
@@ -155,7 +155,7 @@ struct NodeClient {
                         }
                         return try exchange(
                             with: node, method, path, body, within: left, patience: patience)
-                    } catch HTTPServer.Failure.unavailable(let why) {
+                    } catch HTTPClient.Failure.unavailable(let why) {
                         if !causes.contains(why) { causes.append(why) }
                         problem = "\(node.endpoint): \(causes.joined(separator: "; "))"
                     } catch let refusal as AccessRefusal where isJSON {
@@ -163,22 +163,22 @@ struct NodeClient {
                     }
                 }
             }
-            guard Self.now < end else { throw HTTPServer.Failure.unavailable(problem) }
+            guard Self.now < end else { throw HTTPClient.Failure.unavailable(problem) }
             usleep(200_000)
         }
     }
 
     /// A proxy that refuses `/health` may still forward the request itself.
-    private static func checkHealth(of node: HTTPServer, within time: Interval) throws {
+    private static func checkHealth(of node: HTTPClient, within time: Interval) throws {
         let health = try node.ask("GET", "/health", within: time)
         if !health.isFromNode(method: "GET", path: "/health"), health.mayBeForwarded {
-            throw HTTPServer.Failure.unavailable(health.foreignCause)
+            throw HTTPClient.Failure.unavailable(health.foreignCause)
         }
     }
 
     /// Asks one node. Throws `unavailable` if another one may be asked.
     private func exchange(
-        with node: HTTPServer, _ method: String, _ path: String, _ body: [UInt8],
+        with node: HTTPClient, _ method: String, _ path: String, _ body: [UInt8],
         within time: Interval, patience: Interval, isRepeated: Bool = false
     ) throws -> Outcome {
         var fields = fields
@@ -207,14 +207,14 @@ struct NodeClient {
         }
         guard response.isFromNode(method: method, path: path) else {
             guard method == "POST" || method == "DELETE", response.mayBeForwarded || hasWaited
-            else { throw HTTPServer.Failure.unavailable(response.foreignCause) }
+            else { throw HTTPClient.Failure.unavailable(response.foreignCause) }
             let isTimeout = hasWaited && ![502, 503].contains(response.status.code)
             return .interrupted(
                 why: response.foreignCause, isTimeout: isTimeout || response.status.code == 504)
         }
         if let refusal { throw refusal }
         guard response.status != .serviceUnavailable else {
-            throw HTTPServer.Failure.unavailable(response.detail)
+            throw HTTPClient.Failure.unavailable(response.detail)
         }
         return .answered(response)
     }
@@ -255,12 +255,12 @@ struct NodeClient {
                 // The next request has a new token, or is refused at once.
                 case .tokenExpired: break
                 }
-            } catch HTTPServer.Failure.unknown(let why) where left > .zero {
+            } catch HTTPClient.Failure.unknown(let why) where left > .zero {
                 lost = why
-            } catch HTTPServer.Failure.unavailable where lost != nil {
-                throw HTTPServer.Failure.unknown(lost ?? "")
+            } catch HTTPClient.Failure.unavailable where lost != nil {
+                throw HTTPClient.Failure.unknown(lost ?? "")
             }
-            if let lost, left == .zero { throw HTTPServer.Failure.unknown(lost) }
+            if let lost, left == .zero { throw HTTPClient.Failure.unknown(lost) }
             usleep(200_000)
         }
     }
@@ -315,7 +315,7 @@ struct NodeReport {
     func text(_ key: StaticString) -> String? { reader.string(key) }
 }
 
-extension HTTPServer.Failure: ExitCoded {
+extension HTTPClient.Failure: ExitCoded {
     /// No node could do it.
     public var exitCode: Int32 { 3 }
 }

@@ -102,10 +102,10 @@ enum QueueCommand {
                     return response
                 }
                 lost = response.detail
-            } catch HTTPServer.Failure.unknown(let why) where NodeClient.now < end {
+            } catch HTTPClient.Failure.unknown(let why) where NodeClient.now < end {
                 lost = why
-            } catch HTTPServer.Failure.unavailable(let why) where lost != nil {
-                throw HTTPServer.Failure.unknown(lost ?? why)
+            } catch HTTPClient.Failure.unavailable(let why) where lost != nil {
+                throw HTTPClient.Failure.unknown(lost ?? why)
             }
             usleep(200_000)
         }
@@ -150,7 +150,7 @@ enum QueueCommand {
                     }
                     _ = try nodes.show(response) { $0.string("id") ?? "" }
                     sent += 1
-                } catch let failure as HTTPServer.Failure {
+                } catch let failure as HTTPClient.Failure {
                     var mayBeSent = false
                     if case .unknown = failure { mayBeSent = true }
                     stop(at: line.number, "line \(line.number): \(failure)", mayBeSent: mayBeSent)

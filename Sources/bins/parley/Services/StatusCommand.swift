@@ -32,7 +32,7 @@ enum StatusCommand {
             do {
                 response = try node.askWithToken("GET", "/cluster", within: time)
                 guard response.isFromNode(method: "GET", path: "/cluster") else {
-                    throw HTTPServer.Failure.unavailable(response.foreignCause)
+                    throw HTTPClient.Failure.unavailable(response.foreignCause)
                 }
                 report = try NodeReport(response)
             } catch {

@@ -1,26 +1,25 @@
 import Glibc
 
-/// An HTTP server as seen by a command-line program: a blocking client that opens a new connection for each request.
-public struct HTTPServer {
-    /// Its address.
+/// A blocking HTTP/1.1 client of one server, for command-line programs. It opens a new connection
+/// for each request.
+public struct HTTPClient {
     public let endpoint: Endpoint
-    /// The authorities that its certificate is checked against; nil for a connection without TLS.
+    /// The authorities that the certificate is checked against; nil for a connection without TLS.
     public let trust: TLSContext?
-    /// The path under which a proxy serves it, without a slash at its end; mostly empty.
+    /// The path under which a proxy exposes the server, without a trailing slash; usually empty.
     public let prefix: String
     /// The one address of the host to connect to; nil for the first that accepts.
     private var ip: String?
 
-    /// Names a server.
     public init(_ endpoint: Endpoint, trust: TLSContext? = nil, prefix: String = "") {
         self.endpoint = endpoint
         self.trust = trust
         self.prefix = prefix
     }
 
-    /// The same server once for each address that its name has now; none if the lookup fails. The name is still used
-    /// for the Host field and the certificate.
-    public func eachAddress() -> [HTTPServer] {
+    /// One client for each address that the host name resolves to; none if the lookup fails. The name is
+    /// still used for the Host field and the certificate.
+    public func eachAddress() -> [HTTPClient] {
         var hints = SocketAddress.hints
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else { return [] }
@@ -29,9 +28,9 @@ public struct HTTPServer {
         // The text of a link-local address lacks its interface.
         guard ips.count > 1, !ips.contains(where: { $0.hasPrefix("fe80:") }) else { return [self] }
         return ips.map { ip in
-            var server = self
-            server.ip = ip
-            return server
+            var client = self
+            client.ip = ip
+            return client
         }
     }
 
@@ -58,6 +57,16 @@ public struct HTTPServer {
         }
     }
 
+    /// Encodes a request line and header fields (RFC 9112, 3). Nothing is validated or escaped.
+    package static func requestHead(
+        _ method: String, _ target: String, host: Endpoint, fields: [(String, String)],
+        contentLength: Int
+    ) -> [UInt8] {
+        var head = "\(method) \(target) HTTP/1.1\r\nHost: \(host)\r\n"
+        for (name, value) in fields { head += "\(name): \(value)\r\n" }
+        return Array("\(head)Content-Length: \(contentLength)\r\n\r\n".utf8)
+    }
+
     /// Sends a request and returns the answer, whatever its status.
     public func ask(
         _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],
@@ -67,17 +76,17 @@ public struct HTTPServer {
         defer { close(socket) }
         // These requests can be retried, here or at another node.
         let isRepeatable = method != "POST" && method != "DELETE"
-        let head =
-            "\(method) \(prefix)\(path) HTTP/1.1\r\nHost: \(endpoint)\r\nUser-Agent: parley\r\nConnection: close\r\n"
-            + fields.pairs.map { "\($0.name): \($0.value)\r\n" }.joined()
-            + "Content-Length: \(body.count)\r\n\r\n"
+        let head = Self.requestHead(
+            method, prefix + path, host: endpoint,
+            fields: [("User-Agent", "parley"), ("Connection", "close")] + fields.pairs,
+            contentLength: body.count)
         // The limit is high because a backup holds the whole state.
         var parser = HTTP1ResponseParser(
             limits: HTTP1Limits(maximumBodyBytes: 1 << 36), isForHead: method == "HEAD")
         func failure(_ why: String) -> Failure { isRepeatable ? .unavailable(why) : .unknown(why) }
         let session = trust.map { TLSSession($0, host: endpoint.host) }
         /// What is still to be sent, before encryption.
-        var plain = Array(head.utf8) + body
+        var plain = head + body
         func speak() throws {
             session?.seal(&plain)
             var rest = (session?.output ?? plain)[...]
