@@ -22,44 +22,17 @@ let bench = Program(
     it was built from.
     """,
     [
-        .init("chat", ChatOptions.usage) { ChatLoad.run(try ChatOptions(&$0)) },
-        .init("check", CheckRun.usage, run: CheckRun.run),
-        .init("http", HTTPOptions.usage) { HTTPLoad.run(try HTTPOptions(&$0)) },
-        .init("nats", NATSOptions.usage) { NATSLoad.run(try NATSOptions(&$0)) },
-        .init("idle", IdleOptions.usage) { IdleLoad.run(try IdleOptions(&$0)) },
-        .init("echo", EchoServer.usage, run: EchoServer.run),
-        .init("micro", Micro.usage, run: Micro.run),
-        .init("disk", DiskRun.usage, run: DiskRun.run),
-        .init("state", StateOptions.usage) { StateLoad.run(try StateOptions(&$0)) },
-        .init("storage", StorageBench.usage, run: StorageBench.run),
+        .load("chat", ChatLoad.self),
+        .load("check", CheckRun.self),
+        .load("http", HTTPLoad.self),
+        .load("nats", NATSLoad.self),
+        .load("idle", IdleLoad.self),
+        .benchmark("echo", EchoServer.run),
+        .benchmark("micro", Micro.run),
+        .benchmark("disk", DiskRun.run),
+        .load("state", StateLoad.self),
+        .benchmark("storage", StorageBench.run),
     ])
-
-/// A number with a few decimals, without Foundation.
-func fixed(_ value: Double, _ decimals: Int = 2) -> String {
-    guard value.isFinite else { return "0" }
-    var scale = 1.0
-    for _ in 0..<decimals { scale *= 10 }
-    let total = Int64((value.magnitude * scale).rounded())
-    let whole = "\(value < 0 ? "-" : "")\(total / Int64(scale))"
-    guard decimals > 0 else { return whole }
-    let rest = String(total % Int64(scale))
-    return whole + "." + String(repeating: "0", count: decimals - rest.count) + rest
-}
-
-extension JSONLiteral {
-    /// A number with a fixed count of decimals.
-    init(_ value: Double, decimals: Int = 2) { self.init(fixed(value, decimals)) }
-}
-
-/// A time in milliseconds, without the unit.
-func milliseconds(_ nanoseconds: Int64, _ decimals: Int = 2) -> String {
-    fixed(Double(nanoseconds) / 1e6, decimals)
-}
-
-/// The text at the right end of a column.
-func column(_ text: String, _ width: Int) -> String {
-    String(repeating: " ", count: max(0, width - text.count)) + text
-}
 
 /// The processor time that this program has taken so far.
 func processorSeconds() -> Double {

@@ -56,16 +56,11 @@ final class ChatCaller: WebSocketClientHandler {
     }
 }
 
-/// Why a load could not begin.
-struct LoadProblem: Error {
-    let text: String
-}
-
 extension Loop {
     /// Makes rooms at the first node that answers within half a minute.
     func makeRooms(
         _ count: Int, at urls: [WebSocketURL], compresses: Bool
-    ) throws(LoadProblem) -> [UniqueID] {
+    ) throws(BenchFailure) -> [UniqueID] {
         let prefix = "bench-\(String(randomNumber(), radix: 16))"
         let end = now + .seconds(30)
         var rooms: [UniqueID] = []
@@ -81,7 +76,7 @@ extension Loop {
             }
             if rooms.count == count { return rooms }
             guard now < end else {
-                throw LoadProblem(text: "no room could be made: \(caller.problem)")
+                throw BenchFailure("no room could be made: \(caller.problem)")
             }
             attempt += 1
             pass(milliseconds: 200)

@@ -12,7 +12,7 @@ import Protocols
 /// ## Function
 /// All on one thread and one loop. What is sent in the measurement counts for latency; what is
 /// acknowledged and delivered in it counts for rates. Loss, doubles and order concern the whole run.
-final class ChatLoad {
+final class ChatLoad: LoadGenerator {
     let options: ChatOptions
     let loop = Loop()
     let reader = JSONReader(maximumBytes: 16 << 20)
@@ -47,36 +47,23 @@ final class ChatLoad {
     /// How many seconds joining the rooms may take.
     private static let joinLimit = 30
 
-    private init(_ options: ChatOptions) { self.options = options }
+    init(_ options: ChatOptions) { self.options = options }
 
-    /// Runs one load; returns the exit code.
-    static func run(_ options: ChatOptions) -> Int32 {
-        let load = ChatLoad(options)
-        let code = load.run()
-        load.isOver = true
-        for member in load.members { member.close() }
-        load.loop.shutDown()
-        return code
+    func close() {
+        isOver = true
+        for member in members { member.close() }
     }
 
-    private func run() -> Int32 {
+    func run() throws(BenchFailure) -> Bool {
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 1, repeating: 1) { [unowned self] in tick() }
         defer { ticker.close() }
         loop.onSignal(SIGINT) { [unowned self] in endEarly() }
-        do throws(LoadProblem) {
-            rooms = try loop.makeRooms(
-                options.rooms, at: options.urls, compresses: options.compresses)
-        } catch {
-            Output.error("parley-bench chat: \(error.text)")
-            return 1
-        }
+        rooms = try loop.makeRooms(options.rooms, at: options.urls, compresses: options.compresses)
         ledgers = rooms.map { _ in Ledger() }
         makeMembers()
         guard loop.run(within: Self.joinLimit, until: { hasStarted }) else {
-            Output.error(
-                "parley-bench chat: \(joinedOnce) of \(members.count) members joined: \(lastError)")
-            return 1
+            throw BenchFailure("\(joinedOnce) of \(members.count) members joined: \(lastError)")
         }
         while !isFinished { loop.runOnce() }
         if options.checksMembers { checkMembers() }
@@ -235,7 +222,7 @@ final class ChatLoad {
         lastProgress = now
     }
 
-    private func conclude() -> Int32 {
+    private func conclude() -> Bool {
         for receiver in receivers {
             report.lost += ledgers[receiver.roomIndex].lost(receiver.receipts)
             report.duplicates += receiver.receipts.duplicates
@@ -248,7 +235,7 @@ final class ChatLoad {
         report.unanswered = senders.reduce(0) { $0 + $1.outstanding }
         let isGood = report.isGood(options)
         if !options.isJSONOnly { report.printTable() }
-        Output.line(report.json(options, isGood).line)
-        return isGood ? 0 : 1
+        printResult(of: "chat", report.json(options, isGood))
+        return isGood
     }
 }

@@ -2,8 +2,8 @@ import Console
 import LiveNet
 import Protocols
 
-/// What `parley-bench chat` is told.
-struct ChatOptions {
+/// The options of `parley-bench chat`.
+struct ChatOptions: BenchOptions {
     var urls: [WebSocketURL] = []
     var senders = 4
     var receivers = 30
@@ -53,35 +53,34 @@ struct ChatOptions {
         2 bad arguments.
         """
 
-    init(_ rest: inout Arguments) throws(UsageError) {
-        while let option = rest.next() {
-            switch option {
-            case "--url": urls.append(try rest.url(of: option))
-            case "--senders": senders = try rest.number(of: option, in: 1...4096)
-            case "--receivers": receivers = try rest.number(of: option, in: 0...20_000)
-            case "--rooms": rooms = try rest.number(of: option, in: 1...1000)
-            case "--seconds": seconds = try rest.number(of: option, in: 1...86_400)
-            case "--warmup": warmUp = try rest.number(of: option, in: 0...3600)
-            case "--rate":
-                let text = try rest.value(of: option)
-                if text == "max" {
-                    rate = nil
-                } else if let number = Int(text), (1...10_000_000).contains(number) {
-                    rate = number
-                } else {
-                    throw UsageError("--rate takes a number from 1 or max, not \(text)")
-                }
-            case "--inflight": inflight = try rest.number(of: option, in: 1...65_536)
-            case "--size": size = try rest.number(of: option, in: 40...5000)
-            case "--reconnect": reconnects = true
-            case "--members": checksMembers = true
-            case "--leavers": leavers = try rest.number(of: option, in: 0...20_000)
-            case "--deflate": compresses = true
-            case "--json": isJSONOnly = true
-            default: throw .unknown(option)
-            }
+    static var table: [BenchOption<Self>] {
+        [
+            .urls("--url", \.urls).required(),
+            .number("--senders", \.senders, in: 1...4096),
+            .number("--receivers", \.receivers, in: 0...20_000),
+            .number("--rooms", \.rooms, in: 1...1000),
+            .number("--seconds", \.seconds, in: 1...86_400),
+            .number("--warmup", \.warmUp, in: 0...3600),
+            .value("--rate", \.rate, parseRate),
+            .number("--inflight", \.inflight, in: 1...65_536),
+            .number("--size", \.size, in: 40...5000),
+            .flag("--reconnect", \.reconnects),
+            .flag("--members", \.checksMembers),
+            .number("--leavers", \.leavers, in: 0...20_000),
+            .flag("--deflate", \.compresses),
+            .flag("--json", \.isJSONOnly),
+        ]
+    }
+
+    private static func parseRate(_ text: String) throws -> Int? {
+        if text == "max" { return nil }
+        guard let rate = Int(text), (1...10_000_000).contains(rate) else {
+            throw UsageError("--rate takes a number from 1 or max, not \(text)")
         }
-        guard !urls.isEmpty else { throw UsageError("--url is missing") }
+        return rate
+    }
+
+    func validate() throws(UsageError) {
         guard leavers == 0 || checksMembers && leavers < receivers else {
             throw UsageError("--leavers goes with --members and more receivers than that")
         }

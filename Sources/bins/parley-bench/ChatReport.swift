@@ -73,7 +73,7 @@ struct ChatReport {
     /// The result as one JSON object.
     func json(_ options: ChatOptions, _ isGood: Bool) -> JSONFields {
         [
-            "benchmark": "chat", "ok": isGood, "urls": options.urls.map { "\($0)" },
+            "ok": isGood, "urls": options.urls.map { "\($0)" },
             "senders": options.senders, "receivers": options.receivers,
             "rooms": options.rooms, "seconds": options.seconds, "size": options.size,
             "inflight": options.inflight, "rate": options.rate ?? 0,

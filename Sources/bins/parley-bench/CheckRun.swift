@@ -5,11 +5,13 @@ import LiveNet
 import Protocols
 import SimNet
 
-/// The clients and the checkers of the simulated world, on real nodes.
-///
-/// All clients are on one thread, so the order in which the checkers hear of things is one in which
-/// they happened.
-final class CheckRun {
+/// The options of `parley-bench check`.
+struct CheckOptions: BenchOptions {
+    var urls: [WebSocketURL] = []
+    var httpEndpoints: [Endpoint] = []
+    var seconds = 30
+    var seed = Int(monotonicNanoseconds())
+
     static let usage = """
         Usage: parley-bench check --url ws://HOST:PORT [--url ...] --http HOST:PORT [options]
 
@@ -27,8 +29,29 @@ final class CheckRun {
         the end; 2 bad arguments.
         """
 
+    static var table: [BenchOption<Self>] {
+        [
+            .urls("--url", \.urls),
+            .endpoints("--http", \.httpEndpoints),
+            .number("--seconds", \.seconds, in: 1...86_400),
+            .number("--seed", \.seed, in: 0...Int.max),
+        ]
+    }
+
+    func validate() throws(UsageError) {
+        guard !urls.isEmpty, !httpEndpoints.isEmpty else {
+            throw UsageError("--url and --http are needed")
+        }
+    }
+}
+
+/// The clients and the checkers of the simulated world, on real nodes.
+///
+/// All clients are on one thread, so the order in which the checkers hear of things is one in which
+/// they happened.
+final class CheckRun: LoadGenerator {
     let loop = Loop()
-    let urls: [WebSocketURL]
+    let options: CheckOptions
     let reader = JSONReader(maximumBytes: 16 << 20)
     private let began: Instant
     private var clients: [CheckClient] = []
@@ -39,10 +62,11 @@ final class CheckRun {
     /// How often a client had to call again.
     var reconnects = 0
 
-    private init(_ urls: [WebSocketURL], seed: UInt64) {
-        self.urls = urls
+    init(_ options: CheckOptions) {
+        self.options = options
         began = loop.now
-        let nodes = urls.indices.map { NodeID(UInt32($0 + 1)) }
+        let seed = UInt64(options.seed)
+        let nodes = options.urls.indices.map { NodeID(UInt32($0 + 1)) }
         // A message's own name ends at its first space.
         let tag = "check-\(String(seed, radix: 36))"
         clients = Workload.live(nodes: nodes, tag: tag, seed: seed).enumerated().map {
@@ -50,32 +74,11 @@ final class CheckRun {
         }
     }
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
-        var urls: [WebSocketURL] = []
-        var servers: [HTTPClient] = []
-        var seconds = 30
-        var seed = UInt64(monotonicNanoseconds())
-        while let option = words.next() {
-            switch option {
-            case "--url": urls.append(try words.url(of: option))
-            case "--http": servers += try words.endpoints(of: option).map { HTTPClient($0) }
-            case "--seconds": seconds = try words.number(of: option, in: 1...86_400)
-            case "--seed": seed = UInt64(try words.number(of: option, in: 0...Int.max))
-            default: throw UsageError.unknown(option)
-            }
-        }
-        guard !urls.isEmpty, !servers.isEmpty else {
-            throw UsageError("--url and --http are needed")
-        }
-        let run = CheckRun(urls, seed: seed)
-        defer { run.loop.shutDown() }
-        return run.judge(after: .seconds(Int64(seconds)), servers)
-    }
-
     /// The time since the run began, which is what simulated clients know.
     var now: Instant { .zero + (loop.now - began) }
 
-    private func judge(after time: Interval, _ servers: [HTTPClient]) -> Int32 {
+    func run() -> Bool {
+        let time = Interval.seconds(Int64(options.seconds))
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 1_000, repeating: 1_000) { [unowned self] in progress() }
         loop.onSignal(SIGINT) { [unowned self] in isClosing = true }
@@ -92,7 +95,7 @@ final class CheckRun {
         }
         for client in clients { client.close() }
         ticker.close()
-        compareWithState(servers)
+        compareWithState()
         return report()
     }
 
@@ -121,10 +124,11 @@ final class CheckRun {
     }
 
     /// What the clients were told must fit what a node has kept.
-    private func compareWithState(_ servers: [HTTPClient]) {
+    private func compareWithState() {
         guard failure == nil else { return }
-        for server in servers {
-            guard let answer = try? server.ask("GET", "/backup", within: .seconds(30)),
+        for endpoint in options.httpEndpoints {
+            guard
+                let answer = try? HTTPClient(endpoint).ask("GET", "/backup", within: .seconds(30)),
                 answer.status == .ok
             else { continue }
             var backup = Backup()
@@ -135,14 +139,14 @@ final class CheckRun {
             } catch let violation as Violation {
                 fail("\(violation.checker): \(violation.message)")
             } catch {
-                fail("the backup of \(server.endpoint) cannot be read: \(error)")
+                fail("the backup of \(endpoint) cannot be read: \(error)")
             }
             return
         }
         fail("no node gives a backup to compare with")
     }
 
-    private func report() -> Int32 {
+    private func report() -> Bool {
         let used = checkers.exercised.filter { $0.count > 0 }
         for checker in used { Output.error("\(column("\(checker.count)", 9)) \(checker.name)") }
         if let failure { Output.error("parley-bench check: \(failure)") }
@@ -151,7 +155,7 @@ final class CheckRun {
         ]
         fields += JSONFields(used.map { ($0.name, $0.count) })
         Output.line(fields.line)
-        return failure == nil ? 0 : 1
+        return failure == nil
     }
 }
 
@@ -190,7 +194,8 @@ final class CheckClient: WebSocketClientHandler {
         case .connect(let node):
             self.node = node
             socket = WebSocketClient(
-                loop: run.loop, url: run.urls[Int(node.number) - 1], limitMilliseconds: 2_000,
+                loop: run.loop, url: run.options.urls[Int(node.number) - 1],
+                limitMilliseconds: 2_000,
                 handler: self)
         case .disconnect: drop()
         case .request(let request): socket?.send(request)

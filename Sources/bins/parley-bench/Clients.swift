@@ -37,35 +37,3 @@ extension Loop {
         return true
     }
 }
-
-extension Arguments {
-    /// The URL of a node's WebSocket port.
-    mutating func url(of option: String) throws(UsageError) -> WebSocketURL {
-        let text = try value(of: option)
-        guard let url = WebSocketURL(text) else {
-            throw UsageError("\(text) is no URL such as ws://127.0.0.1:8081")
-        }
-        return url
-    }
-
-    /// The address of a node's WebSocket port.
-    mutating func webSocket(of option: String) throws(UsageError) -> WebSocketURL {
-        let text = try value(of: option)
-        guard let url = WebSocketURL("ws://" + text) else {
-            throw UsageError("\(text) is no address such as 127.0.0.1:8081")
-        }
-        return url
-    }
-
-    /// The HTTP addresses of nodes, with commas between them.
-    mutating func endpoints(of option: String) throws(UsageError) -> [Endpoint] {
-        var endpoints: [Endpoint] = []
-        for text in try list(of: option) {
-            guard let endpoint = Endpoint(text) else {
-                throw UsageError("\(text) is no address such as 127.0.0.1:8001")
-            }
-            endpoints.append(endpoint)
-        }
-        return endpoints
-    }
-}

@@ -4,9 +4,13 @@ import LiveNet
 import Protocols
 import SimNet
 
-/// Drives a disk script through a real data directory and says what is seen, line by line; the
-/// tests compare that with what the simulated disk shows, and kill it at any moment.
-final class DiskRun {
+/// The options of `parley-bench disk`.
+struct DiskOptions: BenchOptions {
+    var path: String?
+    var segmentBytes = 4_096
+    var dieAfterMicroseconds: Int?
+    var script: DiskScript?
+
     static let usage = """
         Usage: parley-bench disk --path DIR [--segment BYTES] [--die-after MICROSECONDS] SCRIPT
 
@@ -22,37 +26,42 @@ final class DiskRun {
         With --die-after a signal ends the process so long after the directory was opened.
         """
 
+    static var table: [BenchOption<Self>] {
+        [
+            .value("--path", \.path) { $0 },
+            .number("--segment", \.segmentBytes, in: 1...1 << 30),
+            .number("--die-after", \.dieAfterMicroseconds, in: 1...999_999),
+        ]
+    }
+
+    mutating func addOperand(_ word: String) throws(UsageError) {
+        guard script == nil, let parsed = DiskScript(word) else {
+            throw UsageError("'\(word)' is no script")
+        }
+        script = parsed
+    }
+}
+
+/// Drives a disk script through a real data directory and says what is seen, line by line; the
+/// tests compare that with what the simulated disk shows, and kill it at any moment.
+final class DiskRun {
     private let loop = Loop()
     private let storage: Storage
     private var player = DiskPlayer()
     private var failure: StorageFailure?
 
-    static func run(_ arguments: inout Arguments) throws(UsageError) -> Int32 {
-        var path: String?
-        var segment = 4_096
-        var death: Int?
-        var script: DiskScript?
-        while let word = arguments.next() {
-            switch word {
-            case "--path": path = try arguments.value(of: word)
-            case "--segment": segment = try arguments.number(of: word, in: 1...1 << 30)
-            case "--die-after": death = try arguments.number(of: word, in: 1...999_999)
-            default:
-                guard script == nil, let read = DiskScript(word) else {
-                    throw UsageError("'\(word)' is no script")
-                }
-                script = read
-            }
+    static func run(_ options: DiskOptions) throws(UsageError) -> Bool {
+        guard let path = options.path, let script = options.script else {
+            throw UsageError("disk takes --path DIR and a script")
         }
-        guard let path, let script else { throw UsageError("disk takes --path DIR and a script") }
         let run: DiskRun
         do throws(StorageError) {
-            run = try DiskRun(path: path, segment: segment)
+            run = try DiskRun(path: path, segment: options.segmentBytes)
         } catch {
             Output.error("\(error)")
-            return 1
+            return false
         }
-        if let death { dieAfter(death) }
+        if let delay = options.dieAfterMicroseconds { dieAfter(delay) }
         return run.perform(script)
     }
 
@@ -80,7 +89,7 @@ final class DiskRun {
         storage.onFailure = { [unowned self] in failure = $0 }
     }
 
-    private func perform(_ script: DiskScript) -> Int32 {
+    private func perform(_ script: DiskScript) -> Bool {
         for (number, act) in script.acts.enumerated() {
             while player.mustWait, failure == nil { loop.runOnce() }
             Output.line("did \(number)")
@@ -94,11 +103,11 @@ final class DiskRun {
         let last = storage.close()
         if let failure = failure ?? last {
             Output.error("\(failure)")
-            return 1
+            return false
         }
         Output.line("stopped")
         loop.shutDown()
-        return 0
+        return true
     }
 
     private func ask(_ effects: [NodeEffect]) {

@@ -4,8 +4,12 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// A WebSocket server that says everything back, made of the parts that a node is made of.
-enum EchoServer {
+/// The options of `parley-bench echo`.
+struct EchoOptions: BenchOptions {
+    var host = "127.0.0.1"
+    var port = 0
+    var maxMessageBytes = 16 << 20
+
     static let usage = """
         Usage: parley-bench echo --port P [--host H] [--max-message BYTES]
 
@@ -18,42 +22,41 @@ enum EchoServer {
         Ends on SIGTERM and SIGINT. Exit codes: 0 stopped, 1 cannot listen, 2 bad arguments.
         """
 
-    static func run(_ rest: inout Arguments) throws(UsageError) -> Int32 {
-        var host = "127.0.0.1"
-        var port: Int?
+    static var table: [BenchOption<Self>] {
+        [
+            .string("--host", \.host),
+            .number("--port", \.port, in: 0...65_535).required(),
+            .number("--max-message", \.maxMessageBytes, in: 0...(1 << 30)),
+        ]
+    }
+}
+
+/// A WebSocket server that says everything back, made of the parts that a node is made of.
+enum EchoServer {
+    static func run(_ options: EchoOptions) throws(BenchFailure) -> Bool {
         var limits = EdgeLimits()
-        limits.maximumMessageBytes = 16 << 20
+        limits.maximumMessageBytes = options.maxMessageBytes
         limits.allowsCompression = true
-        while let option = rest.next() {
-            switch option {
-            case "--host": host = try rest.value(of: option)
-            case "--port": port = try rest.number(of: option, in: 0...65_535)
-            case "--max-message":
-                limits.maximumMessageBytes = try rest.number(of: option, in: 0...(1 << 30))
-            default: throw .unknown(option)
-            }
-        }
-        guard let port else { throw UsageError("--port is missing") }
         let loop = Loop()
+        defer { loop.shutDown() }
         let group = EchoConnections()
         let listener: Listener
         do {
-            listener = try Listener.listen(loop: loop, host: host, port: UInt16(port)) {
+            listener = try Listener.listen(
+                loop: loop, host: options.host, port: UInt16(options.port)
+            ) {
                 let connection = EchoConnection($0, limits, group)
                 $0.start(connection)
             }
         } catch {
-            Output.error("parley-bench echo: \(error)")
-            loop.shutDown()
-            return 1
+            throw BenchFailure("\(error)")
         }
-        Output.line("listening on ws://\(host):\(listener.port)")
+        Output.line("listening on ws://\(options.host):\(listener.port)")
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 500, repeating: 500) { group.tick(loop.now) }
         for signal in [SIGTERM, SIGINT] { loop.onSignal(signal) { loop.stop() } }
         loop.run()
-        loop.shutDown()
-        return 0
+        return true
     }
 }
 

@@ -3,8 +3,8 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// What `parley-bench http` is told.
-struct HTTPOptions {
+/// The options of `parley-bench http`.
+struct HTTPOptions: BenchOptions {
     var endpoints: [Endpoint] = []
     var work = HTTPWork.Kind.read
     var connections = 128
@@ -27,41 +27,45 @@ struct HTTPOptions {
         Exit codes: 0 all answers were good; 1 some were not, or there is no connection; 2 bad arguments.
         """
 
-    init(_ words: inout Arguments) throws(UsageError) {
-        while let option = words.next() {
-            switch option {
-            case "--node": endpoints += try words.endpoints(of: option)
-            case "--work":
-                let text = try words.value(of: option)
-                guard let work = HTTPWork.Kind(rawValue: text) else {
-                    throw UsageError("there is no work '\(text)'")
-                }
-                self.work = work
-            case "--connections": connections = try words.number(of: option, in: 1...50_000)
-            case "--seconds": seconds = try words.number(of: option, in: 1...3_600)
-            case "--keys": keys = try words.number(of: option, in: 1...100_000_000)
-            default: throw .unknown(option)
-            }
+    static var table: [BenchOption<Self>] {
+        [
+            .endpoints("--node", \.endpoints).required(),
+            .value("--work", \.work, parseWork),
+            .number("--connections", \.connections, in: 1...50_000),
+            .number("--seconds", \.seconds, in: 1...3_600),
+            .number("--keys", \.keys, in: 1...100_000_000),
+        ]
+    }
+
+    private static func parseWork(_ text: String) throws -> HTTPWork.Kind {
+        guard let work = HTTPWork.Kind(rawValue: text) else {
+            throw UsageError("there is no work '\(text)'")
         }
-        if endpoints.isEmpty { throw UsageError("--node is missing") }
+        return work
     }
 }
 
 /// Many connections with one request under way on each.
-enum HTTPLoad {
-    /// Runs one measurement; returns the exit code.
-    static func run(_ options: HTTPOptions) -> Int32 {
-        let measurement = Measurement()
-        let users = (0..<options.connections).map { number in
+final class HTTPLoad: LoadGenerator {
+    private let options: HTTPOptions
+    private let measurement = Measurement()
+    private var connections: [HTTPLoadConnection] = []
+    var loop: Loop { measurement.loop }
+
+    init(_ options: HTTPOptions) { self.options = options }
+
+    func run() -> Bool {
+        connections = (0..<options.connections).map { number in
             HTTPLoadConnection(
                 measurement, options.endpoints[number % options.endpoints.count],
                 HTTPWork(options.work, number, keys: options.keys))
         }
         measurement.run(seconds: options.seconds)
-        let code = measurement.conclude(options.work.rawValue)
-        for user in users { user.close() }
-        measurement.loop.shutDown()
-        return code
+        return measurement.conclude(options.work.rawValue)
+    }
+
+    func close() {
+        for connection in connections { connection.close() }
     }
 }
 

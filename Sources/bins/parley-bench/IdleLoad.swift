@@ -7,9 +7,9 @@ import Protocols
 ///
 /// ## Overview
 ///     rooms, probe joins ──► responsiveness, memory ──► connections open ──► held, responsiveness ──► memory
-final class IdleLoad: WebSocketClientHandler {
+final class IdleLoad: LoadGenerator, WebSocketClientHandler {
     private let options: IdleOptions
-    private let loop = Loop()
+    let loop = Loop()
     private var clients: [WebSocketClient] = []
     private var opened = 0
     private var joined = 0
@@ -24,35 +24,23 @@ final class IdleLoad: WebSocketClientHandler {
     /// The time between two probes before the connections are opened, in milliseconds.
     private static let probePause: Int64 = 20
 
-    private init(_ options: IdleOptions) { self.options = options }
+    init(_ options: IdleOptions) { self.options = options }
 
-    /// Runs one measurement; returns the exit code.
-    static func run(_ options: IdleOptions) -> Int32 {
-        let load = IdleLoad(options)
-        let code = load.run()
-        load.isClosing = true
-        load.loop.shutDown()
-        return code
-    }
+    func close() { isClosing = true }
 
-    private func run() -> Int32 {
+    func run() throws(BenchFailure) -> Bool {
         guard raiseDescriptorLimit() >= options.connections + 64 else {
-            Output.error(
-                "parley-bench idle: \(options.connections) connections take as many open files; "
+            throw BenchFailure(
+                "\(options.connections) connections take as many open files; "
                     + "raise the limit with ulimit -n")
-            return 1
         }
-        do throws(LoadProblem) {
-            rooms = try loop.makeRooms(
-                1 + options.rooms, at: [options.url], compresses: options.compresses)
-        } catch {
-            return fail(error.text)
-        }
+        rooms = try loop.makeRooms(
+            1 + options.rooms, at: [options.url], compresses: options.compresses)
         let room = rooms.removeFirst()
         let probe = ChatCaller(loop, options.url, compresses: options.compresses)
         let join = ChatRequest.joinRoom(room: room, user: "probe", since: nil, limit: 0)
         guard case .joined? = probe.ask(join) else {
-            return fail("no room could be joined: \(probe.problem)")
+            throw BenchFailure("no room could be joined: \(probe.problem)")
         }
         /// The times of so many messages, one after the other; nil when one does not come back.
         func measure(pause: Int64) -> Histogram? {
@@ -69,23 +57,23 @@ final class IdleLoad: WebSocketClientHandler {
         }
         // The first messages are slower, for they touch what was never used before.
         guard let _ = measure(pause: 2), let before = measure(pause: Self.probePause)
-        else { return fail("the node does not answer: \(probe.problem)") }
+        else { throw BenchFailure("the node does not answer: \(probe.problem)") }
         let memoryBefore = options.process.flatMap { ProcessMemory(of: $0) }
         if options.process != nil, memoryBefore == nil {
-            return fail("process \(options.process ?? 0) cannot be looked at")
+            throw BenchFailure("process \(options.process ?? 0) cannot be looked at")
         }
         let start = monotonicNanoseconds()
         for _ in 0..<min(Self.opening, options.connections) { openNext() }
         let patience = 30 + options.connections / 100
         guard loop.run(within: patience, until: { isComplete || lost > 0 }), lost == 0 else {
-            return fail("\(opened) of \(options.connections) connections open: \(lastError)")
+            throw BenchFailure("\(opened) of \(options.connections) connections open: \(lastError)")
         }
         let openSeconds = Double(monotonicNanoseconds() - start) / 1e9
         Output.error("\(opened) connections open after \(fixed(openSeconds, 1)) s")
         let heldSince = loop.now
         let pause = max(1, Int64(options.seconds) * 1000 / Int64(options.probes))
         guard let during = measure(pause: pause) else {
-            return fail("the node stopped to answer: \(probe.problem)")
+            throw BenchFailure("the node stopped to answer: \(probe.problem)")
         }
         let memory = options.process.flatMap { ProcessMemory(of: $0) }
         let pinged = clients.count { $0.lastHeard > heldSince }
@@ -93,12 +81,7 @@ final class IdleLoad: WebSocketClientHandler {
             options: options, lost: lost, pinged: pinged, openSeconds: openSeconds, before: before,
             during: during, memoryBefore: memoryBefore, memory: memory
         ).print()
-        return lost == 0 ? 0 : 1
-    }
-
-    private func fail(_ line: String) -> Int32 {
-        Output.error("parley-bench idle: \(line)")
-        return 1
+        return lost == 0
     }
 
     // MARK: - The connections

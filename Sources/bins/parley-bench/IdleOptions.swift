@@ -1,9 +1,8 @@
-import Console
 import LiveNet
 import Protocols
 
-/// What `parley-bench idle` is told.
-struct IdleOptions {
+/// The options of `parley-bench idle`.
+struct IdleOptions: BenchOptions {
     var url: WebSocketURL!
     /// The node's process, if its memory is to be measured.
     var process: Int?
@@ -36,20 +35,16 @@ struct IdleOptions {
         lost; 2 bad arguments.
         """
 
-    init(_ rest: inout Arguments) throws(UsageError) {
-        while let option = rest.next() {
-            switch option {
-            case "--node": url = try rest.webSocket(of: option)
-            case "--pid": process = try rest.number(of: option, in: 1...(1 << 30))
-            case "--connections": connections = try rest.number(of: option, in: 1...1_000_000)
-            case "--seconds": seconds = try rest.number(of: option, in: 1...86_400)
-            case "--rooms": rooms = try rest.number(of: option, in: 0...1000)
-            case "--probes": probes = try rest.number(of: option, in: 10...100_000)
-            case "--deflate": compresses = true
-            default: throw .unknown(option)
-            }
-        }
-        guard url != nil else { throw UsageError("--node is missing") }
+    static var table: [BenchOption<Self>] {
+        [
+            .webSocket("--node", \.url).required(),
+            .number("--pid", \.process, in: 1...(1 << 30)),
+            .number("--connections", \.connections, in: 1...1_000_000),
+            .number("--seconds", \.seconds, in: 1...86_400),
+            .number("--rooms", \.rooms, in: 0...1000),
+            .number("--probes", \.probes, in: 10...100_000),
+            .flag("--deflate", \.compresses),
+        ]
     }
 
     /// Where a connection comes from, since an address has only so many ports; `nil` where the

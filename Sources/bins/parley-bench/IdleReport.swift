@@ -25,7 +25,7 @@ struct IdleReport {
             with them      \(during.text)
             """)
         var fields: JSONFields = [
-            "benchmark": "idle", "ok": lost == 0, "connections": count, "lost": lost,
+            "ok": lost == 0, "connections": count, "lost": lost,
             "pinged": pinged, "open_s": JSONLiteral(openSeconds), "held_s": options.seconds,
             "before_ms": before.json(), "with_ms": during.json(),
         ]
@@ -46,6 +46,6 @@ struct IdleReport {
                 "kernel_tcp_bytes": tcp,
             ]
         }
-        Output.line(fields.line)
+        printResult(of: "idle", fields)
     }
 }

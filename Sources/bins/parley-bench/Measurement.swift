@@ -44,19 +44,17 @@ final class Measurement {
         self.seconds = seconds
     }
 
-    /// Prints the result for people, and then as JSON; returns the exit code.
-    func conclude(_ name: String) -> Int32 {
+    /// Prints the result for people, and then as JSON; returns whether it is good.
+    func conclude(_ name: String) -> Bool {
         isOver = true
         let rate = fixed(Double(times.count) / Double(seconds), 0)
         let isGood = failures == 0 && times.count > 0
         Output.line(column(name, 12) + column(rate, 10) + " a second   " + times.text)
         if failures > 0 { Output.error("\(failures) failures, such as: \(firstFailure)") }
-        var fields: JSONFields = [
-            "benchmark": name, "ok": isGood, "answers": answers, "per_s": JSONLiteral(rate),
-        ]
+        var fields: JSONFields = ["ok": isGood, "answers": answers, "per_s": JSONLiteral(rate)]
         fields += times.json()
         fields += ["cpu_cores": JSONLiteral(cores)]
-        Output.line(fields.line)
-        return isGood ? 0 : 1
+        printResult(of: name, fields)
+        return isGood
     }
 }

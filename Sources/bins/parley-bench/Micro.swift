@@ -1,8 +1,12 @@
 import Console
 import Protocols
 
-/// Times codecs and machines, one operation at a time, in nanoseconds.
-enum Micro {
+/// The options of `parley-bench micro`.
+struct MicroOptions: BenchOptions {
+    var filter = ""
+    var rounds = 100
+    var isJSON = false
+
     static let usage = """
         Usage: parley-bench micro [--filter TEXT] [--rounds N] [--json]
 
@@ -14,6 +18,17 @@ enum Micro {
           --json          one JSON object instead of the table
         """
 
+    static var table: [BenchOption<Self>] {
+        [
+            .string("--filter", \.filter),
+            .number("--rounds", \.rounds, in: 3...100_000),
+            .flag("--json", \.isJSON),
+        ]
+    }
+}
+
+/// Times codecs and machines, one operation at a time, in nanoseconds.
+enum Micro {
     /// One row: how often the operation is done in a round, and a round, which returns the
     /// nanoseconds that its operations took.
     struct Row {
@@ -28,38 +43,21 @@ enum Micro {
         let p99: Double
     }
 
-    static func run(_ rest: inout Arguments) throws(UsageError) -> Int32 {
-        var filter = ""
-        var rounds = 100
-        var isJSON = false
-        while let option = rest.next() {
-            switch option {
-            case "--filter": filter = try rest.value(of: option)
-            case "--rounds": rounds = try rest.number(of: option, in: 3...100_000)
-            case "--json": isJSON = true
-            default: throw .unknown(option)
-            }
-        }
-        if !isJSON { Output.line(pad("nanoseconds") + column("median", 10) + column("p99", 10)) }
+    static func run(_ options: MicroOptions) throws(UsageError) -> Bool {
+        let filter = options.filter
+        let table =
+            options.isJSON ? nil : ResultTable(["nanoseconds": -46, "median": 10, "p99": 10])
         var results: [Result] = []
         for make in makers {
             for row in make() where filter.isEmpty || row.name.contains(filter) {
-                let result = measure(row, rounds)
+                let result = measure(row, options.rounds)
                 results.append(result)
-                if !isJSON {
-                    Output.line(
-                        pad(result.name) + column(fixed(result.median, 1), 10)
-                            + column(fixed(result.p99, 1), 10))
-                }
+                table?.printRow([result.name + " ", fixed(result.median, 1), fixed(result.p99, 1)])
             }
         }
         guard !results.isEmpty else { throw UsageError("no row has \(filter) in its name") }
-        if isJSON { Output.line(json(results).line) }
-        return 0
-    }
-
-    private static func pad(_ name: String) -> String {
-        name + String(repeating: " ", count: max(1, 46 - name.count))
+        if options.isJSON { printResult(of: "micro", json(results)) }
+        return true
     }
 
     private static func measure(_ row: Row, _ rounds: Int) -> Result {
@@ -79,7 +77,7 @@ enum Micro {
                 "p99": JSONLiteral($0.p99, decimals: 1),
             ]
         }
-        return ["benchmark": "micro", "unit": "ns", "results": rows]
+        return ["unit": "ns", "results": rows]
     }
 
     /// A row whose rounds need no preparation. `body` returns something that depends on all of

@@ -2,8 +2,8 @@ import Console
 import LiveNet
 import Protocols
 
-/// What `parley-bench nats` is told.
-struct NATSOptions {
+/// The options of `parley-bench nats`.
+struct NATSOptions: BenchOptions {
     var endpoints: [Endpoint] = []
     var receivers = 30
     var inflight = 16
@@ -27,18 +27,14 @@ struct NATSOptions {
         Exit codes: 0 all messages arrived; 1 some did not, or there is no connection; 2 bad arguments.
         """
 
-    init(_ words: inout Arguments) throws(UsageError) {
-        while let option = words.next() {
-            switch option {
-            case "--node": endpoints += try words.endpoints(of: option)
-            case "--receivers": receivers = try words.number(of: option, in: 0...20_000)
-            case "--inflight": inflight = try words.number(of: option, in: 1...65_536)
-            case "--size": size = try words.number(of: option, in: 1...5000)
-            case "--seconds": seconds = try words.number(of: option, in: 1...3_600)
-            default: throw .unknown(option)
-            }
-        }
-        if endpoints.isEmpty { throw UsageError("--node is missing") }
+    static var table: [BenchOption<Self>] {
+        [
+            .endpoints("--node", \.endpoints).required(),
+            .number("--receivers", \.receivers, in: 0...20_000),
+            .number("--inflight", \.inflight, in: 1...65_536),
+            .number("--size", \.size, in: 1...5000),
+            .number("--seconds", \.seconds, in: 1...3_600),
+        ]
     }
 }
 
@@ -46,7 +42,7 @@ struct NATSOptions {
 ///
 /// Each place in the window has its own subject for answers, `ack.0`, `ack.1` and so on. An answer there
 /// sends the next message from the same place.
-final class NATSLoad {
+final class NATSLoad: LoadGenerator {
     private let options: NATSOptions
     private let measurement = Measurement()
     /// The publisher, and then the subscribers.
@@ -58,22 +54,22 @@ final class NATSLoad {
     private var delivered = 0
     private var hasStream = false
     private var isSending = true
+    var loop: Loop { measurement.loop }
 
-    private init(_ options: NATSOptions) {
+    init(_ options: NATSOptions) {
         self.options = options
         payload = Array(repeating: UInt8(ascii: "a"), count: options.size)
         sentAt = Array(repeating: 0, count: options.inflight)
     }
 
-    /// Runs one measurement; returns the exit code.
-    static func run(_ options: NATSOptions) -> Int32 {
-        let load = NATSLoad(options)
-        load.connect()
-        if load.makeStream() { load.measure() }
-        let code = load.measurement.conclude("nats")
-        for client in load.clients { client.close() }
-        load.measurement.loop.shutDown()
-        return code
+    func run() -> Bool {
+        connect()
+        if makeStream() { measure() }
+        return measurement.conclude("nats")
+    }
+
+    func close() {
+        for client in clients { client.close() }
     }
 
     private func connect() {
@@ -93,14 +89,14 @@ final class NATSLoad {
     /// answer is the same.
     private func makeStream() -> Bool {
         let settings = #"{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3}"#
-        let timer = Timer(loop: measurement.loop)
+        let timer = Timer(loop: loop)
         defer { timer.close() }
         timer.start(milliseconds: 10, repeating: 500) { [unowned self] in
             guard clients.allSatisfy(\.isReady) else { return }
             clients[0].publish(
                 "$JS.API.STREAM.CREATE.bench", answer: "made", Array(settings.utf8))
         }
-        _ = measurement.loop.run(within: 30) { hasStream || measurement.hasFailed }
+        _ = loop.run(within: 30) { hasStream || measurement.hasFailed }
         if !hasStream { measurement.fail("there is no stream after 30 seconds") }
         return hasStream
     }
@@ -109,9 +105,7 @@ final class NATSLoad {
         for place in sentAt.indices { send(from: place) }
         measurement.run(seconds: options.seconds)
         isSending = false
-        let isWhole = measurement.loop.run(within: 10) {
-            delivered == published * options.receivers
-        }
+        let isWhole = loop.run(within: 10) { delivered == published * options.receivers }
         if !isWhole {
             measurement.fail("\(delivered) deliveries of \(published) messages")
         }

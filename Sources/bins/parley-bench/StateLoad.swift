@@ -3,8 +3,8 @@ import EdgeCodecs
 import LiveNet
 import Protocols
 
-/// What `parley-bench state` is told.
-struct StateOptions {
+/// The options of `parley-bench state`.
+struct StateOptions: BenchOptions {
     var url: WebSocketURL!
     /// The node's process, if its memory is to be shown.
     var process: Int?
@@ -31,32 +31,30 @@ struct StateOptions {
         Exit codes: 0 every write succeeded; 1 no connection, or a write failed; 2 bad arguments.
         """
 
-    init(_ rest: inout Arguments) throws(UsageError) {
-        while let option = rest.next() {
-            switch option {
-            case "--node": url = try rest.webSocket(of: option)
-            case "--pid": process = try rest.number(of: option, in: 1...(1 << 30))
-            case "--sizes":
-                let text = try rest.value(of: option)
-                let sizes = text.split(separator: ",").map { Int($0) ?? 0 }
-                guard let first = sizes.first, first > 0, sizes == sizes.sorted() else {
-                    throw UsageError("--sizes takes ascending megabytes like 10,100, not \(text)")
-                }
-                self.sizes = sizes
-            case "--value": valueBytes = try rest.number(of: option, in: 1...32_768)
-            case "--inflight": inflight = try rest.number(of: option, in: 1...4096)
-            case "--rewrite": rewriteSeconds = try rest.number(of: option, in: 0...86_400)
-            default: throw .unknown(option)
-            }
+    static var table: [BenchOption<Self>] {
+        [
+            .webSocket("--node", \.url).required(),
+            .number("--pid", \.process, in: 1...(1 << 30)),
+            .value("--sizes", \.sizes, parseSizes),
+            .number("--value", \.valueBytes, in: 1...32_768),
+            .number("--inflight", \.inflight, in: 1...4096),
+            .number("--rewrite", \.rewriteSeconds, in: 0...86_400),
+        ]
+    }
+
+    private static func parseSizes(_ text: String) throws -> [Int] {
+        let sizes = text.split(separator: ",").map { Int($0) ?? 0 }
+        guard let first = sizes.first, first > 0, sizes == sizes.sorted() else {
+            throw UsageError("--sizes takes ascending megabytes like 10,100, not \(text)")
         }
-        guard url != nil else { throw UsageError("--node is missing") }
+        return sizes
     }
 }
 
 /// Grows a node's state with registers, and measures how long writes wait meanwhile.
-final class StateLoad: WebSocketClientHandler {
+final class StateLoad: LoadGenerator, WebSocketClientHandler {
     private let options: StateOptions
-    private let loop = Loop()
+    let loop = Loop()
     private let reader = JSONReader()
     private var client: WebSocketClient?
     private let value: [UInt8]
@@ -71,41 +69,32 @@ final class StateLoad: WebSocketClientHandler {
     private var failures = 0
     private var lastError: String?
 
-    private init(_ options: StateOptions) {
+    init(_ options: StateOptions) {
         self.options = options
         value = (0..<options.valueBytes).map { 97 + UInt8($0 % 26) }
     }
 
-    /// Runs one measurement; returns the exit code.
-    static func run(_ options: StateOptions) -> Int32 {
-        let load = StateLoad(options)
-        let code = load.run()
-        load.loop.shutDown()
-        return code
-    }
-
-    private func run() -> Int32 {
+    func run() throws(BenchFailure) -> Bool {
         client = WebSocketClient(
             loop: loop, url: options.url, offersCompression: false, handler: self)
-        Output.line("     MB  phase    writes/s   p50 ms   p99 ms  longest ms  memory MB")
+        let table = ResultTable([
+            "MB": 7, "  phase": -9, "writes/s": 10, "p50 ms": 9, "p99 ms": 9, "longest ms": 12,
+            "memory MB": 11,
+        ])
         for size in options.sizes {
             wanted = UInt64(size) * 1_000_000 / UInt64(options.valueBytes)
-            guard measure("grow", size, until: { [unowned self] _ in count >= wanted }),
-                measure(
-                    "rewrite", size,
-                    until: { [unowned self] in $0 >= Double(options.rewriteSeconds) })
-            else {
-                Output.error("parley-bench state: \(lastError ?? "no answer")")
-                return 1
-            }
+            table.printRow(try measure("grow", size) { _ in count >= wanted })
+            table.printRow(try measure("rewrite", size) { $0 >= Double(options.rewriteSeconds) })
         }
         if failures > 0 { Output.error("\(failures) writes failed: \(lastError ?? "")") }
-        return failures == 0 ? 0 : 1
+        return failures == 0
     }
 
-    /// Writes until the condition, which is given the seconds so far, holds and all is answered;
-    /// false when the connection ended or no answer came for a minute.
-    private func measure(_ phase: String, _ size: Int, until isOver: (Double) -> Bool) -> Bool {
+    /// Writes until the condition, which is given the seconds so far, holds and all is answered.
+    /// Returns the row for the table. Throws if the connection ends or no answer comes for a minute.
+    private func measure(
+        _ phase: String, _ size: Int, until isOver: (Double) -> Bool
+    ) throws(BenchFailure) -> [String] {
         waits = Histogram()
         isPaused = false
         let start = monotonicNanoseconds()
@@ -119,18 +108,17 @@ final class StateLoad: WebSocketClientHandler {
             let now = monotonicNanoseconds()
             if isOver(Double(now - start) / 1e9) { isPaused = true }
             if waits.count > answers { (answers, answeredAt) = (waits.count, now) }
-            guard client != nil, now - answeredAt < 60_000_000_000 else { return false }
+            guard client != nil, now - answeredAt < 60_000_000_000 else {
+                throw BenchFailure(lastError ?? "no answer")
+            }
         }
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
-        func time(_ time: Int64, _ width: Int) -> String { column(milliseconds(time, 1), width) }
         let memory = options.process.flatMap { ProcessMemory(of: $0) }
-        Output.line(
-            column("\(size)", 7) + "  " + phase + column("", 7 - phase.count)
-                + column(fixed(Double(waits.count) / seconds, 0), 10)
-                + time(waits.quantile(0.5), 9) + time(waits.quantile(0.99), 9)
-                + time(waits.maximum, 12)
-                + column(memory.map { "\($0.resident / 1_000_000)" } ?? "-", 11))
-        return true
+        return [
+            "\(size)", "  " + phase, fixed(Double(waits.count) / seconds, 0),
+            milliseconds(waits.quantile(0.5), 1), milliseconds(waits.quantile(0.99), 1),
+            milliseconds(waits.maximum, 1), memory.map { "\($0.resident / 1_000_000)" } ?? "-",
+        ]
     }
 
     private func fill() {

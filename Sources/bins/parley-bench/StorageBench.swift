@@ -3,8 +3,13 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// Measures how fast a directory's disk makes log batches durable, through the node's own storage.
-enum StorageBench {
+/// The options of `parley-bench storage`.
+struct StorageOptions: BenchOptions {
+    var directory = ""
+    var seconds = 2
+    var size = 300
+    var isJSON = false
+
     static let usage = """
         Usage: parley-bench storage --dir D [--seconds S] [--size BYTES] [--json]
 
@@ -20,6 +25,24 @@ enum StorageBench {
         Exit codes: 0 done, 1 the disk fails, 2 bad arguments.
         """
 
+    static var table: [BenchOption<Self>] {
+        [
+            .string("--dir", \.directory).required(),
+            .number("--seconds", \.seconds, in: 1...3600),
+            .number("--size", \.size, in: 1...(1 << 20)),
+            .flag("--json", \.isJSON),
+        ]
+    }
+
+    func validate() throws(UsageError) {
+        guard access(directory, W_OK | X_OK) == 0 else {
+            throw UsageError("--dir: \(directory) is no directory that can be written to")
+        }
+    }
+}
+
+/// Measures how fast a directory's disk makes log batches durable, through the node's own storage.
+enum StorageBench {
     private struct Result {
         let entries: Int
         let batches: Int
@@ -29,44 +52,30 @@ enum StorageBench {
         let latency: Histogram
     }
 
-    static func run(_ rest: inout Arguments) throws(UsageError) -> Int32 {
-        var directory: String?
-        var seconds = 2
-        var size = 300
-        var isJSON = false
-        while let option = rest.next() {
-            switch option {
-            case "--dir": directory = try rest.value(of: option)
-            case "--seconds": seconds = try rest.number(of: option, in: 1...3600)
-            case "--size": size = try rest.number(of: option, in: 1...(1 << 20))
-            case "--json": isJSON = true
-            default: throw .unknown(option)
-            }
-        }
-        guard let directory else { throw UsageError("--dir is missing") }
-        guard access(directory, W_OK | X_OK) == 0 else {
-            throw UsageError("--dir: \(directory) is no directory that can be written to")
-        }
-        if !isJSON {
-            Output.line(
-                "entries a batch   batches/s   entries/s   syncs/s    MB/s   p50 ms   p99 ms   max ms"
-            )
-        }
+    private static var columns: KeyValuePairs<String, Int> {
+        [
+            "entries a batch": 15, "batches/s": 12, "entries/s": 12, "syncs/s": 10, "MB/s": 8,
+            "p50 ms": 9, "p99 ms": 9, "max ms": 9,
+        ]
+    }
+
+    static func run(_ options: StorageOptions) throws(BenchFailure) -> Bool {
+        let table = options.isJSON ? nil : ResultTable(columns)
         var results: [Result] = []
         for entries in [1, 8, 64, 512, 4096] {
-            let path = "\(directory)/parley-bench-\(getpid())-\(entries)"
+            let path = "\(options.directory)/parley-bench-\(getpid())-\(entries)"
             defer { remove(path) }
             do {
-                let result = try measure(path, entries: entries, size: size, seconds: seconds)
+                let result = try measure(
+                    path, entries: entries, size: options.size, seconds: options.seconds)
                 results.append(result)
-                if !isJSON { Output.line(line(result)) }
+                table?.printRow(cells(result))
             } catch {
-                Output.error("parley-bench storage: \(error)")
-                return 1
+                throw BenchFailure("\(error)")
             }
         }
-        if isJSON { Output.line(json(results, size: size).line) }
-        return 0
+        if options.isJSON { printResult(of: "storage", json(results, size: options.size)) }
+        return true
     }
 
     /// Drives storage as a node does: the next batch is asked for when the last one is durable.
@@ -138,15 +147,15 @@ enum StorageBench {
             bytes: bytes, latency: latency)
     }
 
-    private static func line(_ result: Result) -> String {
+    private static func cells(_ result: Result) -> [String] {
         let rate = Double(result.batches) / result.seconds
-        return column(String(result.entries), 15) + column(fixed(rate, 0), 12)
-            + column(fixed(rate * Double(result.entries), 0), 12)
-            + column(fixed(Double(result.syncs) / result.seconds, 0), 10)
-            + column(fixed(Double(result.bytes) / result.seconds / 1e6, 1), 8)
-            + column(milliseconds(result.latency.quantile(0.5)), 9)
-            + column(milliseconds(result.latency.quantile(0.99)), 9)
-            + column(milliseconds(result.latency.maximum), 9)
+        return [
+            "\(result.entries)", fixed(rate, 0), fixed(rate * Double(result.entries), 0),
+            fixed(Double(result.syncs) / result.seconds, 0),
+            fixed(Double(result.bytes) / result.seconds / 1e6, 1),
+            milliseconds(result.latency.quantile(0.5)), milliseconds(result.latency.quantile(0.99)),
+            milliseconds(result.latency.maximum),
+        ]
     }
 
     private static func json(_ results: [Result], size: Int) -> JSONFields {
@@ -162,7 +171,7 @@ enum StorageBench {
             row += result.latency.json(suffix: "_ms")
             return row
         }
-        return ["benchmark": "storage", "size": size, "results": rows]
+        return ["size": size, "results": rows]
     }
 
     /// Removes the files of a data directory and the directory.
