@@ -4,7 +4,7 @@ import Glibc
 import Protocols
 import Testing
 
-/// A token, signed as a backend would sign it.
+/// Signs a token as an application backend would.
 private func token(
     _ user: String? = nil, write: [String] = [], read: [String] = [], seconds: Int64 = 600,
     issuer: String = "web"
@@ -38,7 +38,7 @@ extension Live {
             return try ask(method, cluster.nodes[node], target, body, field).status
         }
 
-        @Test("a stranger learns only whether the node serves")
+        @Test("an unauthenticated client learns only whether the node is healthy and ready")
         func strangers() throws {
             for path in ["/health", "/ready", "/openapi.yaml", "/"] {
                 #expect(try status("GET", path) == 200, "\(path)")
@@ -60,7 +60,7 @@ extension Live {
             #expect(refused.field("Date") != nil)
         }
 
-        @Test("each request is judged by its own token")
+        @Test("each request is authorized by its own token")
         func requests() throws {
             #expect(try status("GET", "/metrics", token(read: ["node*:"])) == 200)
             #expect(try status("POST", "/lock/ab", token(write: ["lock*:a"])) == 200)
@@ -82,7 +82,7 @@ extension Live {
             #expect(try status("GET", "/lock/a", unsigned) == 401)
         }
 
-        @Test("nothing of a batch is done if one part is forbidden")
+        @Test("a batch has no effect if one of its operations is forbidden")
         func batches() throws {
             let batch =
                 #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}, "#
@@ -118,7 +118,7 @@ extension Live {
             #expect(try status("GET", "/lock/a", access) == 401)
         }
 
-        @Test("a key in the body belongs to its caller, too")
+        @Test("an idempotency key in the body is also scoped to its caller")
         func keysInBodies() throws {
             let statuses = try ["ann", "ben", "ann"].map { user in
                 try status(
@@ -132,7 +132,7 @@ extension Live {
             #expect(refusal.json["title"] as? String == "Invalid Idempotency-Key")
         }
 
-        @Test("a proxy's connection does not keep the rights of its last caller")
+        @Test("a reused connection does not keep the permissions of its previous caller")
         func proxies() throws {
             func request(_ path: String, _ token: String?, _ last: String = "") -> String {
                 "GET \(path) HTTP/1.1\r\nHost: a\r\n\(last)"
@@ -147,7 +147,7 @@ extension Live {
             #expect(statuses == ["200", "401", "200"])
         }
 
-        @Test("revoked tokens do not count at any node, until that is taken back")
+        @Test("every node rejects revoked tokens until the revocation is lifted")
         func revocations() throws {
             let admin = try token(write: ["node*:"], issuer: "ops")
             let ann = try token("ann", write: ["*"])
@@ -162,7 +162,7 @@ extension Live {
         }
 
         @Test(
-            "pages show short tokens in the address, and uploads are not begun anew for an old one")
+            "a query token must be short-lived and used for GET; an expired upload token gets 423")
         func addresses() throws {
             let short = try token(read: ["*"], seconds: 600)
             #expect(try status("GET", "/lock/a?access_token=\(short)") == 200)
@@ -176,7 +176,7 @@ extension Live {
             #expect(upload.status == 423)
         }
 
-        @Test("XML-RPC takes the token as a password")
+        @Test("XML-RPC accepts the token as a Basic password")
         func calls() throws {
             let call =
                 "<?xml version='1.0'?><methodCall><methodName>heartbeat</methodName><params/></methodCall>"
@@ -194,7 +194,7 @@ extension Live {
             #expect(try status(token(write: ["peer*:"])) == 200)
         }
 
-        @Test("chat clients show their token first, and speak only as its user")
+        @Test("chat clients authenticate first, and can send only as the token's user")
         func chat() throws {
             let node = cluster.nodes[0]
             func connect(_ token: String) throws -> ChatSocket {
@@ -216,7 +216,7 @@ extension Live {
             let room = try ann.ask(
                 "create_room", ["room_name": "tea", "creator_id": "ann"], for: "room_created"
             ).text("room_id")
-            // At another node, which may not know the room yet.
+            // Join through another node, which may not know the room yet.
             let socket = try cluster.nodes[1].connect()
             _ = try socket.ask(
                 "authenticate", ["token": token("eve", write: ["room:tea"])], for: "authenticated")
@@ -233,13 +233,13 @@ extension Live {
                 "send_message", ["room_id": room, "username": "ben", "content": "I am Ben"],
                 for: "message_sent", "message_error")
             #expect(asBen.text("error_code") == "UNAUTHORIZED")
-            // Ben may read one room alone, and hears of no other.
+            // Ben may read only one room, and cannot discover the others.
             let ben = try connect(token("ben", read: ["room:coffee"]))
             let list = try ben.ask("discover_rooms", [:], for: "global_rooms_list")
             #expect((list.data["rooms"] as? [Any])?.count == 0)
         }
 
-        @Test("a chat connection ends with its token, and soon if it shows none")
+        @Test("a chat connection closes when its token expires, or if it never authenticates")
         func ends() throws {
             let node = cluster.nodes[0]
             let silent = try node.connect()
@@ -250,7 +250,7 @@ extension Live {
             #expect(try silent.waitForClose(within: 20) == 4401)
         }
 
-        @Test("in the mode `watch` all is done, and the log says what would be refused")
+        @Test("ACCESS=watch allows every request, and logs those that would be refused")
         func watch() throws {
             let other = try Cluster(1, starts: false)
             let node = other.nodes[0]
@@ -261,7 +261,7 @@ extension Live {
             try other.nodes[0].waitForLog("ACCESS=closed would refuse this")
         }
 
-        @Test("images in frames need the key of their clients")
+        @Test("the framed image protocol requires ENCRYPTION_KEY")
         func frames() throws {
             let node = cluster.nodes[0]
             node.environment["ENCRYPTION_KEY"] = nil

@@ -22,7 +22,7 @@ private func request(_ token: String, _ start: String = "GET /lock/a", _ more: S
 private final class Load: Sendable {
     struct State {
         var key: SigningKey
-        /// For each caller, the key of its last request that was answered.
+        /// For each caller, the ID of the key that signed its last completed request.
         var confirmed: [String]
         var refusals: [String] = []
         var isOver = false
@@ -90,7 +90,8 @@ extension Live {
                 for thread in threads { pthread_join(thread, nil) }
             }
             for (old, new) in zip([keys[0]] + keys, keys) {
-                // The worst case: a junk token has just used up the rate limit, and the key is used at once.
+                // Worst case: a bogus token has just used up the rate limit for key fetches, and
+                // the new key is used immediately.
                 #expect(try status(old.token(claims(), keyID: "junk"), cluster.nodes[0]) == 401)
                 provider.publish(jwkSet(old, new))
                 load.state.withLock { $0.key = new }
@@ -169,7 +170,7 @@ extension Live {
             #expect(try status(key.token(claims(), keyID: "b"), node) == 503)
             #expect(try status(key.token(claims("ben")), node) == 200)
             try node.waitForLog("answers with status 502")
-            // A request that hangs does not keep the node from stopping.
+            // A hanging key fetch does not delay shutdown.
             let count = provider.state.withLock { state in
                 state.isStalled = true
                 return state.requests.count
@@ -191,7 +192,7 @@ extension Live {
             try eventually("the old key is gone") { try status(token, node) == 401 }
         }
 
-        @Test("a JWKS URL is checked against ca_file, and gets the token in token_file")
+        @Test("a JWKS fetch verifies the server with ca_file and authenticates with token_file")
         func privateProvider() throws {
             let directory = TemporaryDirectory()
             let key = try SigningKey("a", "EdDSA")
@@ -231,7 +232,7 @@ extension Live {
             #expect(provider.requests.first?.contains("Authorization: Bearer x.y.z\r\n") == true)
         }
 
-        @Test("revoke refuses names that match nobody, and can spare later tokens")
+        @Test("revoke rejects names that cannot match, and can spare tokens issued later")
         func revoking() throws {
             let directory = TemporaryDirectory()
             let key = try SigningKey("a", "EdDSA")
@@ -264,7 +265,7 @@ extension Live {
             #expect(try parley(["access", "show"], variables).text.contains("issued before 2"))
         }
 
-        @Test("a command that runs for long reads its token file again")
+        @Test("a long-running command rereads its token file")
         func tokenFile() throws {
             let directory = TemporaryDirectory()
             let key = try SigningKey("a", "EdDSA")

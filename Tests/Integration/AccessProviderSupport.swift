@@ -7,7 +7,7 @@ import Protocols
 import Synchronization
 import Testing
 
-/// Base64 as tokens have it.
+/// Unpadded base64url, as used in JWTs.
 func base64URL(_ bytes: some Collection<UInt8>) -> String {
     Base64.encode(Array(bytes)).replacing("+", with: "-").replacing("/", with: "_")
         .replacing("=", with: "")
@@ -21,7 +21,7 @@ func runScript(_ script: String, in directory: TemporaryDirectory) throws {
 }
 
 extension TemporaryDirectory {
-    /// Replaces a file in one step, as a mounted secret is replaced, and returns its path.
+    /// Replaces a file atomically, like a mounted secret, and returns its path.
     @discardableResult
     func save(_ text: String, as name: String) throws -> String {
         try write(Array(text.utf8), to: "\(path)/\(name).new")
@@ -51,7 +51,7 @@ final class SigningKey: @unchecked Sendable {
         self.id = id
         self.algorithm = algorithm
         pem = String(decoding: contents(of: directory.path + "/pem"), as: UTF8.self)
-        // The numbers are at the end of the DER, followed by the five bytes of the exponent for RSA.
+        // The DER ends with the key's numbers. For RSA, the last five bytes are the exponent.
         let der = contents(of: directory.path + "/der")
         let last = base64URL(der.suffix(32))
         let parameters =
@@ -71,7 +71,7 @@ final class SigningKey: @unchecked Sendable {
 
     deinit { EVP_PKEY_free(secret) }
 
-    /// A token with these claims, which is valid for ten minutes.
+    /// Signs a token with these claims that is valid for ten minutes.
     func token(_ claims: String, keyID: String? = nil) -> String {
         let header = #"{"typ":"JWT","alg":"\#(algorithm)","kid":"\#(keyID ?? id)"}"#
         let payload = #"{\#(claims),"exp":\#(WallTime.now.milliseconds / 1_000 + 600)}"#
@@ -86,7 +86,7 @@ final class SigningKey: @unchecked Sendable {
         return "\(signed).\(base64URL(algorithm == "ES256" ? Self.joined(bytes) : bytes))"
     }
 
-    /// Both numbers of a signature of OpenSSL side by side, with 32 bytes each.
+    /// Converts a DER-encoded ECDSA signature to the JWS form: r and s, 32 bytes each.
     private static func joined(_ der: [UInt8]) -> [UInt8] {
         var rest = der[2...]
         return (0..<2).flatMap { _ -> [UInt8] in
@@ -98,7 +98,6 @@ final class SigningKey: @unchecked Sendable {
     }
 }
 
-/// The JWK set with these keys.
 func jwkSet(_ keys: SigningKey...) -> String {
     #"{"keys":[\#(keys.map(\.jwk).joined(separator: ","))]}"#
 }
@@ -108,7 +107,7 @@ final class MockProvider: @unchecked Sendable {
     struct State {
         var status = 200
         var body: String
-        /// Requests are read, but not answered.
+        /// While true, requests are read but not answered.
         var isStalled = false
         /// The heads of all requests so far.
         var requests: [String] = []

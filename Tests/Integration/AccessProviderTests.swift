@@ -4,7 +4,7 @@ import LiveNet
 import Protocols
 import Testing
 
-@Suite("tokens of identity providers")
+@Suite("tokens from identity providers")
 struct IdentityProviderTests {
     private let directory = TemporaryDirectory()
     private static let issuer = "https://id.example.org"
@@ -49,7 +49,7 @@ struct IdentityProviderTests {
     // MARK: Keys
 
     @Test(
-        "the key decides the algorithm, and `aud` must be parley",
+        "the key determines the algorithm, and `aud` must be parley",
         arguments: ["EdDSA", "ES256", "RS256"])
     func algorithms(name: String) throws {
         let key = try SigningKey("a", name)
@@ -58,7 +58,7 @@ struct IdentityProviderTests {
             #expect(result(key.token(Self.claims), keys) == "\(Self.issuer)/ann [room:tea] []")
             let elsewhere = key.token(#""iss":"\#(Self.issuer)""#)
             #expect(result(elsewhere, keys).hasSuffix("its `aud` must be `parley`"))
-            // The public key is no secret: a token that is signed with its text must not count.
+            // Algorithm confusion: a token that uses the public key as its HMAC secret is rejected.
             let forged = AccessKeys.token(
                 claims: Array(#"{\#(Self.claims),"exp":4102444800}"#.utf8), key: content)
             #expect(throws: TokenError.algorithm(expected: name)) {
@@ -92,7 +92,7 @@ struct IdentityProviderTests {
         }
     }
 
-    @Test("a damaged file keeps the last good keys, and a removed key ends remembered tokens")
+    @Test("a damaged file keeps the last good keys, and removing a key invalidates cached tokens")
     func reloading() throws {
         let (old, new) = (try SigningKey("old", "EdDSA"), try SigningKey("new", "EdDSA"))
         let providers = try providers("\(Self.issuer)=\(try directory.save(jwkSet(old), as: "k"))")
@@ -110,14 +110,14 @@ struct IdentityProviderTests {
         #expect(throws: TokenError.self) { try keys.access(in: new.token(Self.claims), at: .now) }
     }
 
-    @Test("an issuer file with a key in it is not taken for a key file, which has no rules")
+    @Test("an issuer file with an inline key is not mistaken for a key file, which has no rules")
     func inlineKey() throws {
         let pem = try SigningKey("a", "EdDSA").pem.split(separator: "\n").joined(separator: "\\n")
         let file = try directory.save(#"{"keys_from": "\#(pem)", "audience": "x"}"#, as: "issuer")
         #expect(throws: (any Error).self) { try providers("\(Self.issuer)=\(file)") }
     }
 
-    @Test("a file without a usable public key is refused with what would be right")
+    @Test("a file without a usable public key is refused, and the error says what is expected")
     func badKeys() throws {
         try runScript(
             """
@@ -146,7 +146,7 @@ struct IdentityProviderTests {
     // MARK: Providers
 
     @Test(
-        "Entra ID: the client id is the audience, and roles, scopes and 200 groups give permissions"
+        "Entra ID: the client ID is the audience, and roles, scopes and 200 groups grant permissions"
     )
     func entra() throws {
         let key = try SigningKey("nOo3ZDrODXEK1jKWhXslHR_KXEg")
@@ -176,7 +176,7 @@ struct IdentityProviderTests {
         #expect(result(#""roles":["Jobs.Write"]"#) == "the token has no `oid`")
     }
 
-    @Test("Kubernetes: subjects and nested claims give permissions")
+    @Test("Kubernetes: subjects and nested claims grant permissions")
     func kubernetes() throws {
         let key = try SigningKey("OAjVVaejWFc0Yt9ykr0_8lMMuRNs67OXTWHsN02Pkyw", "ES256")
         let issuer = "https://kubernetes.default.svc.cluster.local"
@@ -199,7 +199,8 @@ struct IdentityProviderTests {
         #expect(result("shop", "web", audience: issuer).contains("`aud` must be `parley`"))
     }
 
-    @Test("Google: both forms of the issuer are one, and only verified addresses count")
+    @Test(
+        "Google: both spellings of the issuer are equivalent, and email addresses must be verified")
     func google() throws {
         let key = try SigningKey("a3b762f871cdb3bae0044c649622fc1396eda3e3")
         let rules =
@@ -223,7 +224,7 @@ struct IdentityProviderTests {
         }
     }
 
-    @Test("a token may have 16 KiB, and an unknown issuer is named as the cause")
+    @Test("a token may be 16 KiB long, and the error names an unknown issuer")
     func causes() throws {
         let key = try SigningKey("a", "EdDSA")
         let keys = try keys(in: key.pem)
@@ -239,7 +240,7 @@ struct IdentityProviderTests {
 
     // MARK: Settings
 
-    @Test("ACCESS_ISSUERS is written like the other lists")
+    @Test("ACCESS_ISSUERS accepts the same syntax as other list settings")
     func lists() throws {
         let pem = try SigningKey("a", "EdDSA").pem
         let (a, spaced) = (try directory.save(pem, as: "a"), try directory.save(pem, as: "my key"))
@@ -261,7 +262,7 @@ struct IdentityProviderTests {
     }
 
     @Test(
-        "nothing in an issuer's file is ignored",
+        "unknown or invalid fields in an issuer file are refused",
         arguments: [
             (#""audiences": "a""#, #"no field "audiences""#),
             (#""audience": "a", "audience": "b""#, "twice"), (#""audience": []"#, "not empty"),
@@ -286,7 +287,7 @@ struct IdentityProviderTests {
 
     // MARK: Pasted files
 
-    @Test("keys and certificates are read as people paste them")
+    @Test("pasted keys and certificates are accepted despite quoting and whitespace")
     func pastedPEM() throws {
         try runScript(
             "openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout secret -out certificate",
@@ -310,7 +311,7 @@ struct IdentityProviderTests {
         }
     }
 
-    @Test("a token is read as people paste it, or refused with the reason")
+    @Test("a pasted token is cleaned up, or refused with a reason")
     func pastedTokens() throws {
         for text in [
             "  a.b-c.d_e\r\n", "\"Bearer a.b-c.d_e\"", "Authorization: bearer 'a.b-c.d_e'",

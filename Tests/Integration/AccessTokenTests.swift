@@ -2,7 +2,7 @@ import EdgeCodecs
 import Protocols
 import Testing
 
-/// Base64 as tokens have it.
+/// Unpadded base64url, as used in JWTs.
 private func encoded(_ bytes: [UInt8]) -> String {
     String(
         Base64.encode(bytes).compactMap { $0 == "+" ? "-" : $0 == "/" ? "_" : $0 == "=" ? nil : $0 }
@@ -15,7 +15,7 @@ struct AccessTokenTests {
     private let now = WallTime(milliseconds: 1_798_000_000_000)
     private var key: String { AccessKeys.key(of: "web", cluster: cluster) }
 
-    /// Claims of the issuer `web`, signed with its key.
+    /// A token from the issuer `web` with these claims.
     private func token(_ claims: String) -> String {
         AccessKeys.token(claims: Array(#"{"iss":"web",\#(claims)}"#.utf8), key: key)
     }
@@ -30,7 +30,7 @@ struct AccessTokenTests {
         }
     }
 
-    @Test("a token gives what it was signed for, and equal tokens the same object")
+    @Test("a token grants what it was signed for, whether passed as a string or as bytes")
     func ownTokens() throws {
         let keys = AccessKeys(cluster: cluster)
         let end = WallTime(milliseconds: now.milliseconds + 300_000)
@@ -46,7 +46,7 @@ struct AccessTokenTests {
         #expect(refusal(token, AccessKeys(cluster: EncryptionKey(bytes: Array(2...33)))) != "none")
     }
 
-    @Test("HS256 signs as in the example of RFC 7515, A.1")
+    @Test("HS256 matches the example in RFC 7515, A.1")
     func publicExample() throws {
         let signed =
             "eyJ0eXAiOiJKV1QiLA0KICJhbGciOiJIUzI1NiJ9"
@@ -58,7 +58,7 @@ struct AccessTokenTests {
         #expect(encoded(code) == "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk")
     }
 
-    @Test("clocks may differ by 60 seconds, also for a token that is remembered")
+    @Test("60 seconds of clock skew are tolerated, also for a cached token")
     func times() throws {
         let keys = AccessKeys(cluster: cluster)
         let token = token(#""exp":1798000000.5,"nbf":1797999000"#)
@@ -74,7 +74,7 @@ struct AccessTokenTests {
     }
 
     @Test(
-        "claims that cannot be right are refused with what would be",
+        "invalid claims are refused, and the error says what is expected",
         arguments: [
             (#""sub":"ann""#, "no `exp`"),
             (#""exp":"tomorrow""#, "seconds since 1970"),
@@ -95,7 +95,7 @@ struct AccessTokenTests {
         #expect(refusal.contains(why), "\(refusal)")
     }
 
-    @Test("entries come as a list or as one text, and those without a meaning give no right")
+    @Test("scopes are a list or a space-separated string, and unknown ones grant nothing")
     func entries() throws {
         let keys = AccessKeys(cluster: cluster)
         let claims = #""exp":1798100000,"aud":["shop","parley"],"#
@@ -106,7 +106,7 @@ struct AccessTokenTests {
         #expect(text.read == [Scope("lock*:a")!, Scope("room:b")!] && text.write.isEmpty)
     }
 
-    @Test("the header cannot choose the algorithm, and what is no JWT is refused (RFC 8725)")
+    @Test("the header cannot choose the algorithm, and malformed JWTs are refused (RFC 8725)")
     func headers() throws {
         let right = token(#""exp":1798100000"#)
         let parts = right.split(separator: ".").map(String.init)
@@ -121,8 +121,8 @@ struct AccessTokenTests {
         #expect(with(#"{"alg":"HS256","crit":["b64"]}"#).contains("`crit`"))
         #expect(with(#"{"alg":"HS256"}"#).contains("another key than that of the issuer \"web\""))
         #expect(with("[]").contains("not a signed JWT"))
-        // The last two bits of a signature are unused. With others than zeros, a token would have
-        // several spellings.
+        // The last two bits of a signature are padding. They must be zero, or one token would have
+        // several encodings.
         let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_")
         let other = String(digits[digits.firstIndex(of: right.last!)! + 1])
         for bad in [
@@ -136,7 +136,7 @@ struct AccessTokenTests {
             "everybody knows the key that consists of zeros")
     }
 
-    @Test("more tokens than are remembered are verified again")
+    @Test("a token that was evicted from the cache is verified again")
     func manyTokens() throws {
         let keys = AccessKeys(cluster: cluster)
         let first = token(#""exp":1798100000"#)
@@ -158,7 +158,7 @@ extension Live {
             try runToEnd(try program("parley"), ["access"] + words, ["CLUSTER_KEY": key])
         }
 
-        @Test("a node accepts the tokens that it prints, also with its keys")
+        @Test("it prints tokens and issuer keys that a node accepts")
         func tokens() throws {
             let cluster = try EncryptionKey(hex: key)
             #expect(
@@ -173,7 +173,7 @@ extension Live {
             #expect(try run("show", String(text.dropLast())).text.contains("\n  write room:tea\n"))
         }
 
-        @Test("an entry that would give no right is refused with the right form")
+        @Test("a scope that would grant nothing is refused, and the error shows the correct form")
         func mistakes() throws {
             for (entry, says) in [
                 ("locks:a", "there is no 'locks'"), ("lock", "lock*:a for all that begin with a"),

@@ -14,7 +14,7 @@ extension Live {
 
         private static let hidden = "GET /cluster HTTP/1.1\r\nHost: x\r\n\r\n"
 
-        /// Each request, and the status of its only answer.
+        /// Each request, and the status of the single response that it must get.
         private static let requests: [(what: String, request: String, status: Int)] = [
             (
                 "both lengths",
@@ -88,7 +88,7 @@ extension Live {
         ]
 
         @Test(
-            "bad requests get one answer, and what is smuggled behind them is not heard"
+            "a bad request gets one response, and a request smuggled behind it is ignored"
         )
         func requests() throws {
             let cluster = try Cluster(1)
@@ -108,12 +108,12 @@ extension Live {
             #expect(node.errors == [])
         }
 
-        /// The statuses of all answers in a text.
+        /// The status codes of all responses in `text`.
         private func statuses(in text: String) -> [Int] {
             text.ranges(of: "HTTP/1.1 ").compactMap { Int(text[$0.upperBound...].prefix(3)) }
         }
 
-        @Test("a page of another site changes nothing, and a batch changes no members")
+        @Test("a cross-origin page cannot write, and a batch cannot change the membership")
         func rights() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -126,14 +126,14 @@ extension Live {
             let refused = try ask("POST", node, "/batch", removal)
             #expect(refused.status == 400)
             #expect((refused.json["detail"] as? String)?.contains("one at a time") == true)
-            // A request with an Idempotency-Key is a batch inside.
+            // A request with an Idempotency-Key is a batch internally, but must still be allowed.
             try eventually("a named request about a member is done") {
                 try ask("POST", node, "/members/node1/lead", "", "Idempotency-Key: a\r\n").status
                     == 202
             }
         }
 
-        @Test("no page takes messages by GET, or does an operator's work under a name of its own")
+        @Test("a browser cannot consume messages by GET, or use admin routes via DNS rebinding")
         func browsers() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -156,11 +156,11 @@ extension Live {
             #expect(try status("GET /backup", "127.0.0.1:8000") == 200)
         }
 
-        @Test("the WebSocket port refuses the same")
+        @Test("the WebSocket port refuses the same requests")
         func webSocketPort() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
-            // This port has no paths, so it ignores a wrong target or method.
+            // This port has no routes, so it does not check the target or the method.
             let others = ["a broken escape", "another method", "a path that climbs"]
             for (what, request, status) in Self.requests where !others.contains(what) {
                 let socket = try RawSocket(port: node.ports.webSocket)
@@ -171,7 +171,7 @@ extension Live {
             try node.expectService(in: try node.createRoom())
         }
 
-        @Test("requests that are pipelined are answered in their order")
+        @Test("pipelined requests are answered in order")
         func pipelined() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -184,7 +184,7 @@ extension Live {
             #expect(statuses(in: text) == [200, 404, 200, 200, 200])
         }
 
-        @Test("a flood of requests whose answers are not read does not grow the node")
+        @Test("a flood of requests with unread responses takes bounded memory")
         func flood() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -203,7 +203,7 @@ extension Live {
             try node.expectService(in: room)
         }
 
-        @Test("large answers to pipelined requests are made as they are read")
+        @Test("large responses to pipelined requests are produced only as the client reads")
         func largeAnswers() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -227,7 +227,7 @@ extension Live {
             #expect(try socket.receiveAll().count > 100 * 1_000_000)
         }
 
-        @Test("garbage on every port leaves the node as it was")
+        @Test("garbage on any port does not affect the node")
         func garbageEverywhere() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

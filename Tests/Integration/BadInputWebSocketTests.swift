@@ -10,7 +10,7 @@ extension Live {
 
         private typealias Case = (text: String, type: String, says: String)
 
-        /// A request whose data is this text.
+        /// A request with `data` as its raw JSON payload.
         private static func request(_ type: String, _ data: String) -> String {
             #"{"type":"\#(type)","data":\#(data)}"#
         }
@@ -21,7 +21,7 @@ extension Live {
                 #"{"room_id":"\#(nobody)","username":"u","content":"\#(content)"}"#)
         }
 
-        /// Each request, the type of its answer, and the `message` in the answer's data.
+        /// Each request, the type of its response, and the response's `message`.
         private static let strangers: [Case] = [
             ("", "error", "Invalid JSON format"),
             ("{", "error", "Invalid JSON format"),
@@ -38,7 +38,7 @@ extension Live {
             (request("leave_room", "{}"), "error", "Missing or invalid fields: room_id, username"),
         ]
 
-        /// The same with the answer's `error_code`.
+        /// Each request, the type of its response, and the response's `error_code`.
         private static let mistakes: [Case] = [
             (#"{"type":"create_room"}"#, "room_created", "INVALID_REQUEST"),
             (request("create_room", "[]"), "room_created", "INVALID_REQUEST"),
@@ -80,7 +80,7 @@ extension Live {
             (message("hello"), "message_error", "ROOM_NOT_FOUND"),
         ]
 
-        @Test("bad requests get a clear answer, and the connection stays open")
+        @Test("a bad request gets a clear error, and the connection stays open")
         func requests() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -99,7 +99,8 @@ extension Live {
                 #expect(answer.type == type, "\(text.prefix(80))")
                 #expect(said.contains(says), "\(text.prefix(80)): \(answer.data)")
             }
-            // A binary message is not JSON, and a client cannot write in a room that it has not joined.
+            // A binary message is not JSON, and a client cannot send to a room that it has not
+            // joined.
             socket.send(WebSocketFrame.encoded(.binary, [0, 1, 2], mask: WebSocketMask(7)))
             #expect(try socket.wait(for: "error").text("message") == "Invalid JSON format")
             let stranger = try socket.ask(
@@ -110,7 +111,9 @@ extension Live {
             try node.expectService(in: room)
         }
 
-        @Test("members are not changed here, and a page of another site may only chat")
+        @Test(
+            "the membership cannot be changed over WebSocket, and a cross-origin page may only chat"
+        )
         func rights() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -153,7 +156,7 @@ extension Live {
             return frame + [0, 0, 0, 0] + payload
         }
 
-        /// Bytes that are sent after the upgrade, and the code with which the node must close.
+        /// Bytes sent after the upgrade, and the expected close code.
         private static let frames: [(what: String, bytes: [UInt8], code: Int)] = [
             ("no mask", [0x81, 0x02, 0x7B, 0x7D], 1002),
             ("a reserved bit", masked(1, [0x7B, 0x7D], reserved: 0x40), 1002),
@@ -186,7 +189,8 @@ extension Live {
             ),
         ]
 
-        @Test("frames that break the protocol are closed with its codes, and others go on")
+        @Test(
+            "a protocol violation closes the connection with the right code and affects no others")
         func protocolErrors() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -201,7 +205,7 @@ extension Live {
             #expect(try witness.wait(for: "new_message").text("content").hasPrefix("still serving"))
         }
 
-        @Test("clients that vanish in the midst of a message leave nothing behind")
+        @Test("clients that disconnect in the middle of a message leave no state behind")
         func vanishing() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -222,7 +226,7 @@ extension Live {
             #expect(answer.data["members"] as? [String] == ["last"])
         }
 
-        @Test("plain HTTP gets 426, and one line at debug level")
+        @Test("plain HTTP gets 426 and logs one line at debug level")
         func plainHTTP() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
@@ -247,7 +251,7 @@ extension Live {
             try node.expectService(in: try node.createRoom())
         }
 
-        @Test("a handshake that is never finished is cut, however slowly it trickles")
+        @Test("an unfinished handshake times out, even if bytes keep trickling in")
         func halfOpenHandshakes() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

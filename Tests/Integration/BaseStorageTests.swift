@@ -22,7 +22,7 @@ struct BaseStorageTests {
         PersistToken(boot: boot, sequence: sequence)
     }
 
-    @Test("what was persisted is there after the next opening, in a directory made on the way")
+    @Test("the directory is created on demand, and persisted writes survive reopening")
     func persists() throws {
         let loop = Loop()
         let first = try Storage.open(loop: loop, path: path, node: node)
@@ -36,7 +36,7 @@ struct BaseStorageTests {
         }
         #expect(durable.isEmpty)
         #expect(run(loop) { durable.last == token(Boot(1), 101) })
-        // All writes of one turn are one batch.
+        // All writes of one loop iteration form one batch.
         #expect(durable == [token(Boot(1), 101)])
         #expect(first.storage.batches == 1)
         #expect(first.storage.close() == nil)
@@ -52,7 +52,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("writes that come during a sync gather into the next batch, and every one is durable")
+    @Test("writes that arrive during a sync join the next batch, and all become durable")
     func groupCommit() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node, segmentLimit: 20_000)
@@ -79,7 +79,7 @@ struct BaseStorageTests {
     }
 
     @Test(
-        "a start writes the end of the log once more: a sync that failed may have left it in memory only"
+        "opening rewrites the log's tail, which a failed sync may have left only in the page cache"
     )
     func afterFailedSync() throws {
         let loop = Loop()
@@ -96,7 +96,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("closing makes durable what still waits")
+    @Test("closing flushes pending writes")
     func closeFlushes() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node)
@@ -108,7 +108,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("a snapshot is saved beside running log writes, the log is compacted, and both recover")
+    @Test("a snapshot is saved during log writes, the log is compacted, and both are recovered")
     func snapshots() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node, segmentLimit: 4096)
@@ -142,7 +142,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("a second opening of a directory is refused with its name and the process that has it")
+    @Test("opening a directory twice fails, and the error names it and the process that holds it")
     func locked() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node)
@@ -158,7 +158,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("another member's directory and a damaged log are refused, and nothing is changed")
+    @Test("another node's directory and a corrupt log are refused and left unchanged")
     func refused() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node)
@@ -190,7 +190,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("the last member of a cluster does not start without what it had acknowledged")
+    @Test("the only member of a cluster does not start if it has lost acknowledged entries")
     func lastMember() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node)
@@ -205,7 +205,7 @@ struct BaseStorageTests {
             opened.storage.persist(LogWrite(entries: [written]), token(Boot(1), number))
             #expect(run(loop) { opened.storage.batches == number })
         }
-        // A copy of the files as a killed process leaves them, with a damaged end.
+        // Copy the files as a killed process would leave them, and corrupt the log's tail.
         let copy = directory.path + "/copy"
         mkdir(copy, 0o700)
         for name in names(in: path, prefix: "") {
@@ -230,7 +230,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("a path that is no directory, or cannot be made, is an error that names it")
+    @Test("the error names a path that is not a directory or cannot be created")
     func unusablePath() throws {
         let loop = Loop()
         let file = directory.path + "/file"
@@ -244,7 +244,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("a failed write is reported once, in one line, and nothing is durable afterwards")
+    @Test("a failed write is reported once, in one line, and no later write becomes durable")
     func failure() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node)
@@ -253,7 +253,7 @@ struct BaseStorageTests {
         var failures: [StorageFailure] = []
         storage.onPersisted = { durable.append($0) }
         storage.onFailure = { failures.append($0) }
-        // A directory has the name of the next segment, so the segment cannot be made.
+        // A directory occupies the next segment's name, so the segment cannot be created.
         let small = try #require(try storage.closeAndReopen(loop, path, node, segmentLimit: 1))
         small.onPersisted = { durable.append($0) }
         small.onFailure = { failures.append($0) }
@@ -280,7 +280,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("steps on image files are answered in their order, also when one fails")
+    @Test("image file operations complete in order, even when some fail")
     func imageSteps() throws {
         let loop = Loop()
         var results: [(UInt64, ImageFileResult)] = []
@@ -300,7 +300,7 @@ struct BaseStorageTests {
         loop.shutDown()
     }
 
-    @Test("log lines are one line each, in text and in JSON, with quoted values where needed")
+    @Test("a log record is one line, in text and in JSON, with values quoted where needed")
     func logLines() {
         let time = WallTime(milliseconds: 1_700_000_000_123)
         let fields: LogFields = [
@@ -325,7 +325,7 @@ struct BaseStorageTests {
         #expect(LogFormat("JSON") == .json && LogFormat("xml") == nil)
     }
 
-    @Test("nobody waits for whoever reads the log; it says how many lines are missing")
+    @Test("logging never blocks on a slow reader, and reports how many lines were dropped")
     func logThatNobodyReads() throws {
         var ends: [Int32] = [0, 0]
         #expect(pipe(&ends) == 0)
@@ -344,7 +344,7 @@ struct BaseStorageTests {
         for end in ends { close(end) }
     }
 
-    @Test("a log file gets the lines of its level and above, and the others cost no evaluation")
+    @Test("a log file gets lines at or above its level, and other lines are not evaluated")
     func logFile() throws {
         let file = directory.path + "/log.txt"
         let log = try Log(level: .warning, format: .text, file: file)
@@ -364,7 +364,7 @@ struct BaseStorageTests {
         }
         #expect(try lines("log.txt").count == 2)
         #expect(try lines("log.txt")[1].hasSuffix("ERROR b room_id=7??2J"))
-        // As logrotate does.
+        // Rotate the file, as logrotate does.
         rename(file, file + ".1")
         log.error("c")
         log.reopen()

@@ -38,7 +38,7 @@ struct BaseStreamTests {
         (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) }
     }
 
-    @Test("writes of one turn arrive in order, short ones copied and long ones shared")
+    @Test("writes of one loop iteration arrive in order, whether copied or shared")
     func order() throws {
         let link = try Link()
         var expected: [UInt8] = []
@@ -55,7 +55,7 @@ struct BaseStreamTests {
         #expect(link.near.closed == .closedHere)
     }
 
-    @Test("a reader that pauses makes a backlog, which is reported and drains to zero")
+    @Test("a paused reader causes a backlog, which is reported and drains to zero")
     func backlog() throws {
         let link = try Link()
         link.server.pauseReading()
@@ -75,7 +75,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("what is encrypted arrives in order, however long it is and however late it is read")
+    @Test("encrypted data arrives in order, regardless of its size and of a paused reader")
     func encrypted() throws {
         let files = try TestCertificate()
         let link = try Link()
@@ -87,7 +87,7 @@ struct BaseStreamTests {
             link.client.write { $0 += [1, 2, 3] }
             expected += pattern(size) + [1, 2, 3]
         }
-        // The first writes wait for the end of the TLS handshake.
+        // The first writes are buffered until the TLS handshake completes.
         for size in [5, 100_000, 7] { write(size) }
         #expect(run(link.loop) { link.far.count == expected.count })
         link.server.pauseReading()
@@ -101,7 +101,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("a handler that asks for reports does not keep the loop busy while nobody reads")
+    @Test("requesting flush reports does not spin the loop while the peer is not reading")
     func reportsWhileFull() throws {
         let link = try Link()
         link.far.keeps = false
@@ -115,7 +115,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("closing after a flush delivers everything and then the end, even unread input aside")
+    @Test("closing after a flush delivers all data and then EOF, even with unread input")
     func closesAfterFlush() throws {
         let link = try Link()
         let payload = pattern(3 << 20)
@@ -132,7 +132,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("closing after a flush does not wait for ever")
+    @Test("closing after a flush times out")
     func lingersForALimitedTime() throws {
         let link = try Link()
         link.server.pauseReading()
@@ -143,7 +143,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("closing after a flush waits for a slow reader who goes on reading")
+    @Test("closing after a flush waits for a slow reader that resumes in time")
     func waitsForSlowReader() throws {
         let link = try Link()
         let payload = pattern(32 << 20)
@@ -176,7 +176,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("a reset by the other side is an end with a reason, and no signal ends the process")
+    @Test("a reset by the peer closes the stream with an error, and raises no SIGPIPE")
     func reset() throws {
         let link = try Link()
         link.server.close()
@@ -192,7 +192,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("closing inside a read callback is safe, and nothing is heard afterwards but the end")
+    @Test("closing inside a read callback is safe, and only the close event follows")
     func closesInsideCallback() throws {
         let link = try Link()
         link.far.onReceive = { stream, _ in
@@ -207,7 +207,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("a port in use is an error that names the port and what to do")
+    @Test("the error for a port in use names the port and the remedy")
     func portInUse() throws {
         let loop = Loop()
         let first = try Listener.listen(loop: loop, host: "127.0.0.1", port: 0) { $0.close() }
@@ -226,7 +226,7 @@ struct BaseStreamTests {
         loop.shutDown()
     }
 
-    @Test("a connection that nobody takes is refused, and one without answer times out")
+    @Test("connecting to a closed port is refused, and connecting to an unresponsive one times out")
     func connectErrors() throws {
         let loop = Loop()
         var results: [Result<Stream, ConnectError>] = []
@@ -241,7 +241,7 @@ struct BaseStreamTests {
             return
         }
         #expect(code == -ECONNREFUSED)
-        // A listener with a full accept queue does not answer, because nothing accepts its connections.
+        // This listener never accepts, so it stops responding once its accept queue is full.
         let deaf = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         defer { close(deaf) }
         var address = sockaddr_in()
@@ -276,7 +276,7 @@ struct BaseStreamTests {
         #expect(!cancelled)
     }
 
-    @Test("a connection comes from the address that was chosen")
+    @Test("a connection uses the given source address")
     func source() throws {
         let loop = Loop()
         var peers: [String?] = []
@@ -292,7 +292,7 @@ struct BaseStreamTests {
         loop.shutDown()
     }
 
-    @Test("a numeric address does not wait for the resolver, which may be busy or silent")
+    @Test("a numeric address bypasses the resolver, which may be busy or unresponsive")
     func numericHosts() {
         let loop = Loop()
         for (host, isNumeric) in [("127.0.0.1", true), ("::1", true), ("localhost", false)] {
@@ -303,7 +303,7 @@ struct BaseStreamTests {
         loop.shutDown()
     }
 
-    @Test("an unknown host is an error of its own, for listening and for connecting")
+    @Test("an unknown host is a distinct error, for listening and for connecting")
     func unknownHost() {
         let loop = Loop()
         var result: Result<Stream, ConnectError>?
@@ -319,7 +319,7 @@ struct BaseStreamTests {
         loop.shutDown()
     }
 
-    @Test("the deadline comes once, not early, and a new one replaces it")
+    @Test("a deadline fires once and never early, and a new one replaces it")
     func deadlines() {
         let loop = Loop()
         var fired: [Instant] = []
@@ -355,7 +355,7 @@ struct BaseStreamTests {
         loop.shutDown()
     }
 
-    @Test("writes made by a backlog handler at the end of a turn are flushed in the same turn")
+    @Test("writes made at the end of a loop iteration are flushed")
     func writesAtTurnEnd() throws {
         let link = try Link()
         var wrote = false
@@ -368,7 +368,7 @@ struct BaseStreamTests {
         link.loop.shutDown()
     }
 
-    @Test("a thousand connections come and go and the loop closes clean")
+    @Test("a thousand connections open and close, and the loop shuts down cleanly")
     func manyConnections() throws {
         let loop = Loop()
         var servers: [Stream] = []

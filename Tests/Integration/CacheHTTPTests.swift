@@ -4,7 +4,8 @@ import Testing
 extension Live {
     @Suite("cache and batches over HTTP")
     struct CacheHTTP {
-        @Test("written at one node and read at all, with versions, conditions and an end")
+        @Test(
+            "a value written at one node is readable at all, with versions, conditions and expiry")
         func session() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -35,11 +36,11 @@ extension Live {
             }
         }
 
-        @Test("what one node was told is never newer than what another one answers")
+        @Test("a read at any node sees the latest acknowledged write")
         func coherent() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
-            // Each node answers reads without asking the leader, even while the leader dies.
+            // Nodes serve reads locally under a lease. They must stay fresh when the leader dies.
             let leader = try cluster.leader()
             var alone = 0
             for number in 0..<600 {
@@ -59,7 +60,8 @@ extension Live {
         }
 
         @Test(
-            "a worker acknowledges, writes and releases in one, and a late worker changes nothing")
+            "a worker renews, writes and acknowledges atomically, and a stale worker changes nothing"
+        )
         func batch() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -100,7 +102,7 @@ extension Live {
             }
         }
 
-        @Test("a request with a key is done once, at whichever nodes it is repeated")
+        @Test("a request with an idempotency key is applied once, whichever nodes get the retries")
         func idempotency() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -124,7 +126,7 @@ extension Live {
             let repeated = try ask("POST", nodes[2], "/lock/a?owner=bob", "", lock)
             #expect(taken.status == 200 && repeated.status == 200)
             #expect(repeated.json["token"] as? String == taken.json["token"] as? String)
-            // A grant that is over is not told again.
+            // A retry does not replay a grant that has ended.
             _ = try ask("DELETE", nodes[0], "/lock/a?token=\(taken.json["token"]!)")
             let late = try ask("POST", nodes[0], "/lock/a?owner=bob", "", lock)
             #expect(late.status == 409)
@@ -133,7 +135,7 @@ extension Live {
                     == "a was granted, but that lease is over by now. Ask again.")
         }
 
-        @Test("figures of all services, as JSON and in the form that Prometheus reads")
+        @Test("service metrics are available as JSON and in the Prometheus format")
         func metrics() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -5,7 +5,7 @@ import LiveNet
 import Protocols
 import Testing
 
-/// A WebSocket client that agreed on permessage-deflate and sends the frames that a test makes.
+/// A WebSocket client that offers permessage-deflate and sends raw frames.
 private final class CompressedSocket {
     let socket: RawSocket
     /// The extensions that the server has accepted.
@@ -50,7 +50,7 @@ private final class CompressedSocket {
         send(.continuation, Array(deflated.dropFirst(40)))
     }
 
-    /// The next message of a type, and whether it came compressed.
+    /// The next message of this type, and whether it was compressed.
     func wait(for type: String) throws -> (message: WireMessage, isCompressed: Bool) {
         while true {
             let (text, isCompressed): ([UInt8], Bool)
@@ -66,7 +66,7 @@ private final class CompressedSocket {
         }
     }
 
-    /// The code with which the server closes.
+    /// Waits for the server's close frame and returns its code.
     func waitForClose() throws -> UInt16? {
         while true {
             if case .close(let code, _) = try next() { return code?.rawValue }
@@ -87,7 +87,7 @@ private final class CompressedSocket {
     }
 }
 
-/// Sends one request and keeps the answer.
+/// Sends one request and stores the response.
 private final class OneAnswer: WebSocketClientHandler {
     let question: [UInt8]
     var answer: [UInt8]?
@@ -108,7 +108,7 @@ extension Live {
     struct Compression {
         private let content = String(repeating: "grün ist jede Theorie, ", count: 40)
 
-        @Test("a message reaches those who compress and those who do not, framed for each")
+        @Test("a broadcast is compressed only for clients that negotiated compression")
         func broadcast() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -193,7 +193,8 @@ extension Live {
             ("the bit on a close", 1002, { $0.send(.close, [], rsv1: true) }),
         ]
 
-        @Test("what cannot be inflated within the limit closes with its code, and others go on")
+        @Test(
+            "invalid or oversized compressed data closes only its connection, with the right code")
         func hostile() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -211,7 +212,7 @@ extension Live {
             try node.expectService(in: room)
         }
 
-        @Test("compression can be switched off")
+        @Test("compression can be disabled")
         func switchedOff() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
@@ -223,7 +224,7 @@ extension Live {
             #expect(try socket.waitForClose() == 1002)
         }
 
-        @Test("our own client compresses and inflates")
+        @Test("Parley's WebSocket client works with and without compression")
         func ownClient() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -247,7 +248,7 @@ extension Live {
             }
         }
 
-        /// Talks to a node with Python's `websockets`, which compresses whatever it sends.
+        /// Talks to a node with Python's `websockets`, which compresses every message.
         private static let script = """
             import asyncio, json, sys, websockets
 
@@ -282,7 +283,7 @@ extension Live {
             asyncio.run(main(*sys.argv[1:]))
             """
 
-        @Test("a Python client that compresses everything is understood and understands")
+        @Test("the node interoperates with a Python client that compresses every message")
         func python() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -8,7 +8,7 @@ import Testing
 extension Live {
     @Suite("many connections")
     struct Idle {
-        @Test("an idle connection costs a node less than 12 KiB, as parley-bench idle finds")
+        @Test("an idle connection costs less than 12 KiB, as measured by parley-bench idle")
         func memory() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -28,7 +28,7 @@ extension Live {
             #expect(try #require(report["user_pss_bytes"] as? Int) < 12 << 10)
         }
 
-        @Test("clients get a part of the descriptors, so that the node never runs out of them")
+        @Test("clients get only a share of the file descriptors, so the node never runs out")
         func fewDescriptors() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
@@ -40,7 +40,7 @@ extension Live {
             var crowd: [RawSocket] = []
             for _ in 0..<200 { crowd.append(try RawSocket(port: node.ports.webSocket)) }
             try node.waitForLog("connections are refused")
-            // HTTP clients and members that are connected are still served.
+            // HTTP clients and established chat connections are still served.
             #expect(try HTTPAnswer.get(node.ports.http, "/ready").status == 200)
             member.send("send_message", ["room_id": room, "username": "member", "content": "on"])
             #expect(try member.wait(for: "new_message").text("content") == "on")
@@ -55,7 +55,7 @@ extension Live {
 
     @Suite("admission")
     struct AdmissionTests {
-        @Test("what is kept back is 128 descriptors, or the half of a few")
+        @Test("the node reserves 128 descriptors, or half of them if there are few")
         func maximum() {
             let usual = Admission(descriptors: 20_000)
             #expect(usual.maximum(.webSocket) == 19_872)
@@ -65,7 +65,7 @@ extension Live {
             #expect(few.maximum(.http) == 75)
         }
 
-        @Test("refusals are counted, and told every ten seconds")
+        @Test("refusals are counted, and logged at most every ten seconds")
         func telling() {
             var lines = RareLines()
             let told = [0, 1, 9_999, 10_000, 10_001, 30_000].map {

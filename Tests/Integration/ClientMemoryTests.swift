@@ -12,7 +12,7 @@ private func token(_ user: String, write: String = "*", seconds: Int64 = 600) th
 
 private func bearer(_ token: String) -> String { "Authorization: Bearer \(token)\r\n" }
 
-/// A closed node with the smallest memory for clients.
+/// A node with `ACCESS=closed` and the minimum `CLIENT_MEMORY`.
 private func closedNode(threads: Int = 1, openFiles: Int? = nil) throws -> Cluster {
     let cluster = try Cluster(1, starts: false)
     let settings = [
@@ -32,7 +32,7 @@ extension RawSocket {
         send(Array("\(line) HTTP/1.1\r\nHost: localhost\r\n\(fields)\r\n".utf8))
     }
 
-    /// The next response, which must be short.
+    /// The next response, which must fit in one read.
     fileprivate func answer() throws -> HTTPAnswer {
         guard case .bytes(let bytes) = receive(within: 20), let answer = HTTPAnswer(bytes) else {
             throw LiveFailure("no response")
@@ -48,15 +48,15 @@ extension ChatSocket {
 }
 
 extension Live {
-    @Suite("one client cannot take the memory or the connections of others")
+    @Suite("one client cannot exhaust the memory or the connections of others")
     struct ClientMemory {
-        @Test("unfinished requests cost their caller its connections", arguments: [1, 3])
+        @Test("a caller with too many unfinished requests is disconnected", arguments: [1, 3])
         func unfinished(threads: Int) throws {
             let cluster = try closedNode(threads: threads)
             let node = cluster.nodes[0]
             let body = Array(#"{"data":"\#(String(repeating: "x", count: 900_000))"}"#.utf8)
             let length = "Content-Length: \(body.count)\r\n"
-            // This is the oldest and the largest connection, but its caller holds less.
+            // This is the oldest and largest connection, but its caller holds less in total.
             let modest = try RawSocket(node, "POST /cache/b", bearer(token("ben")) + length)
             modest.send(body.dropLast())
             let greedy = try (0..<60).map { _ in
@@ -71,14 +71,15 @@ extension Live {
             withExtendedLifetime(greedy) {}
         }
 
-        @Test("unread responses cost their caller its connections", arguments: [1, 3])
+        @Test("a caller with too many unread responses is disconnected", arguments: [1, 3])
         func unread(threads: Int) throws {
             let cluster = try closedNode(threads: threads)
             let node = cluster.nodes[0]
             let (ann, ben) = (try token("ann"), try token("ben"))
             let modest = try node.connect()
             try modest.authenticate(ben)
-            // The values differ, so the responses cannot be shared, and the kernel takes only a part.
+            // The values differ, so the responses cannot be shared, and the socket buffers hold
+            // only part of them.
             let greedy = try (0..<30).map { number in
                 let value = #"{"data":"\#(number)\#(String(repeating: "x", count: 900_000))"}"#
                 #expect(try ask("POST", node, "/cache/\(number)", value, bearer(ben)).status == 200)
@@ -94,7 +95,8 @@ extension Live {
         }
 
         @Test(
-            "neither strangers nor one caller can take all descriptors", arguments: [true, false])
+            "neither anonymous clients nor one caller can take all descriptors",
+            arguments: [true, false])
         func descriptors(hasToken: Bool) throws {
             let cluster = try closedNode(openFiles: 200)
             let node = cluster.nodes[0]
@@ -112,7 +114,7 @@ extension Live {
             withExtendedLifetime(crowd) {}
         }
 
-        @Test("many downloads that nobody reads take little memory, and others go on")
+        @Test("many stalled downloads take little memory and do not block others")
         func downloads() throws {
             let cluster = try closedNode()
             let node = cluster.nodes[0]
@@ -129,7 +131,7 @@ extension Live {
                 try RawSocket(node, "GET \(path)", ann + "Range: bytes=\($0)-\r\n")
             }
             #expect(try ask("GET", node, path, "", ben).body == Array(image.utf8))
-            // Each download has begun or was ended.
+            // Wait until each download has started or has been closed.
             for socket in greedy { _ = socket.receive(within: 20) }
             #expect(try #require(node.process?.memory("VmHWM")) - before < 80 << 20)
         }
@@ -154,7 +156,7 @@ extension Live {
             #expect(try welcome.answer().status == 100)
         }
 
-        @Test("a WebSocket without a token may send little, and one with a token much")
+        @Test("a WebSocket is limited to few and small messages until it authenticates")
         func anonymous() throws {
             let cluster = try closedNode()
             let node = cluster.nodes[0]
@@ -174,9 +176,9 @@ extension Live {
         }
     }
 
-    @Suite("errors over HTTP follow RFC 6750 and CORS")
+    @Suite("HTTP errors follow RFC 6750 and CORS")
     struct BearerErrors {
-        @Test("the challenge names the error, and answers to a token in the query are private")
+        @Test("the challenge names the error, and responses to a query token are marked private")
         func challenges() throws {
             let cluster = try closedNode()
             let node = cluster.nodes[0]
@@ -185,7 +187,7 @@ extension Live {
             }
             let scheme = #"Bearer realm="parley""#
             #expect(try challenge("") == scheme)
-            // A token of 16 KiB gets as far as the verifier.
+            // Even a 16 KiB token reaches the verifier.
             for text in ["a.b.c", String(repeating: "a", count: 16 << 10)] {
                 #expect(try challenge(bearer(text)) == scheme + #", error="invalid_token""#)
             }
@@ -198,7 +200,7 @@ extension Live {
             #expect(try !ask("GET", node, "/metrics", "", bearer(valid)).head.contains(cached))
         }
 
-        @Test("the parser's refusals have the CORS headers of a success")
+        @Test("parser errors have the same CORS headers as successful responses")
         func refusals() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -4,8 +4,8 @@ import Glibc
 import Testing
 
 extension Live {
-    /// What an operator does with `parley cluster`, `parley backup` and `parley restore`.
-    @Suite("members and backups")
+    /// Operator workflows with `parley cluster`, `parley backup` and `parley restore`.
+    @Suite("membership changes and backups")
     struct ClusterChange {
         private func parley(
             _ words: String, at nodes: [NodeProcess] = [], exits code: Int32 = 0
@@ -18,7 +18,7 @@ extension Live {
             return said
         }
 
-        @Test("a node whose disk is gone is a full member again, and nothing is lost")
+        @Test("a node that lost its disk becomes a full member again, and no data is lost")
         func replaced() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
@@ -54,9 +54,9 @@ extension Live {
             #expect(
                 try parley("cluster replace \(node.name)", at: [node], exits: 1)
                     .contains("no member answers"))
-            // The new node is asked first, and does not know any node that asks to join.
+            // The command tries the new node first, which knows of no pending join requests.
             _ = try parley("cluster replace \(node.name)", at: [node] + others)
-            // The command has waited for the image, so that the next disk can be renewed.
+            // The command waits until the image is copied, so it is safe to replace the next disk.
             let files = try FileManager.default.contentsOfDirectory(
                 atPath: node.dataDirectory + "/images")
             #expect(files.contains { $0.hasSuffix(".image") })
@@ -73,7 +73,7 @@ extension Live {
             #expect(try others[0].history(of: room, through: 3) == said)
         }
 
-        @Test("three grow to five and shrink to three others under chat, locks, queues and cache")
+        @Test("a cluster grows from three nodes to five and shrinks back under a mixed load")
         func grown() throws {
             let cluster = try Cluster()
             let new = cluster.newNodes(2)
@@ -95,7 +95,8 @@ extension Live {
                 try node.waitUntilReady()
             }
             for node in cluster.nodes.prefix(2) {
-                // The command asks the node to be removed, and finds the remaining members through it.
+                // The command contacts only the node being removed, and discovers the others
+                // through it.
                 _ = try parley("cluster remove \(node.name)", at: [node])
                 #expect(try node.waitForEnd() == .exited(2))
                 #expect(node.logged("was removed from the cluster"))
@@ -109,7 +110,7 @@ extension Live {
             #expect(end == .exited(0), "\(said)\n\(cluster.tails)")
         }
 
-        @Test("a backup of a running cluster begins another one, with everything in it")
+        @Test("a backup of a running cluster restores all data into a new cluster")
         func backup() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -127,7 +128,7 @@ extension Live {
                 try parley("backup \(cluster.directory.path)", at: nodes, exits: 1)
                     .contains("is no plain file"))
             _ = try parley("cache set color red", at: nodes)
-            // A node without a majority may have an old state, so it gives no backup.
+            // A node without a majority may have stale state, so it refuses to make a backup.
             for node in [nodes[0], nodes[2]] { node.kill() }
             try eventually("a node that is alone gives no backup") {
                 try HTTPAnswer.get(nodes[1].ports.http, "/backup").status == 503
@@ -135,7 +136,8 @@ extension Live {
             cluster.killAll()
 
             let path = cluster.directory.path + "/new"
-            // A restore that fails after copying the images removes them, so that the next one can succeed.
+            // A restore that fails after copying the images removes them, so that a retry can
+            // succeed.
             try write(Array(contents(of: file).dropLast()), to: file + ".cut")
             let (failed, why) = try runToEnd(
                 try program("parley"), ["restore", file + ".cut", "--data-dir", path])
@@ -145,12 +147,12 @@ extension Live {
             node.environment["DATA_DIR"] = path
             try node.startAndServe()
             defer { node.kill() }
-            // The client of the guides shows messages only if their numbers begin at 1.
+            // The predecessor's client shows messages only if their sequence numbers start at 1.
             let guide = try node.join(room, as: "guide")
             #expect(try guide.wait(for: "new_message").number("sequence_number") == 1)
             guide.close()
             #expect(try node.history(of: room, through: 20) == said)
-            // A number that a client remembers from before the restore belongs to an earlier epoch.
+            // A sequence number from before the restore belongs to an earlier epoch.
             let back = try node.connect()
             let before: [String: Any] = [
                 "room_id": room, "username": "back", "since": 20, "epoch": 0,
@@ -168,7 +170,7 @@ extension Live {
             #expect(contents(of: image) == contents(of: image + ".2"))
             #expect(node.status?["members"] as? [String] == ["node1"])
 
-            // All members of a new cluster can begin with the same backup.
+            // All members of a new cluster can be restored from the same backup.
             let three = try Cluster(3, starts: false)
             for member in three.nodes {
                 _ = try parley(
@@ -179,9 +181,9 @@ extension Live {
             #expect(try parley("cache get color", at: three.nodes) == "blue\n")
             #expect(try three.nodes[2].history(of: room, through: 20) == said)
 
-            // If there is no backup, a member's data directory can be restored.
+            // Without a backup, a member's data directory can be the source of a restore.
             let rest = cluster.directory.path + "/rest"
-            // Its images may be on another file system, which /dev/shm usually is.
+            // Its images may be on another file system, as /dev/shm usually is.
             let shared = "/dev/shm/parley-images-\(getpid())"
             defer { try? FileManager.default.removeItem(atPath: shared) }
             try FileManager.default.copyItem(
@@ -197,7 +199,7 @@ extension Live {
             #expect(contents(of: image) == contents(of: image + ".3"))
         }
 
-        @Test("the answer to a backup may be as long as the state, which can have gigabytes")
+        @Test("parley backup accepts a response of several gigabytes")
         func longBackup() throws {
             let port = FreePorts.take(1)[0]
             let listener = try FreePorts.listen(on: port)

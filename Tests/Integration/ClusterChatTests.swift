@@ -18,7 +18,7 @@ extension Live {
         }
 
         @Test(
-            "every acknowledged message arrives once and in one order, and outlives kill -9"
+            "every acknowledged message arrives once, in the same order, and survives kill -9"
         )
         func killedLeader() throws {
             let cluster = try Cluster()
@@ -59,7 +59,7 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
-        @Test("after kill -9 of the leader the next message is acknowledged")
+        @Test("the next message is acknowledged after kill -9 of the leader")
         func failover() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()

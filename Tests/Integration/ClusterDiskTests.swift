@@ -2,9 +2,9 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("disks that hang or are full")
+    @Suite("hung and full disks")
     struct ClusterDisks {
-        @Test("a leader whose disk hangs gives way and says so, and serves again when it works")
+        @Test("a leader with a hung disk steps down, reports it, and recovers with the disk")
         func hungDisk() throws {
             let cluster = try Cluster()
             let old = try cluster.leader()
@@ -36,7 +36,7 @@ extension Live {
             #expect(try old.history(of: room, through: 2_000) == sender.heard)
         }
 
-        @Test("the last line finds room when the log is on the disk that is full")
+        @Test("the fatal error is logged even when the log file is on the full disk")
         func lastLine() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
@@ -57,15 +57,16 @@ extension Live {
             let log = String(decoding: contents(of: small.path + "/log"), as: UTF8.self)
             let last = log.split(separator: "\n").last { $0.contains(" ERROR ") }
             #expect(last?.contains("disk full: ") == true, "\(log.suffix(1_000))")
-            // The line is also on standard error, for the operator who has started the node.
+            // The error also goes to standard error, for the operator who started the node.
             #expect(node.output.contains("parley-node: disk full: "), "\(node.output)")
         }
     }
 }
 
-/// Stops the thread of a node that writes to its disk. To the node this looks like a disk that hangs.
+/// Simulates a hung disk by stopping the node's storage thread with `ptrace`.
 ///
-/// Make and end it on the same thread: the kernel accepts only the thread that has attached as the tracer.
+/// Create and resume it on the same thread: the kernel accepts requests only from the thread that
+/// attached.
 final class HungDisk {
     // Swift cannot call variadic C functions, such as `ptrace`.
     private typealias Trace = @convention(c) (Int, pid_t, Int, Int) -> Int
@@ -76,7 +77,7 @@ final class HungDisk {
     private let thread: pid_t
     private var hangs = true
 
-    /// `nil` if the system does not allow `ptrace`.
+    /// Returns `nil` if the system does not allow `ptrace`.
     init?(of process: pid_t) {
         let threads = names(in: "/proc/\(process)/task", prefix: "").compactMap { pid_t($0) }
         let writer = threads.first {
@@ -91,7 +92,6 @@ final class HungDisk {
 
     deinit { work() }
 
-    /// The disk completes writes again.
     func work() {
         if hangs { _ = HungDisk.trace(HungDisk.detach, thread, 0, 0) }
         hangs = false

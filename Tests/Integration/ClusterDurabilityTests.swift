@@ -32,7 +32,7 @@ extension Live {
         }
 
         @Test(
-            "a torn tail is cut, and every acknowledged message is there",
+            "a torn tail is truncated, and no acknowledged message is lost",
             arguments: [1, 40, 5_000])
         func tornTail(bytes: Int) throws {
             let (cluster, room, said) = try stoppedNode()
@@ -46,7 +46,7 @@ extension Live {
             try node.expectService(in: room)
         }
 
-        @Test("a log that is damaged where it was synced is refused, and left as it is")
+        @Test("a log that is corrupt in its synced part is refused and left unchanged")
         func damagedLog() throws {
             let (cluster, room, said) = try stoppedNode()
             let node = cluster.nodes[0]
@@ -66,7 +66,7 @@ extension Live {
             #expect(try node.history(of: room, through: said.count) == said)
         }
 
-        @Test("a damaged or lost identity is refused")
+        @Test("a corrupt or missing identity file is refused")
         func damagedIdentity() throws {
             let (cluster, _, _) = try stoppedNode(messages: 1)
             let node = cluster.nodes[0]
@@ -81,7 +81,7 @@ extension Live {
             try expectRefusal(node, "identity", "missing")
         }
 
-        @Test("a damaged snapshot is refused and never counts as absent")
+        @Test("a corrupt snapshot is refused, not treated as absent")
         func damagedSnapshot() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -99,7 +99,7 @@ extension Live {
                 return saved != nil
             }
             cluster.killAll()
-            // First with undamaged files: the snapshot and the log after it contain all messages.
+            // First with intact files: the snapshot and the log after it contain all messages.
             try node.startAndServe()
             #expect(try node.history(of: room, through: sender.lastHeard) == sender.heard)
             cluster.killAll()
@@ -111,7 +111,7 @@ extension Live {
             try expectRefusal(node, "snapshot-", "is corrupt at byte", "a chunk is damaged")
         }
 
-        @Test("a second process on a directory is refused and names the first")
+        @Test("a second process on a directory is refused, and the error names the first")
         func twoProcesses() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -130,7 +130,7 @@ extension Live {
             try node.startAndServe()
         }
 
-        @Test("a directory that cannot be made or read is named")
+        @Test("the error names a directory that cannot be created or read")
         func unusableDirectory() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
@@ -143,7 +143,7 @@ extension Live {
             }
         }
 
-        @Test("the directory of another member is refused")
+        @Test("another node's directory is refused")
         func foreignDirectory() throws {
             let (cluster, _, _) = try stoppedNode(messages: 1)
             let node = cluster.nodes[0]
@@ -153,7 +153,8 @@ extension Live {
         }
 
         @Test(
-            "a port in use is named", arguments: ["WEBSOCKET_PORT", "XMLRPC_PORT", "PORT", "BIND"])
+            "the error names a port in use",
+            arguments: ["WEBSOCKET_PORT", "XMLRPC_PORT", "PORT", "BIND"])
         func portInUse(variable: String) throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]

@@ -3,9 +3,9 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("members that do not fit, or have other lists")
+    @Suite("misconfigured and misbehaving members")
     struct ClusterMembership {
-        @Test("PEERS may name others than the members at a later start: the log says who they are")
+        @Test("after the first start, the log defines the membership even if PEERS differs")
         func changedPeers() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[2]
@@ -17,7 +17,7 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
-        @Test("members whose lists name only the others find each other again after a cut")
+        @Test("members that list only their peers reconnect after a link times out")
         func cutLinks() throws {
             let cluster = try Cluster(starts: false)
             for node in cluster.nodes {
@@ -27,7 +27,7 @@ extension Live {
                 }.joined(separator: ",")
             }
             try cluster.start()
-            // A node that does not answer is cut off by the others after four seconds.
+            // The others drop the link to an unresponsive node after four seconds.
             let node = cluster.nodes[2]
             node.process?.signal(SIGSTOP)
             for other in cluster.nodes.prefix(2) { try other.waitForLog("nothing was heard for") }
@@ -37,7 +37,7 @@ extension Live {
             }
         }
 
-        @Test("new nodes that find old images ask to join, also when they start together")
+        @Test("new nodes with existing images request to join, even when they start together")
         func oldImages() throws {
             let cluster = try Cluster()
             let new = cluster.newNodes(2)
@@ -51,7 +51,9 @@ extension Live {
             }
         }
 
-        @Test("nodes that have all lost their data begin no cluster that would remove their images")
+        @Test(
+            "nodes that have all lost their data do not bootstrap a cluster that would delete their images"
+        )
         func lostData() throws {
             let cluster = try Cluster(starts: false)
             var images: [String] = []
@@ -66,7 +68,8 @@ extension Live {
             #expect(images.allSatisfy { contents(of: $0) == [1] })
         }
 
-        /// Puts an image into a directory that is not the node's data directory.
+        /// Puts an image file into a `SHARED_DIR` outside the node's data directory, and returns
+        /// its path.
         @discardableResult
         private func giveImage(_ node: NodeProcess, _ cluster: Cluster) throws -> String {
             let directory = "\(cluster.directory.path)/images-\(node.name)"
@@ -76,7 +79,7 @@ extension Live {
             return directory + "/.a.image"
         }
 
-        @Test("blank members with different lists do not begin a cluster and say why")
+        @Test("empty nodes with different member lists do not bootstrap a cluster, and log why")
         func differentLists() throws {
             let cluster = try Cluster(3, starts: false)
             let nodes = cluster.nodes
@@ -90,7 +93,7 @@ extension Live {
             #expect(try HTTPAnswer.get(nodes[0].ports.http, "/ready").status == 503)
         }
 
-        @Test("a member with another key is refused on both sides, and the others go on")
+        @Test("a member with the wrong key is refused on both sides, and the others keep serving")
         func wrongKey() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
@@ -98,8 +101,7 @@ extension Live {
             node.kill()
             node.environment["ENCRYPTION_KEY"] = String(repeating: "a5", count: 32)
             try node.start()
-            // Node 1 opens the link to node 2, and node 2 opens the one to node 3. So this covers both
-            // sides of a link.
+            // Node 1 dials node 2, and node 2 dials node 3, so this covers both sides of a link.
             for member in cluster.nodes { try member.waitForLog("has another CLUSTER_KEY") }
             #expect(node.isRunning)
             #expect(!node.output.contains("a5a5"))
@@ -112,7 +114,7 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
-        @Test("peers that speak garbage cost their connection and no more")
+        @Test("a peer that sends garbage only loses its connection")
         func garbagePeer() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
@@ -142,7 +144,7 @@ extension Live {
                 }
                 #expect(node.logged("does not speak Parley's peer protocol"))
             }
-            // More silent connections than a node accepts at a time.
+            // More idle connections than a node accepts at a time.
             var silent: [RawSocket] = []
             for _ in 0..<200 { silent.append(try RawSocket(port: cluster.nodes[0].ports.tcp)) }
             for node in cluster.nodes { try node.expectService(in: room) }
@@ -151,7 +153,7 @@ extension Live {
             #expect(cluster.nodes[0].figure("term") == term, "garbage must not cost a leader")
         }
 
-        @Test("silent strangers do not keep a member from coming back")
+        @Test("idle unauthenticated connections do not keep a member from reconnecting")
         func strangersHoldNoPlaces() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]
@@ -166,7 +168,7 @@ extension Live {
         }
 
         @Test(
-            "a member whose disk is full ends with 1 and says so; it catches up once there is space"
+            "a member with a full disk logs it and exits with 1, and catches up once there is space"
         )
         func diskFull() throws {
             let cluster = try Cluster(3, starts: false)
@@ -190,7 +192,7 @@ extension Live {
             #expect(node.errors.first?.contains(node.dataDirectory) == true)
             try cluster.nodes[0].say("without node3", in: room)
 
-            // Still full: it does not start, and says the same.
+            // The disk is still full, so the node fails to start with the same error.
             try node.start()
             #expect(try node.waitForEnd() == .exited(1))
             #expect(node.errors.first?.contains("disk full: ") == true, "\(node.errors)")
@@ -204,7 +206,7 @@ extension Live {
     }
 }
 
-/// A small file system in memory, which a test can fill without disturbing others.
+/// A small tmpfs that a test can fill without affecting other tests.
 final class SmallDisk {
     private let directory = TemporaryDirectory()
     private(set) var isMounted = false

@@ -2,7 +2,7 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("who is there, and who is not any more")
+    @Suite("presence")
     struct ClusterPresence {
         private static func one(_ settings: [String: String]) throws -> Cluster {
             let cluster = try Cluster(1, starts: false)
@@ -11,7 +11,7 @@ extension Live {
             return cluster
         }
 
-        @Test("an idle member is told that it left for inactivity, and joins again as it is")
+        @Test("an idle user is notified of its removal and can rejoin on the same connection")
         func idle() throws {
             let cluster = try Self.one(["INACTIVITY_TIMEOUT": "1", "CLEANUP_INTERVAL": "1"])
             let node = cluster.nodes[0]
@@ -30,7 +30,7 @@ extension Live {
             #expect(node.errors == [])
         }
 
-        @Test("a connection that answers no ping is cut, and leaves its rooms")
+        @Test("a connection that does not answer pings is closed and leaves its rooms")
         func silent() throws {
             let cluster = try Self.one(["PING_INTERVAL": "1", "PING_TIMEOUT": "1"])
             let node = cluster.nodes[0]
@@ -44,7 +44,7 @@ extension Live {
             #expect(try ann.waitForClose() != 1000)
         }
 
-        @Test("a client that asks too often is told so, and that it may ask again")
+        @Test("a rate-limited client gets an error that says when to retry")
         func rate() throws {
             let cluster = try Self.one(["RATE_LIMIT": "1", "RATE_BURST": "4"])
             let node = cluster.nodes[0]
@@ -59,7 +59,7 @@ extension Live {
             }
         }
 
-        @Test("when hundreds leave at once, hundreds hear of each, and it takes little memory")
+        @Test("broadcasting a thousand departures to 200 users takes little memory")
         func crowd() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -82,7 +82,7 @@ extension Live {
             #expect(after - before < 15 << 20, "\(after - before) bytes more")
         }
 
-        @Test("a dead node's members leave, and its rooms have a live node in the lists")
+        @Test("when a node dies, its users leave and a live node takes over its rooms")
         func deadNode() throws {
             let cluster = try Cluster()
             let (first, second) = (cluster.nodes[0], cluster.nodes[1])
@@ -106,7 +106,8 @@ extension Live {
         }
 
         @Test(
-            "three nodes are restarted under load: nothing lost, nothing twice, nobody left behind")
+            "a rolling restart under load loses and duplicates nothing, and every client catches up"
+        )
         func rollingRestart() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
@@ -115,7 +116,7 @@ extension Live {
             }
             var said = 0
             var pause = Limit(seconds: 0)
-            /// Lets each member send 20 messages a second.
+            /// Lets each client send up to 20 messages per second.
             func talk() {
                 guard pause.hasPassed else { return }
                 pause = Limit(seconds: 0.05)

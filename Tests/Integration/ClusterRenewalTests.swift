@@ -5,9 +5,9 @@ import Testing
 
 extension Live {
     /// Members are removed and disks replaced while clients have unfinished uploads.
-    @Suite("members and disks renewed while uploads rest")
+    @Suite("membership changes during paused uploads")
     struct ClusterRenewal {
-        /// An upload whose first half is safe.
+        /// An upload whose first half is stored on a majority.
         private struct Upload {
             let place: String
             let content: [UInt8]
@@ -46,7 +46,7 @@ extension Live {
             return try send("PATCH", place, fields, Array(bytes), to: node).status
         }
 
-        /// Sends one half of an image.
+        /// Creates an upload and sends its first half.
         private func begin(at node: NodeProcess) throws -> Upload {
             let content = randomBytes(200_000)
             var made: HTTPAnswer?
@@ -73,7 +73,7 @@ extension Live {
             try node.start()
         }
 
-        @Test("a member leaves while five uploads rest, and all of them go on")
+        @Test("five paused uploads can be resumed after a member is removed")
         func left() throws {
             let cluster = try Cluster()
             let uploads = try (0..<5).map { try begin(at: cluster.nodes[$0 % 3]) }
@@ -83,13 +83,14 @@ extension Live {
             for upload in uploads { try finish(upload, at: cluster.nodes[2]) }
         }
 
-        @Test("a disk is lost while another member is to leave: both changes come to an end")
+        @Test("a disk is lost while another member is being removed, and both changes complete")
         func lostMeanwhile() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()
             let (leaver, lost) = (cluster.others(than: leader)[0], cluster.others(than: leader)[1])
             let upload = try begin(at: leader)
-            // While this member is stopped, it cannot copy images of the leaver, so the leaver has to stay.
+            // While this node is stopped it cannot copy the leaving node's images, which blocks the
+            // removal.
             lost.process?.signal(SIGSTOP)
             _ = try HTTPAnswer.exchange(
                 leader.ports.http,
@@ -103,7 +104,9 @@ extension Live {
             try finish(upload, at: lost)
         }
 
-        @Test("the disks of all members are renewed in turn under load; the command says when")
+        @Test(
+            "all disks are replaced in turn under load, each as soon as the previous command returns"
+        )
         func allRenewed() throws {
             let cluster = try Cluster()
             let output = cluster.directory.path + "/check"

@@ -2,15 +2,15 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("stopping and coming back")
+    @Suite("shutdown and restart")
     struct ClusterRestart {
-        @Test("SIGTERM closes clients with 1012 and ends with 0, and they go on elsewhere")
+        @Test("on SIGTERM a node closes its clients with 1012 and exits with 0, and they fail over")
         func drain() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
             let leader = try cluster.leader()
             let others = cluster.others(than: leader)
-            // An idle HTTP connection must not delay the end of the node.
+            // An idle HTTP connection must not delay shutdown.
             let idle = try RawSocket(port: leader.ports.http)
             let witness = try leader.join(room, as: "witness")
             let sender = Member("sender", room, nodes: [leader] + others)
@@ -35,7 +35,7 @@ extension Live {
         }
 
         @Test(
-            "SIGTERM of all members one after the other ends each with 0",
+            "members that are stopped one after another all exit with 0",
             arguments: [SIGTERM, SIGINT])
         func stopAll(signal: Int32) throws {
             let cluster = try Cluster()
@@ -47,7 +47,7 @@ extension Live {
             for node in cluster.nodes { #expect(node.errors == []) }
         }
 
-        @Test("SIGINT ends at once with 0, and so does a second SIGTERM")
+        @Test("SIGINT and a second SIGTERM both exit immediately with 0")
         func interrupt() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -75,7 +75,7 @@ extension Live {
             #expect(try follower.history(of: room, through: 501) == sender.heard)
         }
 
-        @Test("a follower that missed more than the log keeps catches up by snapshot")
+        @Test("a follower that is behind the compacted log catches up from a snapshot")
         func catchUpBySnapshot() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
@@ -83,8 +83,8 @@ extension Live {
             try cluster.others(than: follower)[0].say("first", in: room)
             follower.kill()
             let others = cluster.others(than: follower)
-            // 5,000 characters of four bytes each: 40 MB, over the 32 MiB at which a node
-            // takes a snapshot.
+            // 2,000 messages of 4,900 four-byte characters are 39 MB, above the snapshot threshold
+            // of 32 MiB.
             let load = String(repeating: "😀", count: 4_900)
             let sender = Member("sender", room, nodes: others, window: 16)
             sender.queue = (1...2_000).map { "message \($0) \(load)" }
@@ -96,7 +96,7 @@ extension Live {
             try follower.waitForLog("snapshot installed")
             try cluster.waitUntilEqual()
             #expect(try follower.history(of: room, through: 2_001) == sender.heard)
-            // The installed snapshot must be enough for another start.
+            // The node must be able to restart from the installed snapshot.
             follower.kill()
             try follower.startAndServe()
             try cluster.waitUntilEqual()

@@ -2,7 +2,7 @@ import Foundation
 import Testing
 
 extension Live {
-    @Suite("the simulator as a program")
+    @Suite("the parley-sim executable")
     struct ClusterSimulator {
         private func run(jobs: Int) throws -> [String: Any] {
             let text = try runToEnd(

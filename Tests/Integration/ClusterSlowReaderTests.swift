@@ -4,9 +4,10 @@ import Protocols
 import Testing
 
 extension Live {
-    @Suite("clients that do not read")
+    @Suite("slow readers")
     struct ClusterSlowReader {
-        @Test("they are dropped, others receive everything, and memory stays bounded")
+        @Test(
+            "slow readers are dropped, other clients receive everything, and memory stays bounded")
         func slowReaders() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -17,7 +18,7 @@ extension Live {
             let before = node.process?.memory("VmRSS") ?? 0
             let receivers = (1...3).map { Member("receiver\($0)", room, nodes: [node]) }
             let sender = Member("sender", room, nodes: [node], window: 64)
-            // Short enough to be copied for each client: 20 MB for each, 400 MB for all.
+            // Short enough to be copied rather than shared: 20 MB per slow reader, 400 MB in total.
             let load = String(repeating: "x", count: 1_500)
             sender.queue = (1...13_000).map { "message \($0) \(load)" }
             try Member.run([sender] + receivers, within: 120) {
@@ -27,9 +28,11 @@ extension Live {
             for receiver in receivers { #expect(receiver.heard == sender.heard) }
             #expect(receivers.map(\.joins) == [1, 1, 1])
             #expect(node.logged("slow client dropped with 1013"))
-            // The close frame comes after the bytes in the kernel's buffers, unless the node has cut the connection.
+            // The close frame follows the data in the socket buffers, unless the node has already
+            // dropped the connection.
             let codes = try slow.map { client in
-                // Enlarge the buffer: after a tiny one was full for long, the kernel sends only a few bytes a second.
+                // Enlarge the buffer: after a tiny one has been full for long, the kernel sends
+                // only a few bytes per second.
                 var size: Int32 = 1 << 20
                 setsockopt(client.socket.descriptor, SOL_SOCKET, SO_RCVBUF, &size, 4)
                 return try client.waitForClose(within: 60)
@@ -41,7 +44,8 @@ extension Live {
                 "memory with 20 clients that do not read:",
                 "\(before >> 20) MiB before, peak \(peak >> 20) MiB"
             )
-            // 4 MiB for each slow reader, the log and the history. This is far below 400 MB.
+            // The limit allows 4 MiB per slow reader, plus the log and the history. It is far below
+            // 400 MB.
             #expect(peak - before < 250 << 20)
             try eventually("the slow ones are members no more") {
                 try members(of: room, at: node)
@@ -58,7 +62,7 @@ extension Live {
             return answer.data["members"] as? [String] ?? []
         }
 
-        @Test("a client that asks and never reads the answers is held back or dropped")
+        @Test("a client that sends requests and never reads is throttled or dropped")
         func askingWithoutReading() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -1,9 +1,9 @@
 import Testing
 
 extension Live {
-    @Suite("leadership on request")
+    @Suite("leadership transfer")
     struct ClusterTransfer {
-        @Test("any node takes the wish that a member lead; nothing is lost by it")
+        @Test("a follower accepts a transfer request, and no message is lost")
         func transfer() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()

@@ -2,17 +2,16 @@ import Console
 import Glibc
 import Testing
 
-/// Command-line arguments as people and the system write them.
-@Suite("words of a command line")
+@Suite("argument parsing")
 struct CommandWords {
-    @Test("--option=value is the same as --option value, and ends at --")
+    @Test("--option=value equals --option value, except after --")
     func attachedValues() throws {
         var words = Arguments(["--node=a=b", "x", "--json=1", "--", "--ttl=5"])
         #expect(words.next() == "--node")
         #expect(try words.value(of: "--node") == "a=b")
         #expect(words.next() == "x")
         #expect(words.next() == "--json")
-        // The value was not read, so it comes back with its option, as a word that no command knows.
+        // An unread value is returned with its option, as an argument that no command accepts.
         #expect(words.next() == "--json=1")
         #expect(words.next() == "--" && words.next() == "--ttl=5" && words.next() == nil)
         var last = Arguments(["--node="])
@@ -23,7 +22,7 @@ struct CommandWords {
         #expect(try list.list(of: "--members") == ["node1", "node2", "node3"])
     }
 
-    @Test("all bytes of a word come back, whatever they are")
+    @Test("arguments round-trip byte for byte, even if they are not UTF-8")
     func bytes() {
         for bytes in [
             Array("café 👋🏽".utf8), [0x4D, 0xFC, 0x6C], [0xFF, 0xFE, 0x80], [0xF4, 0x8F, 0xBE, 0x80],
@@ -38,7 +37,7 @@ struct CommandWords {
 
 extension Live {
     /// No input is silently dropped, changed or misread. Invalid input is refused, and the error names the cause.
-    @Suite("what people give to parley")
+    @Suite("input to parley commands")
     struct CommandInput {
         /// Runs a script in an empty directory, with a running node, and returns its output.
         private func run(_ script: String, on cluster: Cluster) throws -> [String] {
@@ -55,7 +54,7 @@ extension Live {
             return text.split(separator: "\n").map(String.init)
         }
 
-        @Test("lines for a queue: numbers stay, and after a fault it is known where to go on")
+        @Test("queue send preserves numbers, and reports the line to resume from after an error")
         func queue() throws {
             let said = try run(
                 #"""
@@ -74,7 +73,7 @@ extension Live {
                 ])
         }
 
-        @Test("lines for a room are said as they are, and a refused one is named")
+        @Test("chat sends piped lines verbatim, and reports a line that is refused")
         func chat() throws {
             let said = try run(
                 #"""
@@ -90,7 +89,7 @@ extension Live {
                 ])
         }
 
-        @Test("a command gets its words byte for byte, with and without --")
+        @Test("lock run passes arguments byte for byte, with and without --")
         func lock() throws {
             let said = try run(
                 #"""
@@ -121,7 +120,7 @@ extension Live {
                 ])
         }
 
-        @Test("- is the standard input or output, and a backup goes through a pipe")
+        @Test("- means standard input or output, and a backup can be piped")
         func streams() throws {
             let said = try run(
                 #"""
@@ -146,7 +145,7 @@ extension Live {
                 ])
         }
 
-        @Test("a file is sent under its own name, whatever is in it")
+        @Test("an image keeps its file name, whatever characters the name contains")
         func fileNames() throws {
             let said = try run(
                 #"""

@@ -2,7 +2,7 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("the programs' command lines")
+    @Suite("command lines")
     struct CommandLines {
         private func run(
             _ name: String, _ arguments: [String]
@@ -12,7 +12,7 @@ extension Live {
         }
 
         @Test(
-            "--version names the version and the commit of the build",
+            "--version prints the version and the commit",
             arguments: ["parley", "parley-node", "parley-sim", "parley-bench"])
         func version(name: String) throws {
             let (end, lines) = try run(name, ["--version"])
@@ -22,7 +22,7 @@ extension Live {
             #expect(lines.first?.wholeMatch(of: form) != nil, "\(lines)")
         }
 
-        @Test("a simulation ends with a line for people, and counts only when asked")
+        @Test("a simulation prints a one-line summary, and statistics only with --stats")
         func outcome() throws {
             let plain = try run("parley-sim", ["run", "--seeds", "0..<3", "--for", "20s"])
             #expect(plain.end == .exited(0))
@@ -35,7 +35,7 @@ extension Live {
             }
         }
 
-        @Test("Ctrl-C ends a long simulation, which says how many seeds passed")
+        @Test("Ctrl-C stops a long simulation, which reports how many seeds passed")
         func interrupted() throws {
             let directory = TemporaryDirectory()
             let output = directory.path + "/output"
@@ -54,7 +54,7 @@ extension Live {
             #expect(text.contains(#/[0-9]+ seeds? passed in /#), "\(text)")
         }
 
-        @Test("what --require-all misses comes last")
+        @Test("--require-all lists the faults and marks that no seed hit")
         func unhit() throws {
             let (end, lines) = try run(
                 "parley-sim", ["run", "--mix", "calm", "--seeds", "0..<2", "--require-all", "2"])
@@ -65,7 +65,7 @@ extension Live {
             #expect(marks?.contains("clusterFailed") == false, "\(lines)")
         }
 
-        @Test("the simulator says what is wrong with its arguments, and what would be right")
+        @Test("the simulator explains invalid arguments and says what it expects")
         func mistakes() throws {
             let cases: [(arguments: [String], says: String)] = [
                 (["dance"], "there is no command 'dance'"),
@@ -86,7 +86,7 @@ extension Live {
             }
         }
 
-        @Test("a scenario is made small also if some smaller ones make no sense")
+        @Test("shrinking succeeds even if some smaller scenarios are invalid")
         func senseless() throws {
             let directory = TemporaryDirectory()
             let (path, small) = ("\(directory.path)/a.scenario", "\(directory.path)/b.scenario")
@@ -99,7 +99,7 @@ extension Live {
             )
         }
 
-        @Test("each command of the simulator has a help of its own")
+        @Test("each simulator command has its own help")
         func help() throws {
             let (end, overview) = try run("parley-sim", ["--help"])
             #expect(end == .exited(0))

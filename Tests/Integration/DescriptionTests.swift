@@ -1,7 +1,7 @@
 import Testing
 
 extension Live {
-    @Suite("the description of the HTTP interface")
+    @Suite("OpenAPI description")
     struct Description {
         /// Skips the check with a message if PyPI cannot be reached.
         private static let check = """
@@ -63,7 +63,9 @@ extension Live {
             ask("access.revoke", issued_before="now"), ask("access.list")
             """#
 
-        @Test("/openapi.yaml is valid for a public validator, and real exchanges fit it")
+        @Test(
+            "/openapi.yaml passes a public validator, and real requests and responses conform to it"
+        )
         func isValid() throws {
             let cluster = try Cluster(1)
             let file = cluster.directory.path + "/openapi.yaml"

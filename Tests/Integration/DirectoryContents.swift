@@ -1,8 +1,8 @@
 import EdgeCodecs
 import Foundation
 
-/// The content of the directories in `Tests/Directories`, the same for every version: writes it to a
-/// cluster, and checks that it is there.
+/// The test data in `Tests/Directories`, which is the same for every version. Writes the data to a
+/// cluster, and verifies it.
 struct DirectoryContents {
     /// False for clusters of version 1, which had only chat and registers.
     let hasServices: Bool
@@ -17,7 +17,7 @@ struct DirectoryContents {
 
     // MARK: Writing
 
-    /// With `isLong` the node also takes a snapshot, which holds a part of the content.
+    /// With `isLong`, the node also takes a snapshot, which holds part of the data.
     func write(to node: NodeProcess, isLong: Bool) throws {
         let socket = try node.connect()
         defer { socket.close() }
@@ -47,7 +47,8 @@ struct DirectoryContents {
         if hasServices { try writeServices(to: node) }
     }
 
-    /// Writes until the node takes a snapshot. The values are all equal, so that the archive is small.
+    /// Writes until the node takes a snapshot. The values are identical, so the archive compresses
+    /// well.
     private func fillLog(of node: NodeProcess) throws {
         let filler = "{\"data\": \"" + String(repeating: "x", count: 60_000) + "\"}"
         try eventually("a snapshot is taken", within: 300) {
@@ -101,9 +102,9 @@ struct DirectoryContents {
         return answer
     }
 
-    // MARK: Looking
+    // MARK: Verifying
 
-    /// The parts of the content that are missing or different in a node. Checking changes nothing but the queue.
+    /// Describes the data that is missing or different on a node.
     func missing(in node: NodeProcess) throws -> [String] {
         var missing: [String] = []
         func expect(_ isThere: Bool, _ what: String) { if !isThere { missing.append(what) } }
@@ -123,7 +124,7 @@ struct DirectoryContents {
             expect(
                 said.map(\.content) == (1...Self.lines).map { "line \($0) ☃" },
                 "messages of room \(number)")
-            // A client that has not received the answer sends its message again.
+            // A retry with the same `client_message_id` must return the original message.
             _ = try socket.ask(
                 "join_room", ["room_id": id, "username": "ann"], for: "join_room_success")
             let again = try socket.ask("send_message", message(7, in: id), for: "message_sent")
@@ -157,6 +158,6 @@ struct DirectoryContents {
 }
 
 extension Said {
-    /// The acknowledgement that the sender got.
+    /// The acknowledgement of this message, which has no content.
     fileprivate var sent: Said { Said(sequence: sequence, id: id, content: "") }
 }

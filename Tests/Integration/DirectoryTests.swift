@@ -3,15 +3,16 @@ import LiveNet
 import Protocols
 import Testing
 
-/// `Tests/Directories` has data directories of all formats so far, written by the programs of their time.
-/// `1.tgz` has those of the members of a cluster of version 1. CONTRIBUTING says how to add one.
+/// `Tests/Directories` has a data directory for every format so far, each written by the release
+/// that used it. `1.tgz` has those of all members of a version 1 cluster. CONTRIBUTING explains how
+/// to add one.
 private enum OldDirectories {
     static let path = package + "/Tests/Directories"
-    /// A cluster whose rooms had users from another one, and whose users were in rooms of the other.
+    /// A federated cluster, with guests in its rooms and with users in rooms of the other cluster.
     static let federated = "1-federated.tgz"
     static let all = names(in: path, prefix: "").filter { $0 != federated }.sorted()
 
-    /// Puts `node1` and so on into a directory; returns how many there are.
+    /// Extracts `node1` and so on into `directory`, and returns the number of nodes.
     static func unpack(_ file: String, into directory: String) throws -> Int {
         try tar(["-xzf", "\(path)/\(file)", "-C", directory])
         return names(in: directory, prefix: "node").count
@@ -36,12 +37,12 @@ private enum OldDirectories {
 extension Live {
     @Suite("data directories of earlier versions")
     struct Directories {
-        @Test("a cluster goes on with them, and has everything", arguments: OldDirectories.all)
+        @Test("a cluster starts from them with all its data", arguments: OldDirectories.all)
         func open(file: String) throws {
             let cluster = try Cluster(file == "1.tgz" ? 3 : 1, starts: false)
             let count = try OldDirectories.unpack(file, into: cluster.directory.path)
             #expect(count == cluster.nodes.count)
-            // One by one, beginning with the nodes that have the fewest entries.
+            // Start them one by one, the nodes with the shortest logs first.
             for node in cluster.nodes.reversed() {
                 try node.start()
                 usleep(300_000)
@@ -63,7 +64,7 @@ extension Live {
             try cluster.waitUntilEqual()
         }
 
-        @Test("a new one has everything after a restart")
+        @Test("a new directory has all its data after a restart")
         func write() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -85,7 +86,7 @@ extension Live {
     }
 }
 
-/// How members convert the data of version 1, tested without a process.
+/// The migration of version 1 data, tested without starting a process.
 @Suite struct FirstVersionTests {
     private let directory = TemporaryDirectory()
 
@@ -99,7 +100,7 @@ extension Live {
             boot: Boot(9), seed: 1)
     }
 
-    /// The state after these entries and the first command of a later program.
+    /// The state after these entries and the first command from a newer version.
     private func state(_ durable: DurableState, _ more: ArraySlice<Entry>) throws -> ReplicatedState
     {
         let opened = try FirstVersion.open(durable)
@@ -120,7 +121,7 @@ extension Live {
     }
 
     @Test(
-        "members come to one state by a snapshot and by the whole log",
+        "members reach the same state from a snapshot and from the complete log",
         arguments: ["1.tgz", OldDirectories.federated])
     func equalStates(file: String) throws {
         #expect(try OldDirectories.unpack(file, into: directory.path) == 3)
@@ -140,11 +141,11 @@ extension Live {
         #expect(states[0].clusterVersion == NodeConfiguration.oldestVersion)
         #expect(states[0].founders.count == 3)
         let messages = states[0].rooms.table.map(\.value.history.lastSequence)
-        // The messages of users from the other cluster are among them.
+        // The count includes the messages of guests from the other cluster.
         #expect(messages == (file == OldDirectories.federated ? [140] : [60, 60, 60]))
     }
 
-    @Test("a start that is broken off at any step leaves all there was")
+    @Test("a recovery that is interrupted at any step loses no data")
     func brokenOff() throws {
         _ = try OldDirectories.unpack("1.tgz", into: directory.path)
         for number in 1...3 {
@@ -164,7 +165,7 @@ extension Live {
         }
     }
 
-    @Test("the old program has written behind a later one: the node does not start")
+    @Test("a node does not start if the old version has appended after a newer one")
     func writtenBehind() throws {
         _ = try OldDirectories.unpack("1.tgz", into: directory.path)
         var durable = try durable(2)
@@ -184,7 +185,7 @@ extension Live {
     }
 }
 
-/// The files of a directory, in memory.
+/// An in-memory directory.
 private struct FileTable {
     private var bytes: [String: [UInt8]] = [:]
 

@@ -17,7 +17,7 @@ private struct Systemd: @unchecked Sendable {
     static let installed: Systemd? = {
         var found = glob_t()
         defer { globfree(&found) }
-        // The library has no stable interface: these are the versions whose signatures are known.
+        // The library has no stable ABI, so only versions with known signatures are loaded.
         guard glob("/usr/lib/*/systemd/libsystemd-shared-25[2-7].so", 0, nil, &found) == 0,
             let library = dlopen(found.gl_pathv[0], RTLD_NOW),
             let load = dlsym(library, "load_env_file"),
@@ -27,7 +27,7 @@ private struct Systemd: @unchecked Sendable {
             load: unsafeBitCast(load, to: Load.self), clean: unsafeBitCast(clean, to: Clean.self))
     }()
 
-    /// The assignments that a service gets, sorted; nil if it would not start.
+    /// The sorted assignments that a service would get; nil if it would fail to start.
     func read(_ path: String) -> [[UInt8]]? {
         var list: List?
         guard load(nil, path, &list) >= 0 else { return nil }
@@ -89,7 +89,7 @@ struct EnvironmentFileTests {
     }
 
     @Test(
-        "a line that does not do what it appears to do gets one warning",
+        "a misleading line gets one warning",
         arguments: [
             ("export ACCESS=closed", "line 1: remove export before ACCESS"),
             ("\u{FEFF}ACCESS=closed", "byte order mark"),
@@ -116,7 +116,7 @@ struct EnvironmentFileTests {
         #expect(!warnings.joined().contains("sec"))
     }
 
-    @Test("a file that does what it appears to do gets no warning")
+    @Test("a well-formed file gets no warning")
     func plain() throws {
         let file = try read(
             """
@@ -136,9 +136,9 @@ struct EnvironmentFileTests {
     }
 }
 
-@Suite("CPU quotas of control groups")
+@Suite("CPU quotas of cgroups")
 struct CPUQuotaTests {
-    @Test("version 2: the smallest quota of the unit and its slices counts")
+    @Test("cgroup v2: the smallest quota of the unit and its slices applies")
     func version2() {
         var files = [
             "/proc/self/cgroup": "0::/system.slice/parley@node1.service\n",
@@ -155,7 +155,7 @@ struct CPUQuotaTests {
         #expect(CPUQuota.cores { files[$0] } == 1)
     }
 
-    @Test("version 1: a container sees its own group at the mount point")
+    @Test("cgroup v1: a container sees its own group at the mount point")
     func version1() {
         var files = [
             "/proc/self/cgroup": "5:cpuset:/other\n4:cpu,cpuacct:/docker/7a\n0::/\n",

@@ -3,9 +3,9 @@ import Testing
 
 @testable import LiveNet
 
-@Suite("lines about faulty peers")
+@Suite("rate-limited logging of peer errors")
 struct FaultLineTests {
-    @Test("one line each ten seconds, peer and fault, which says how many there were not")
+    @Test("each peer and error logs one line per ten seconds, with the number of suppressed lines")
     func lines() {
         var lines = RareLines()
         func admit(_ peer: UInt32, _ milliseconds: Int64, _ what: String = "a") -> Int? {

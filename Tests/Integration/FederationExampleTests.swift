@@ -42,7 +42,7 @@ private struct JSONAsRPC: Decodable {
 }
 
 extension Live {
-    @Suite("examples of federation")
+    @Suite("federation examples")
     struct FederationExamples {
         private struct Example {
             var command: String
@@ -70,7 +70,7 @@ extension Live {
             try JSONDecoder().decode(JSONAsRPC.self, from: Data(json.utf8)).value
         }
 
-        @Test("the documents show calls as they are made and answers as they are given")
+        @Test("the documented calls and responses match the real ones")
         func documents() throws {
             let directory = TemporaryDirectory()
             let calls = FederationCalls()

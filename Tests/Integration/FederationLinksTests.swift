@@ -4,16 +4,15 @@ import Testing
 
 @testable import LiveNet
 
-/// An XML-RPC server on the test's loop, which behaves as the test demands.
+/// A mock XML-RPC server that runs on the test's loop.
 final class TestPeer {
     enum Manner {
-        /// Answers with this.
         case answers(RPCReply)
         /// Accepts calls and never answers.
         case hangs
         /// Sends these bytes and closes.
         case says(String)
-        /// Answers the first call of each connection and closes at the second.
+        /// Answers the first call on each connection, and closes it on the second.
         case closesAtSecond(RPCReply)
     }
 
@@ -73,14 +72,14 @@ final class TestPeer {
     }
 }
 
-/// Links, and the results that they report.
+/// Wraps `FederationLinks` and collects the results of its calls.
 final class FederationCalls {
     let loop = Loop()
     private(set) var links: FederationLinks!
     private(set) var results: [CallID: CallResult] = [:]
     private var last: UInt64 = 0
 
-    /// Sets up the links to peers of these names at these ports, in this order.
+    /// Creates links to the named peers. Each peer's ports are tried in order.
     func begin(_ peers: [(name: String, ports: [UInt16])]) throws {
         let peers = try peers.map { name, ports in
             FederationPeer(
@@ -124,7 +123,7 @@ private let noRooms = RPCReply.value(.array([]))
 
 @Suite("calls to other clusters")
 struct FederationLinksTests {
-    @Test("a connection is kept for the next call")
+    @Test("a connection is reused for the next call")
     func keepAlive() throws {
         let calls = FederationCalls()
         let peer = try TestPeer(calls.loop, .answers(noRooms))
@@ -139,7 +138,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("a server of HTTP/1.0 that closes after each answer is called anew each time")
+    @Test("each call to an HTTP/1.0 server that closes after its response opens a new connection")
     func closing() throws {
         let calls = FederationCalls()
         let body = String(decoding: RPCWriter.encode(noRooms), as: UTF8.self)
@@ -151,7 +150,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("where nobody listens, the call was not sent; a name that is not known is no peer")
+    @Test("a call to a closed port or an unknown peer fails as not sent")
     func refused() throws {
         let calls = FederationCalls()
         let peer = try TestPeer(calls.loop, .hangs)
@@ -163,7 +162,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("other addresses of a peer are tried, and the one that works is kept")
+    @Test("a peer's other addresses are tried, and the working one is remembered")
     func alternatives() throws {
         let calls = FederationCalls()
         let dead = try TestPeer(calls.loop, .hangs)
@@ -179,20 +178,21 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("a connection that the server closed meanwhile is replaced once")
+    @Test("a call on a connection that the server has closed is retried once")
     func stale() throws {
         let calls = FederationCalls()
         let peer = try TestPeer(calls.loop, .closesAtSecond(noRooms))
         try calls.begin([("a", [peer.port])])
         for _ in 0..<3 { #expect(calls.call() == .answered(.hostedRooms([]))) }
-        // One for the first call, and two for each of the others: on the old connection and on a new one.
+        // One request for the first call and two for each later call: on the stale connection, then
+        // on a new one.
         #expect(peer.requests.count == 5)
         #expect(peer.accepted == 3)
         calls.end()
     }
 
     @Test(
-        "answers that are none are failures of a call that was sent",
+        "an invalid response fails the call as sent",
         arguments: [
             "", "garbage", "SSH-2.0-x\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nab",
             "HTTP/1.1 500 Oops\r\nContent-Length: 0\r\n\r\n",
@@ -213,7 +213,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("a fault is told as one")
+    @Test("an XML-RPC fault is reported as a fault")
     func fault() throws {
         let calls = FederationCalls()
         let peer = try TestPeer(calls.loop, .answers(.fault(RPCFault(7, "no"))))
@@ -223,7 +223,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("a peer that never answers costs its own few connections and holds nobody else up")
+    @Test("a hung peer uses only its own few connections and does not block other peers")
     func hung() throws {
         let calls = FederationCalls()
         let hung = try TestPeer(calls.loop, .hangs)
@@ -247,7 +247,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("beyond a long queue calls fail at once")
+    @Test("calls fail immediately when the queue is full")
     func queue() throws {
         let calls = FederationCalls()
         let hung = try TestPeer(calls.loop, .hangs)
@@ -260,7 +260,7 @@ struct FederationLinksTests {
         calls.end()
     }
 
-    @Test("a call may be given up while its connection is being opened")
+    @Test("a call can be abandoned while it is connecting")
     func abandonedEarly() throws {
         let calls = FederationCalls()
         let peer = try TestPeer(calls.loop, .answers(noRooms))
@@ -286,7 +286,7 @@ struct RPCRequestTests {
         return call
     }
 
-    @Test("the calls of a request are made one after the other, and answered together")
+    @Test("the calls of a multicall run in sequence and are answered together")
     func several() throws {
         let calls = RPCValue.array(
             ["heartbeat", "get_hosted_rooms"].map {
@@ -308,7 +308,7 @@ struct RPCRequestTests {
         #expect(value.elements?.count == 2 && value.elements?[1] == .array([.array([])]))
     }
 
-    @Test("what asks nothing of the node is answered at once")
+    @Test("a request that does not need the node is answered immediately")
     func introspection() throws {
         let request = Self.request(RPCCall("system.listMethods"))
         #expect(request.next == nil && request.response?.status == .ok)

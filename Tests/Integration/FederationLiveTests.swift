@@ -4,7 +4,7 @@ import Protocols
 import Testing
 
 extension Live {
-    @Suite("XML-RPC with programs of other makers")
+    @Suite("XML-RPC interoperability")
     struct FederationLive {
         private func call(_ arguments: [String]) throws -> (end: ProcessEnd, text: String) {
             try runToEnd(
@@ -27,7 +27,7 @@ extension Live {
             return (process, "http://127.0.0.1:" + port.dropLast())
         }
 
-        @Test("Python's client can ask everything of a node")
+        @Test("Python's client can call every method of a node")
         func pythonClient() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)
@@ -41,7 +41,7 @@ extension Live {
             node.kill()
         }
 
-        @Test("parley-node call asks Python's server", arguments: [[], ["keep"]])
+        @Test("parley-node call works with Python's server", arguments: [[], ["keep"]])
         func pythonServer(arguments: [String]) throws {
             let directory = TemporaryDirectory()
             let (server, url) = try startPythonServer(arguments, in: directory)
@@ -67,7 +67,7 @@ extension Live {
         }
 
         @Test(
-            "every call between clusters can be made to Python's server", arguments: [[], ["keep"]])
+            "every federation call works with Python's server", arguments: [[], ["keep"]])
         func calls(arguments: [String]) throws {
             let directory = TemporaryDirectory()
             let (server, url) = try startPythonServer(arguments, in: directory)
@@ -139,7 +139,7 @@ extension Live {
             server.kill()
         }
 
-        @Test("parley-node call says how it is used, and waits no longer than it is told")
+        @Test("parley-node call prints its usage and honors --timeout")
         func callUsage() throws {
             let help = try call(["--help"])
             #expect(help.end == .exited(0))
@@ -162,7 +162,7 @@ extension Live {
             close(silent)
         }
 
-        @Test("thousands of calls that are pipelined on one connection are answered in order")
+        @Test("thousands of pipelined calls on one connection are answered in order")
         func pipelined() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)
@@ -180,7 +180,7 @@ extension Live {
             try node.terminate()
         }
 
-        @Test("on the XML-RPC port status is still answered, and nothing but calls is taken")
+        @Test("the XML-RPC port serves status requests and calls, and nothing else")
         func otherRequests() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)

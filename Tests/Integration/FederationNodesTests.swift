@@ -3,9 +3,9 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("rooms between clusters")
+    @Suite("federated rooms")
     struct FederationNodes {
-        /// Nodes that are clusters of their own, each federated with the others.
+        /// Starts single-node clusters, each federated with all the others.
         private func nodes(_ count: Int, in directory: TemporaryDirectory) throws -> [NodeProcess] {
             let nodes = (1...count).map { NodeProcess($0, in: directory.path) }
             for node in nodes {
@@ -60,7 +60,7 @@ extension Live {
             return answer!
         }
 
-        /// The next `count` messages that a member receives.
+        /// The next `count` messages on the socket, each as its sequence number and content.
         private func hear(_ count: Int, on socket: ChatSocket) throws -> [String] {
             try (0..<count).map { _ in
                 let message = try socket.wait(for: "new_message")
@@ -68,7 +68,7 @@ extension Live {
             }
         }
 
-        @Test("three nodes that are federated share their rooms, and lose the one that dies")
+        @Test("three federated nodes share their rooms, and drop the users of a node that dies")
         func threeNodes() throws {
             let directory = TemporaryDirectory()
             let nodes = try nodes(3, in: directory)
@@ -120,7 +120,7 @@ extension Live {
             for node in nodes.dropLast() { try node.terminate() }
         }
 
-        @Test("a cluster that takes connections and never answers slows nobody")
+        @Test("a cluster that accepts connections and never responds does not slow down chat")
         func hungPeer() throws {
             let directory = TemporaryDirectory()
             let port = FreePorts.take(1)[0]
@@ -134,7 +134,7 @@ extension Live {
             let (room, ann) = try create("lobby", at: node, by: "ann")
             _ = try join(room, as: "ann", on: ann)
             try node.waitForLog("another cluster does not answer")
-            // The request for the list must not delay messages.
+            // A pending `discover_rooms` must not delay messages.
             let asker = try node.connect()
             asker.send("discover_rooms")
             for number in 0..<200 { _ = try say("\(number)", in: room, by: "ann", on: ann) }
@@ -145,7 +145,7 @@ extension Live {
             try node.terminate()
         }
 
-        @Test("a node of another maker is a guest in a room")
+        @Test("a third-party node joins a room as a guest")
         func foreignGuest() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)
@@ -183,7 +183,7 @@ extension Live {
             try node.terminate()
         }
 
-        @Test("a node of another maker hosts a room")
+        @Test("a third-party node hosts a room")
         func foreignHost() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)

@@ -3,7 +3,7 @@ import Testing
 
 extension Live {
     /// `peers/guide_client.py` sends every request in docs/Protocols.md and checks each field of the answers.
-    @Suite("a client of the guides' protocol, in Python")
+    @Suite("a Python client of the predecessor's chat protocol")
     struct GuideClient {
         private func runClient(_ arguments: [String], at nodes: [NodeProcess]) throws {
             let (end, said) = try runToEnd(
@@ -23,7 +23,7 @@ extension Live {
             for node in cluster.nodes { #expect(node.errors == []) }
         }
 
-        @Test("rooms of three federated nodes are everyone's, and one node dies")
+        @Test("three federated nodes share their rooms, and two continue when the third dies")
         func federation() throws {
             let directory = TemporaryDirectory()
             let nodes = (1...3).map { NodeProcess($0, in: directory.path) }

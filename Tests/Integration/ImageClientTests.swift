@@ -3,8 +3,9 @@ import Glibc
 import Testing
 
 extension Live {
-    /// The scenarios of the guides: all nodes are up, one is killed, one is cut off.
-    @Suite("images from clients of the guides, and what happens to nodes meanwhile")
+    /// The scenarios in the predecessor's manual: all nodes are up, one is killed, one is
+    /// partitioned.
+    @Suite("images from the predecessor's clients, with node failures")
     struct ImageClients {
         private func send(_ path: String, to cluster: Cluster) throws -> String {
             try runToEnd(
@@ -15,7 +16,7 @@ extension Live {
             ).text
         }
 
-        /// The number of nodes that have an image on disk, under a name with this ending.
+        /// The number of nodes that have the image on disk, under a name with this suffix.
         private func holders(_ image: [UInt8], _ nodes: [NodeProcess], _ ending: String) -> Int {
             nodes.count { node in
                 let directory = node.dataDirectory + "/images"
@@ -26,7 +27,7 @@ extension Live {
         }
 
         @Test(
-            "an image in frames is stored on all nodes; when the leader is dead the next one takes it"
+            "a framed upload is stored on all nodes, and fails over when the coordinator dies"
         )
         func frames() throws {
             let cluster = try Cluster()
@@ -58,7 +59,7 @@ extension Live {
         }
 
         @Test(
-            "garbage, half a frame and another key are refused in one line, and nothing else suffers"
+            "garbage, a partial frame and a wrong key are refused and logged, and the port keeps serving"
         )
         func strangers() throws {
             let cluster = try Cluster()
@@ -78,7 +79,7 @@ extension Live {
             #expect(HTTPAnswer(try http.receiveAll(within: 10))?.status == 200)
         }
 
-        @Test("a client that asks on and on and never reads takes little memory")
+        @Test("a client that keeps sending requests and never reads takes little memory")
         func deaf() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -87,14 +88,14 @@ extension Live {
             let socket = try RawSocket(port: node.ports.tcp, receiveBuffer: 4_096)
             #expect(socket.send(burst))
             let before = try #require(node.process?.memory("VmHWM"))
-            // The answers take about 28 MB.
+            // The responses add up to about 28 MB.
             for _ in 0..<400 { #expect(socket.send(burst)) }
             let after = try #require(node.process?.memory("VmHWM"))
             #expect(after - before < 12 << 20, "\(before), then \(after) bytes")
         }
 
         @Test(
-            "a node that is cut off by iptables accepts nothing, and has all images when it is back"
+            "a node partitioned by iptables accepts no uploads, and has all images after it rejoins"
         )
         func partition() throws {
             let programs = try program("parley-node").split(separator: "/").dropLast()

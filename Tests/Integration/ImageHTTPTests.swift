@@ -4,7 +4,7 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("images over HTTP, as tus has it")
+    @Suite("images over HTTP (tus)")
     struct ImageHTTP {
         private func ask(
             _ method: String, _ node: NodeProcess, _ target: String,
@@ -28,7 +28,7 @@ extension Live {
             }.map { $0.drop { $0 != ":" }.dropFirst().trimmingCharacters(in: .whitespaces) }
         }
 
-        /// Begins an upload as soon as the node serves images.
+        /// Creates an upload as soon as the node serves images, and returns its path.
         private func begin(_ node: NodeProcess, _ length: Int) throws -> String {
             try eventually("images are served") { try ask("GET", node, "/images").status == 200 }
             let made = try ask(
@@ -49,7 +49,8 @@ extension Live {
                 ], bytes)
         }
 
-        @Test("begun at one node, sent to two others, read at all; the file lies on every disk")
+        @Test(
+            "an upload created at one node and sent through two others is stored and served by all")
         func upload() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -90,12 +91,13 @@ extension Live {
             #expect(try ask("GET", nodes[0], place).status == 404)
         }
 
-        @Test("what tus clients of all kinds rely on")
+        @Test("method override, CORS, retries, versions and limits follow tus")
         func rules() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]
             let place = try begin(node, 10)
-            // For a client that cannot send PATCH, and for a page of another site that reads the answer.
+            // The override is for clients that cannot send PATCH. CORS lets a cross-origin page
+            // read the response.
             let first = try ask(
                 "POST", node, place,
                 [
@@ -107,7 +109,7 @@ extension Live {
             #expect(field("Upload-Expires", first)?.hasSuffix(" GMT") == true)
             let last = try append(node, place, at: 5, Array("world".utf8))
             #expect(last.status == 204 && field("Upload-Expires", last) == nil)
-            // The client has not received the answer, and sends the request again.
+            // The client missed the response and retries.
             #expect(try append(node, place, at: 10, []).status == 204)
             let options = try ask("OPTIONS", node, "/images")
             #expect(options.status == 204 && field("Tus-Version", options) == "1.0.0")
@@ -126,7 +128,7 @@ extension Live {
         }
 
         @Test(
-            "the first bytes may come with the request that begins an upload, and only as tus has it"
+            "the creation request may carry the first bytes, and is validated as tus requires"
         )
         func withCreation() throws {
             let cluster = try Cluster()
@@ -167,7 +169,7 @@ extension Live {
                 field("Access-Control-Allow-Headers", options)?.contains("Authorization") == true)
         }
 
-        @Test("an upload that breaks off leaves no connection, and what had come is kept")
+        @Test("an interrupted upload closes its connection and keeps the bytes received")
         func brokenOff() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]
@@ -179,7 +181,7 @@ extension Live {
             socket.send(Array(request.utf8))
             socket.endSending()
             #expect(try socket.receiveAll(within: 5) == [])
-            // Even if the connection breaks again and again, the upload makes progress.
+            // The upload makes progress even if the connection keeps breaking.
             try eventually("what had come is kept") {
                 let next = try RawSocket(port: node.ports.http)
                 next.send(Array(request.utf8))
@@ -206,7 +208,7 @@ extension Live {
             withExtendedLifetime(cluster) {}
         }
 
-        @Test("files of other programs in the directory of images are left alone")
+        @Test("unrelated files in the image directory are left alone")
         func foreignFiles() throws {
             let cluster = try Cluster(3, starts: false)
             let files = cluster.nodes.map { "\($0.dataDirectory)/images/holiday_1.jpg" }
@@ -219,7 +221,7 @@ extension Live {
             let node = cluster.nodes[0]
             let place = try begin(node, 5)
             #expect(try append(node, place, at: 0, Array("hello".utf8)).status == 204)
-            // In a copied directory, the two links of an image may be two files.
+            // Copying a directory may turn the two hard links of an image into separate files.
             let copied = cluster.nodes[2]
             let id = try #require(place.split(separator: "/").last)
             let images = "\(copied.dataDirectory)/images"
@@ -252,7 +254,7 @@ extension Live {
             }
         }
 
-        @Test("an upload goes on while the coordinator is killed, and loses nothing")
+        @Test("an upload continues without loss when the coordinator is killed")
         func killed() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Reads `Tests/Promises/Interface.txt`, which lists in sections what programs rely on.
+/// Reads `Tests/Promises/Interface.txt`, which lists the stable interface in sections.
 enum Interface {
     /// One line, and the indented lines below it.
     struct Entry {
@@ -30,7 +30,7 @@ enum Interface {
         return entries
     }
 
-    /// The message for a developer whose change breaks a line.
+    /// The failure message for a change that breaks an entry.
     static func broken(_ entry: Entry, _ why: some Any) -> Comment {
         """
         Interface.txt:\(entry.number): \(entry.text)
@@ -39,13 +39,13 @@ enum Interface {
         """
     }
 
-    /// The message for a developer who has added something.
+    /// The failure message for an addition that has no entry yet.
     static func unlisted(_ what: String) -> Comment {
         "\(what) is new: add a line that uses it to Tests/Promises/Interface.txt, so that it stays"
     }
 }
 
-/// A JSON value, compared as clients do: they look at the fields they know and ignore the others.
+/// A JSON value, compared the way clients read it: known fields are checked and others are ignored.
 indirect enum JSONForm: Decodable {
     case null
     case bool(Bool)
@@ -77,10 +77,10 @@ indirect enum JSONForm: Decodable {
         self = try JSONDecoder().decode(JSONForm.self, from: Data(text.utf8))
     }
 
-    /// What a client that was written for this value would miss in another one; nil if nothing.
+    /// Describes what a client written for this value would miss in `other`; nil if nothing.
     ///
-    /// Numbers may differ, and so may texts with a digit in them, such as ids and times. For each element
-    /// of a list, the other list must have one that fits. A null stands for any value.
+    /// Numbers may differ, and so may strings that contain a digit, such as IDs and times. Each
+    /// element of a list must match some element of the other list. A null matches any value.
     func missing(in other: JSONForm, _ path: String = "the answer") -> String? {
         switch (self, other) {
         case (.null, _), (.number, .number): return nil
@@ -104,7 +104,8 @@ indirect enum JSONForm: Decodable {
     }
 }
 
-/// Values from earlier answers, for use in later requests: `$token` is the last field with this name.
+/// Values captured from earlier responses for later requests: `$token` is the latest field named
+/// `token`.
 struct AnswerMemory {
     private var values: [String: String] = [:]
 

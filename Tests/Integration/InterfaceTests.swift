@@ -3,11 +3,11 @@ import Glibc
 import LiveNet
 import Testing
 
-/// Programs that were written for an earlier version must still work, so each line of
-/// `Tests/Promises/Interface.txt` is tried.
+/// Programs written for an earlier version must keep working, so every line of
+/// `Tests/Promises/Interface.txt` is tested.
 @Suite("published settings")
 struct PublishedSettings {
-    /// The settings as a node reads them, or why it refuses them.
+    /// A description of the parsed settings, or the error.
     private func reading(
         _ arguments: [String], _ environment: [String: String] = [:]
     ) -> String {
@@ -55,7 +55,7 @@ struct PublishedSettings {
         }
     }
 
-    @Test("each setting is in the list of those that stay")
+    @Test("every setting is listed in Interface.txt")
     func everySetting() throws {
         let listed = try Interface.section("settings").flatMap { variables(in: $0.text) }
         for setting in Setting.all where setting.variable != "CONFIG_FILE" {
@@ -69,11 +69,12 @@ struct PublishedSettings {
 extension Live {
     @Suite("published interface")
     struct PublishedInterface {
-        @Test("each command takes the options that it had")
+        @Test("each command still accepts its published options")
         func options() throws {
             for entry in try Interface.section("options") {
                 let words = entry.text.split(separator: " ").map(String.init)
-                // A program reads all options before it does anything, so it ends at the unknown one.
+                // A program parses all options before it does anything, so it exits at the unknown
+                // one.
                 let (end, output) = try runToEnd(
                     try program(words[0]), words.dropFirst() + ["--no-such-option"])
                 #expect(
@@ -82,7 +83,7 @@ extension Live {
             }
         }
 
-        @Test("commands end with the codes that scripts know")
+        @Test("commands exit with their published codes")
         func exitCodes() throws {
             let cluster = try Cluster(1)
             let ports = cluster.nodes[0].ports
@@ -129,7 +130,7 @@ extension Live {
             return Exchange(method: words[0], target: words[1], answer: answer)
         }
 
-        /// How an answer differs from its line; nil if it fits.
+        /// How a response differs from its entry; nil if it matches.
         private func fault(_ entry: Interface.Entry, _ answer: HTTPAnswer) throws -> String? {
             let words = entry.text.split(separator: " ", maxSplits: 1)
             guard "\(answer.status)" == words[0] else { return "the status is \(answer.status)" }
@@ -145,7 +146,7 @@ extension Live {
             return try JSONForm(words[1]).missing(in: JSONForm(body))
         }
 
-        @Test("requests over HTTP are answered as they were")
+        @Test("HTTP requests get their published responses")
         func http() throws {
             let cluster = try Cluster()
             let node = try cluster.leader()
@@ -175,7 +176,8 @@ extension Live {
             try checkDescription(node, exchanges)
         }
 
-        /// Checks that every operation in `/openapi.yaml` was tried, and that it lists the status of each answer.
+        /// Checks that every operation in `/openapi.yaml` was exercised, and that it lists the
+        /// status of each response.
         private func checkDescription(_ node: NodeProcess, _ asked: [Exchange]) throws {
             let text = String(
                 decoding: try HTTPAnswer.get(node.ports.http, "/openapi.yaml").body, as: UTF8.self)
@@ -224,7 +226,7 @@ extension Live {
 
         // MARK: WebSocket
 
-        @Test("messages over WebSocket are answered as they were")
+        @Test("WebSocket messages get their published responses")
         func webSocket() throws {
             let cluster = try Cluster(1)
             var memory = AnswerMemory()

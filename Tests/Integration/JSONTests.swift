@@ -18,7 +18,7 @@ struct JSONTests {
         }
     }
 
-    @Test("look-ups find values by type and by one or two keys")
+    @Test("lookups find values by type and by one or two keys")
     func lookups() throws {
         let reader = JSONReader()
         let text = #"""
@@ -50,7 +50,7 @@ struct JSONTests {
         #expect(reader.strings("data", "text") == nil)
     }
 
-    @Test("of equal keys the first counts, and keys compare unescaped")
+    @Test("the first of duplicate keys wins, and keys are compared unescaped")
     func duplicateKeys() throws {
         let reader = JSONReader()
         try reader.parse(Array(#"{"a":1,"a":2,"\u0062":3}"#.utf8))
@@ -58,7 +58,7 @@ struct JSONTests {
         #expect(reader.int64("b") == 3)
     }
 
-    @Test("a reader forgets its document when the next is bad")
+    @Test("a failed parse discards the previous document")
     func reuse() throws {
         let reader = JSONReader()
         try reader.parse(Array(#"{"a":1}"#.utf8))
@@ -66,7 +66,7 @@ struct JSONTests {
         #expect(reader.int64("a") == nil)
         try reader.parse(Array("[1]".utf8))
         #expect(reader.root == .array)
-        // A document longer than the buffers that are kept, then a short one.
+        // A document larger than the retained buffers, then a short one.
         let long = "\"" + String(repeating: "x", count: 200_000) + "\""
         try reader.parse(Array(long.utf8))
         #expect(reader.root == .string)
@@ -75,7 +75,7 @@ struct JSONTests {
     }
 
     @Test(
-        "what is not one JSON value is malformed (RFC 8259)",
+        "input that is not exactly one JSON value is malformed (RFC 8259)",
         arguments: [
             "", " ", "{", "}", "{\"a\"}", "{\"a\":}", "[1,]", "{\"a\":1,}", "nul", "NaN", "01",
             "1 2",
@@ -87,7 +87,7 @@ struct JSONTests {
         #expect(error == .malformed || error == .badNumber)
     }
 
-    @Test("broken UTF-8 and half surrogate pairs are refused")
+    @Test("invalid UTF-8 and lone surrogates are refused")
     func badText() {
         #expect(error([0x22, 0xFF, 0x22]) == .badUTF8)
         #expect(error([0x22, 0xC0, 0x80, 0x22]) == .badUTF8)
@@ -112,7 +112,7 @@ struct JSONTests {
         #expect(error("123456789", bytes: 8) == .tooLarge)
     }
 
-    @Test("numbers have any size, and the text of a value is what was sent")
+    @Test("numbers may have any size, and a value keeps its original text")
     func source() throws {
         let reader = JSONReader()
         let text = #"""
@@ -160,7 +160,7 @@ struct JSONTests {
         #expect(!JSONObject(Array(" 1.0 ".utf8)).has("id") && !JSONObject([]).has("id"))
     }
 
-    @Test("no cut or changed byte of a document makes the reader trap")
+    @Test("no truncation or single-byte mutation of a document makes the reader trap")
     func fuzz() {
         let reader = JSONReader(maximumBytes: 4096, maximumDepth: 8)
         let text = Array(
@@ -181,7 +181,7 @@ struct JSONTests {
         #expect(accepted > text.count)
     }
 
-    @Test("the writer escapes quotes, backslashes and control characters, and passes UTF-8")
+    @Test("the writer escapes quotes, backslashes and control characters, and passes UTF-8 through")
     func writer() throws {
         var json = JSONWriter()
         json.beginObject()

@@ -16,7 +16,7 @@ extension Live {
             return report
         }
 
-        @Test("make live-check: the simulator's checkers find no fault with what real nodes say")
+        @Test("make live-check: the simulator's checkers find no violation on real nodes")
         func checked() throws {
             let node = try program("parley-node")
             let (end, said) = try runToEnd(
@@ -38,7 +38,7 @@ extension Live {
             }
         }
 
-        @Test("members of a load come back after a crash, and all agree who is in the rooms")
+        @Test("load clients reconnect after a crash, and all agree on who is in the rooms")
         func members() throws {
             let cluster = try Cluster()
             let output = cluster.directory.path + "/chat"
@@ -66,8 +66,8 @@ extension Live {
     }
 }
 
-/// `parley-bench chat` judges real nodes by these types, so they must find every fault.
-@Suite("the judgement of a chat load")
+/// `parley-bench chat` checks real nodes with these types, so they must detect every violation.
+@Suite("the checks of parley-bench chat")
 struct LedgerTests {
     private func receipts(_ sequences: [UInt64]) -> Receipts {
         var receipts = Receipts()
@@ -83,7 +83,9 @@ struct LedgerTests {
         return ledger
     }
 
-    @Test("an acknowledged message that a receiver lacks is lost, in the middle and at the end")
+    @Test(
+        "an acknowledged message that a receiver misses counts as lost, in the middle or at the end"
+    )
     func lost() {
         let ledger = ledger([10, 20, 30])
         #expect(ledger.lost(receipts([1, 2, 3])) == 0)
@@ -95,13 +97,13 @@ struct LedgerTests {
         #expect(unanswered.lost(receipts([])) == 0, "nobody was promised anything")
     }
 
-    @Test("a message that comes again or late is counted")
+    @Test("duplicate and late messages are counted")
     func twice() {
         let seen = receipts([1, 2, 2, 4, 3])
         #expect(seen.duplicates == 1 && seen.late == 1 && seen.missing == [])
     }
 
-    @Test("two messages under one number, one under two, and a number without any are seen")
+    @Test("conflicting, duplicated and skipped sequence numbers are detected")
     func order() {
         var contradicted = ledger([10, 20])
         contradicted.note(30, at: 2)
@@ -114,7 +116,7 @@ struct LedgerTests {
         #expect(good.contradictions == 0 && good.doubled == 0 && good.gaps == 0)
     }
 
-    @Test("comings and goings that do not fit are faults")
+    @Test("inconsistent joins and leaves are counted as faults")
     func roster() {
         var roster = Roster(of: "ann")
         roster.joined(["ann", "bob"], count: 2)
@@ -133,7 +135,7 @@ struct LedgerTests {
         #expect(strange.faults == 1, "who joined is not there")
     }
 
-    @Test("a report with any fault is not good")
+    @Test("a report with any fault fails")
     func report() throws {
         var words = Arguments(["--url", "ws://127.0.0.1:1", "--reconnect"])
         let options = try ChatOptions(&words)

@@ -22,14 +22,14 @@ extension Live {
             try HTTPAnswer.get(node.ports.http, "/lock/\(name)").json["status"] as? String
         }
 
-        @Test("the session of the guide: taken, looked at and given back, each at another node")
+        @Test("a lock is acquired, inspected and released, each at a different node")
         func guide() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
             let taken = try ask("POST", nodes[0], "/lock/test-lock?lock_type=exclusive")
             #expect(taken.status == 200)
             #expect(taken.json["status"] as? String == "lock acquired")
-            // The lease of 60 s, minus the time for the answer.
+            // The default lease of 60 s, minus the response time.
             let rest = Double("\(taken.json["expires_in"] ?? "")") ?? 0
             #expect(rest > 50 && rest <= 60)
             #expect(try status(nodes[1], "test-lock") == "held")
@@ -45,7 +45,7 @@ extension Live {
             #expect(try ask("PATCH", nodes[0], "/lock/a").status == 405)
         }
 
-        @Test("who waits gets the lock when it is free; who stopped waiting does not")
+        @Test("a waiter gets the lock when it is released, unless it has disconnected")
         func waiting() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -71,7 +71,7 @@ extension Live {
             #expect(try ask("DELETE", nodes[0], "/lock/a?token=\(fence)").status == 409)
         }
 
-        @Test("what a client gets that has gone, and did not wait, is given back")
+        @Test("a lock granted to a disconnected client is released, even if it did not ask to wait")
         func gone() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()
@@ -85,7 +85,7 @@ extension Live {
             #expect(try ask("POST", leader, "/lock/a?wait=20").status == 200)
         }
 
-        @Test("a job runs although the first node hangs")
+        @Test("a job runs even if the first node hangs")
         func hangingNode() throws {
             let cluster = try Cluster()
             let hanging = try cluster.follower()
@@ -100,7 +100,7 @@ extension Live {
             #expect(end == .exited(0) && said.contains("it runs"), "\(said)")
         }
 
-        @Test("who knows the index waits for the next one; a copy says how old it is")
+        @Test("a blocking read waits for the next index, and a stale read reports its age")
         func watching() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -116,7 +116,7 @@ extension Live {
             #expect(answer.contains(#""owners":["ann"]"#), "\(answer)")
             #expect(try ask("GET", nodes[1], "/lock/a?index=x").status == 400)
 
-            // Without a majority a node can answer only from its own copy.
+            // Without a majority, a node can serve only stale reads.
             for node in cluster.others(than: nodes[2]) { node.kill() }
             let copy = try ask("GET", nodes[2], "/lock/a?consistency=stale")
             #expect(copy.status == 200 && copy.json["owners"] as? [String] == ["ann"])
@@ -128,7 +128,7 @@ extension Live {
             #expect(try ask("GET", nodes[2], "/lock/a?consistency=stale&_=1").status == 200)
         }
 
-        @Test("a lease outlives the leader, and ends in its time")
+        @Test("a lease survives the leader's death and expires on time")
         func leases() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()
@@ -143,7 +143,7 @@ extension Live {
             #expect(try ask("POST", others[0], "/lock/a").status == 423)
         }
 
-        @Test("a command is stopped before its lease ends, however long a node takes to renew it")
+        @Test("a command is stopped before its lease expires, even if the renewal hangs")
         func endlessRenewal() throws {
             let script = """
                 import http.server, os, subprocess, sys, threading, time

@@ -3,12 +3,12 @@ import Glibc
 import Testing
 
 extension Live {
-    /// Runs the examples in `docs/` exactly as they are printed, against three processes.
-    @Suite("pages for users")
+    /// Runs the examples in `docs/` verbatim against three nodes.
+    @Suite("documentation examples")
     struct Pages {
         private struct Example {
             var script: String
-            /// What it prints, if the page says so.
+            /// The expected output, if the page shows it.
             var output: String?
         }
 
@@ -49,7 +49,7 @@ extension Live {
         }
 
         @Test(
-            "every example works as it stands", arguments: ["Locks", "Queues", "Cache", "Images"])
+            "every example works as written", arguments: ["Locks", "Queues", "Cache", "Images"])
         func page(name: String) throws {
             let cluster = try Cluster()
             let examples = examples("docs/\(name).md")
@@ -72,7 +72,7 @@ extension Live {
             let (kept, _) = try run(
                 "parley lock run a --keep 1m -- true && ! parley lock run a -- true", cluster)
             #expect(kept == .exited(0))
-            // After SIGTERM the lock is held until all processes of the command have ended.
+            // After SIGTERM, the lock is held until all processes of the command have exited.
             let (told, words) = try run(
                 """
                 cd \(cluster.directory.path)
@@ -111,7 +111,7 @@ extension Live {
         }
 
         @Test(
-            "a job that waits for its lock runs, although the node that it asked ends",
+            "a job waiting for its lock fails over when its node exits",
             arguments: ["TERM", "KILL"])
         func lockRunGoesOn(signal: String) throws {
             let cluster = try Cluster()
@@ -130,7 +130,7 @@ extension Live {
             #expect(end == .exited(0) && output.contains("mine"), "\(output)")
         }
 
-        @Test("queues, cache and status from a shell, with exit codes for scripts")
+        @Test("the queue, cache and status commands work from a shell, with useful exit codes")
         func commands() throws {
             let cluster = try Cluster()
             let (end, output) = try run(
@@ -171,7 +171,9 @@ extension Live {
                     """.replacing("VERSION", with: version(in: output)))
         }
 
-        @Test("a value comes back as it was set, steers no terminal, and says if it cannot")
+        @Test(
+            "cache get prints a value unchanged, sanitizes it for a terminal, and reports write errors"
+        )
         func output() throws {
             let (_, output) = try run(
                 #"""

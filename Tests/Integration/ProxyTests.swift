@@ -3,7 +3,7 @@ import Testing
 
 extension Live {
     /// Tests `deployment/nginx/parley.conf` with a real nginx.
-    @Suite("nginx before the nodes")
+    @Suite("nginx in front of the nodes")
     struct Proxy {
         private let directory = TemporaryDirectory()
         private let port = FreePorts.take(1)[0]
@@ -40,7 +40,7 @@ extension Live {
         }
 
         @Test(
-            "no request is lost or done twice when a node dies",
+            "no request is lost or duplicated when a node dies",
             .enabled(if: access(nginx, X_OK) == 0, "nginx is not installed"))
         func nodeDies() throws {
             let cluster = try Cluster()

@@ -4,7 +4,7 @@ import Testing
 extension Live {
     @Suite("queues over HTTP")
     struct QueueHTTP {
-        @Test("the session of the guide: produced at one node, consumed at another, acknowledged")
+        @Test("a message is produced, consumed and acknowledged, each at a different node")
         func guide() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
@@ -22,7 +22,7 @@ extension Live {
             let token = try #require(taken.json["ack_token"] as? String)
             #expect(try ask("POST", nodes[2], "/queue/ack/\(token)").status == 200)
             #expect(try ask("POST", nodes[2], "/queue/ack/\(token)").status == 409)
-            // Clients may percent-encode the token again. That must not change it.
+            // Clients may percent-encode the token again, which must not change it.
             let name = pathSegment("orders: ~50% (eu)")
             _ = try ask("POST", nodes[0], "/queue/\(name)", "{}")
             let order = try ask("GET", nodes[1], "/queue/\(name)").json["ack_token"] as? String
@@ -33,7 +33,7 @@ extension Live {
             #expect(try ask("POST", nodes[0], "/queue/a?priority=11", "{}").status == 400)
             #expect(try ask("POST", nodes[0], "/queue/a/ack", "{}").status == 400)
             #expect(try ask("PUT", nodes[0], "/queue/a").status == 405)
-            // A parameter in a place where the node does not read it is an error.
+            // A parameter that the node would not read in that position is an error.
             for (path, body) in [
                 ("/queue/a/ack", #"{"receipt": "8-9", "delay": 60}"#),
                 ("/queue/a/receive", #"{"invisible": 60}"#), ("/lock/a", "ttl=3600"),
@@ -41,18 +41,18 @@ extension Live {
             ] {
                 #expect(try ask("POST", nodes[0], path, body).status == 400, "\(path)")
             }
-            // A client that names one message must not remove all.
+            // A DELETE that names one message must not purge the whole queue.
             #expect(try ask("DELETE", nodes[0], "/queue/a", #"{"receipt": "8-9"}"#).status == 400)
             let routes = try ask("GET", nodes[0], "/openapi.yaml")
             #expect(String(decoding: routes.body, as: UTF8.self).contains("/queue/{name}/ack:"))
         }
 
-        @Test("who waits at a node without a leader is told to ask elsewhere")
+        @Test("a waiting consumer gets 504 when its node has no leader")
         func leaderless() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
             let socket = try RawSocket(port: nodes[0].ports.http)
-            // The second request arrives before the first is answered. Its answer says that the connection ends.
+            // The second request is pipelined behind the first. Its response closes the connection.
             for path in ["/queue/jobs?wait=600", "/queue/jobs/stats"] {
                 socket.send(Array("GET \(path) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8))
             }
@@ -64,7 +64,7 @@ extension Live {
             #expect(answer.hasPrefix("HTTP/1.1 504"), "\(answer)")
         }
 
-        @Test("a worker dies with a message, and another gets it; nothing is lost with the leader")
+        @Test("unacknowledged messages are redelivered, and none is lost when the leader dies")
         func workers() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()

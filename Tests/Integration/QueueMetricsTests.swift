@@ -3,9 +3,9 @@ import Testing
 
 @testable import LiveNet
 
-@Suite("Metrics of queues")
+@Suite("queue metrics")
 struct QueueMetricsTests {
-    @Test("a stored name with a line break, a quote or a backslash stays inside its label")
+    @Test("line breaks, quotes and backslashes in a queue name are escaped in its label")
     func escapes() {
         let queue = NamedQueue(name: "a\"} 1\nb\\", view: QueueView())
         let lines = QueueMetrics.text { _ in .list([queue], next: nil) }.split(separator: "\n")

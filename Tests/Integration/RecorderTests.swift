@@ -30,7 +30,7 @@ extension Live {
         }
 
         @Test(
-            "three nodes are replayed to their last digest, through kill -9 of the leader under load"
+            "recordings of three nodes replay to their final digest, across kill -9 of the leader under load"
         )
         func leaderKilled() throws {
             let cluster = try recorded(3)
@@ -56,7 +56,8 @@ extension Live {
             }
             #expect(senders.flatMap(\.faults) == [])
             try cluster.waitUntilEqual()
-            // The last blocks reach the files within some milliseconds; then nothing may change.
+            // The last blocks reach the files within milliseconds. Wait until the state has
+            // settled.
             var digest = ""
             try eventually("the state stays as it is") {
                 digest = cluster.nodes[0].status?["state_digest"] as? String ?? ""
@@ -69,10 +70,12 @@ extension Live {
                 let count = node === leader ? 2 : 1
                 #expect(end == .exited(0), "\(text)")
                 #expect(text.components(separatedBy: "  MATCH: ").count == count + 1, "\(text)")
-                // The state must match not only the recording, but also the node's own report.
+                // The replayed state must match the digest that the node reported, not only the
+                // recording.
                 #expect(text.contains(", state \(digest)"), "\(digest) is not in \(text)")
             }
-            // What the cluster might have done after its end, and from the middle of the load on.
+            // Branch into possible futures from the end of the recordings, and from the middle of
+            // the load.
             for (moment, futures) in [([], "20"), (["--at", "500ms"], "5")] {
                 let (end, text) = try branch(
                     cluster, moment + ["--futures", futures, "--for", "15s"])
@@ -92,7 +95,7 @@ extension Live {
                 try program("parley-sim"), ["branch"] + paths + arguments, within: 120)
         }
 
-        @Test("a stopped node's recording has its end, and --until shows the node of any moment")
+        @Test("a stopped node's recording is complete, and --until replays to any event")
         func stopped() throws {
             let cluster = try recorded(1)
             try cluster.start()
@@ -111,7 +114,7 @@ extension Live {
             #expect(early.end == .exited(0) && early.text.contains("replayed: 10 events"))
             #expect(early.text.contains(" persisted "))
             #expect(early.text.contains("halted:   no") && !early.text.contains("MATCH"))
-            // A flipped bit in the file.
+            // Flip one bit in the file.
             var bytes = contents(of: file)
             bytes[bytes.count / 2] ^= 4
             try write(bytes, to: file)
@@ -121,7 +124,7 @@ extension Live {
             #expect(try replay("/nowhere", in: cluster).end == .exited(2))
         }
 
-        @Test("a process that traps leaves its last block")
+        @Test("a process that traps still writes its last block")
         func trapped() throws {
             let cluster = try recorded(1)
             try cluster.start()
@@ -137,7 +140,7 @@ extension Live {
             #expect(text.contains("the last words"), "\(text)")
         }
 
-        @Test("a full recording ends, the node does not; its next start makes room")
+        @Test("a recording stops at its size limit, and the node keeps serving")
         func full() throws {
             let cluster = try recorded(1, limit: "1M")
             try cluster.start()
@@ -160,7 +163,7 @@ extension Live {
         }
 
         @Test(
-            "a node whose recording cannot be written serves without it", arguments: ["", "/below"])
+            "a node that cannot write its recording runs without it", arguments: ["", "/below"])
         func unwritable(below: String) throws {
             let cluster = try Cluster(1, starts: false)
             let file = cluster.directory.path + "/file"
@@ -171,7 +174,9 @@ extension Live {
             try cluster.nodes[0].expectService(in: try cluster.nodes[0].createRoom())
         }
 
-        @Test("old recordings go first, whole, and other nodes' stay")
+        @Test(
+            "the oldest recordings are deleted first and as a whole, and those of other nodes are kept"
+        )
         func rotation() throws {
             let directory = TemporaryDirectory()
             func files(_ node: UInt32, _ limit: Int) throws -> RecordingFiles {

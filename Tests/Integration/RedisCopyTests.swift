@@ -3,7 +3,7 @@ import Testing
 
 extension Live {
     /// Reads the copies of the queues in a real Redis, as another program would.
-    @Suite("the copy of queues in Redis")
+    @Suite("queue copies in Redis")
     struct RedisCopy {
         private let directory = TemporaryDirectory()
         private let port = FreePorts.take(1)[0]
@@ -24,9 +24,9 @@ extension Live {
                 .map(String.init)
         }
 
-        @Test("a node with a connection to Redis ends with 0 when it is stopped")
+        @Test("a node with an open Redis connection exits with 0 when it is stopped")
         func stops() throws {
-            // The kernel accepts the connection, but no program ever answers.
+            // The kernel accepts the connection, but nothing ever responds.
             let listener = try FreePorts.listen(on: port)
             defer { close(listener) }
             let cluster = try Cluster(1, starts: false)
@@ -41,7 +41,7 @@ extension Live {
         }
 
         @Test(
-            "each queue is a list there, also after Redis and a node were killed",
+            "each queue is copied to a list, even after Redis and a node are killed",
             .enabled(
                 if: access("/usr/bin/redis-server", X_OK) == 0,
                 "redis-server is not installed: make test installs it"))
@@ -58,7 +58,7 @@ extension Live {
             var server = try startRedis()
             try nodes[0].waitForLog("queues are copied to Redis")
             let names = (0..<6).map { "jobs\($0)" }
-            // Lists that other programs have written are kept under another name.
+            // Existing lists from other programs are preserved under another name.
             _ = try redis("LPUSH", "jobs0", "old")
             _ = try redis("LPUSH", "parley:queues", "older")
             func send(_ number: Int, from place: Int) throws {
@@ -85,7 +85,7 @@ extension Live {
             }
             try waitForCopy([2, 3])
 
-            // Clients never wait for Redis. It gets missed changes later.
+            // Clients never wait for Redis. It catches up on missed changes later.
             server.kill()
             try send(4, from: 0)
             server = try startRedis()

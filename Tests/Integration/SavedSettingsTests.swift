@@ -2,7 +2,7 @@ import Foundation
 import LiveNet
 import Testing
 
-/// A text as editors, Windows and spreadsheets save it.
+/// Variants of `text` in the encodings and line endings of editors, Windows and spreadsheets.
 private func saved(_ text: String) -> [(how: String, bytes: [UInt8])] {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     let windows = lines.joined(separator: "\r\n")
@@ -25,7 +25,7 @@ private func saved(_ text: String) -> [(how: String, bytes: [UInt8])] {
     ]
 }
 
-@Suite("settings as people write and save them")
+@Suite("encodings and spellings of settings")
 struct SavedSettingsTests {
     private let directory = TemporaryDirectory()
     private static let key = String(repeating: "5a", count: 32)
@@ -47,7 +47,7 @@ struct SavedSettingsTests {
         return path
     }
 
-    @Test("a configuration file means the same however it was saved")
+    @Test("a configuration file parses the same in every encoding")
     func configuration() throws {
         let text = """
             {
@@ -73,7 +73,7 @@ struct SavedSettingsTests {
     }
 
     @Test(
-        "a mistake in a configuration file is refused with its line, or the setting that is nearest"
+        "an error in a configuration file names its line or the closest setting"
     )
     func mistakes() throws {
         let cases = [
@@ -94,7 +94,7 @@ struct SavedSettingsTests {
         #expect(latin.contains("line 2 is not UTF-8"), "\(latin)")
     }
 
-    @Test("a file with variables means the same however it was saved, unless systemd refuses it")
+    @Test("an environment file parses the same in every encoding that systemd accepts")
     func variables() throws {
         let text = """
             # Our cluster
@@ -119,9 +119,9 @@ struct SavedSettingsTests {
         }
     }
 
-    @Test("deploy.sh gives the nodes the keys in its settings, however these were saved")
+    @Test("deploy.sh passes the keys from its settings file to the nodes, in every encoding")
     func deploy() throws {
-        // This stand-in for docker lets the script get as far as the secret.
+        // This fake docker lets the script run until it creates the secret.
         let docker = """
             #!/bin/bash
             case "$1 $2" in
@@ -158,7 +158,7 @@ struct SavedSettingsTests {
         #expect(!output.contains("abc"))
     }
 
-    @Test("members keep their numbers however the list is written")
+    @Test("members keep their IDs in every list syntax")
     func members() throws {
         let expected = [7001, 7002, 7003] as [UInt16]
         let lists = [
@@ -200,12 +200,12 @@ struct SavedSettingsTests {
         #expect(others.federation.peers.map(\.name.text) == ["east", "west"])
     }
 
-    @Test("a value means the same with what was typed or saved around it")
+    @Test("quotes, whitespace and byte order marks around a value are ignored")
     func values() throws {
         for text in ["d", "d\r", " 'd' ", "\u{FEFF}d", "\u{A0}d\u{A0}", "\u{201C}d\u{201D}"] {
             #expect(try read(["DATA_DIR": text]).dataDirectory == "d", "\(text.debugDescription)")
         }
-        // A directory that an earlier version has made, with a CR in its name.
+        // An earlier version may have created a directory with a CR in its name.
         let old = directory.path + "/old\r"
         mkdir(old, 0o755)
         #expect(try read(["DATA_DIR": old]).dataDirectory == old)

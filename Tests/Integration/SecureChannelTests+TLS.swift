@@ -4,10 +4,10 @@ import Testing
 
 @testable import LiveCodecs
 
-/// Members that both offer TLS, and those that meet an earlier build.
+/// Channels where both ends offer TLS, or where one end is an older build that does not.
 extension SecureChannelTests {
-    /// Carries bytes between two ends, `size` at a time, until both are silent. `change` may change the hellos, to the
-    /// first end and to the second.
+    /// Exchanges bytes between two ends, `size` at a time, until neither has more to send. `change`
+    /// may modify the hellos: index 0 goes to `a`, index 1 to `b`.
     private func talk(
         _ a: SecureChannel, _ b: SecureChannel, size: Int = 100_000,
         change: (inout [[UInt8]]) -> Void = { _ in }
@@ -33,7 +33,7 @@ extension SecureChannelTests {
         return (events, errors)
     }
 
-    /// Two ends after the handshake of TLS.
+    /// Two ends that have completed the TLS handshake.
     private func encryptedPair(
         maximumFrame: Int = 4096
     ) throws -> (SecureChannel, SecureChannel) {
@@ -44,7 +44,7 @@ extension SecureChannelTests {
         return (a, b)
     }
 
-    /// One frame in a record of its own.
+    /// Seals one frame in its own record.
     private func record(_ channel: SecureChannel, _ payload: [UInt8]) throws -> [UInt8] {
         var record: [UInt8] = []
         try channel.seal(payload, into: &record)
@@ -69,7 +69,7 @@ extension SecureChannelTests {
                 var wire: [UInt8] = []
                 for payload in payloads { try sender.seal(payload, into: &wire) }
                 sender.flush(into: &wire)
-                // Application data of TLS (RFC 8446 section 5.1).
+                // A TLS application data record (RFC 8446 section 5.1).
                 #expect(wire.starts(with: [0x17, 3, 3]))
                 var answer: [UInt8] = []
                 var frames: [SecureChannelEvent] = []
@@ -83,14 +83,14 @@ extension SecureChannelTests {
         }
     }
 
-    @Test("short frames share a record, and a full record does not wait")
+    @Test("short frames share a record, and a full record is sent without a flush")
     func gathers() throws {
         let (a, b) = try encryptedPair()
         var wire: [UInt8] = []
         for _ in 0..<10 { try a.seal([1, 2, 3], into: &wire) }
         #expect(wire == [])
         a.flush(into: &wire)
-        // A record's header, the type in it, and the tag.
+        // The frames, plus the record header, the inner content type and the tag.
         #expect(wire.count == 10 * (4 + 3) + 5 + 1 + 16)
         var answer: [UInt8] = []
         #expect(try b.receive(wire, into: &answer).count == 10)
@@ -101,7 +101,7 @@ extension SecureChannelTests {
         #expect(wire.count == (16 << 10) + 5 + 1 + 16)
     }
 
-    @Test("an end that offers TLS talks in the older way to one that does not")
+    @Test("an end that offers TLS falls back to the older framing if its peer does not")
     func olderMember() throws {
         for offers in [[SecureChannel.tls, []], [[], SecureChannel.tls]] {
             let a = channel(.initiator, payload: offers[0])
@@ -119,7 +119,7 @@ extension SecureChannelTests {
         }
     }
 
-    @Test("nobody on the way can remove or change the offer of TLS, or anything else in a hello")
+    @Test("a man in the middle cannot strip the TLS offer or change anything else in a hello")
     func noDowngrade() {
         let ends = {
             [
@@ -127,7 +127,7 @@ extension SecureChannelTests {
                 channel(.acceptor, node: 2, random: 2, payload: SecureChannel.tls),
             ]
         }
-        // The hello without the offer, to the first end, the second, or both.
+        // Strip the offer from the hello to the first end, to the second, or to both.
         for sides in [[0], [1], [0, 1]] {
             let pair = ends()
             let (events, errors) = talk(pair[0], pair[1]) { wire in
@@ -139,7 +139,7 @@ extension SecureChannelTests {
             #expect(events == [[], []])
             #expect(errors.contains(.wrongKey))
         }
-        // Any byte of the node's id, the random bytes or the offer.
+        // Flip a bit in each byte of the node ID, the random bytes and the offer.
         for side in [0, 1] {
             for position in 10..<49 {
                 let pair = ends()
@@ -150,7 +150,7 @@ extension SecureChannelTests {
         }
     }
 
-    @Test("with TLS, too, both sides learn that their keys differ")
+    @Test("both ends detect a key mismatch over TLS")
     func wrongKeyOverTLS() {
         let a = channel(.initiator, payload: SecureChannel.tls)
         let b = channel(.acceptor, key: Self.otherKey, random: 2, payload: SecureChannel.tls)
@@ -160,7 +160,7 @@ extension SecureChannelTests {
         #expect(error(a, []) == .wrongKey)
     }
 
-    @Test("a server that has no key, and shows a certificate instead, is refused")
+    @Test("a server that presents a certificate instead of the shared key is refused")
     func certificate() throws {
         let client = channel(.initiator, payload: SecureChannel.tls)
         let server = TLSSession(try TestCertificate().server())
@@ -172,7 +172,7 @@ extension SecureChannelTests {
         #expect(error(client, server.output) == .wrongKey)
     }
 
-    @Test("what is not TLS is refused, before and after the handshake")
+    @Test("data that is not TLS is refused, before and after the handshake")
     func garbage() throws {
         let alert: [UInt8] = [0x15, 3, 3, 0, 2, 2, 40]
         let long: [UInt8] = [0x17, 3, 3, 0xFF, 0xFF, 0]
@@ -194,13 +194,13 @@ extension SecureChannelTests {
         }
     }
 
-    @Test("changed, replayed, dropped and reflected records are forged")
+    @Test("modified, replayed, dropped and reflected records are rejected")
     func forgedRecords() throws {
         for position in 0..<30 {
             let (a, b) = try encryptedPair()
             var changed = try record(a, [UInt8](repeating: 1, count: 8))
             changed[position] ^= 1
-            // With a longer length, the record is not complete yet.
+            // If the change increased the length, the record needs more bytes to be complete.
             changed += try record(a, [UInt8](repeating: 2, count: 300))
             #expect(error(b, changed) == .forged, "byte \(position)")
         }
@@ -215,7 +215,7 @@ extension SecureChannelTests {
         #expect(error(a, sent) == .forged)
     }
 
-    @Test("frames over the limit are refused with TLS, too")
+    @Test("frames over the size limit are refused over TLS")
     func lengthsOverTLS() throws {
         let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 65)
         let b = channel(.acceptor, random: 2, payload: SecureChannel.tls, maximumFrame: 64)
@@ -227,7 +227,7 @@ extension SecureChannelTests {
         #expect(error(b, try record(a, [UInt8](repeating: 0, count: 65))) == .tooLarge(65))
     }
 
-    @Test("a key that has sealed its share of records is replaced, without the other end's help")
+    @Test("each end updates its key independently after a fixed number of records")
     func newKeys() throws {
         let a = PeerTLS(isClient: true, key: Self.key.bytes, recordsPerKey: 2)
         let b = PeerTLS(isClient: false, key: Self.key.bytes, recordsPerKey: 3)

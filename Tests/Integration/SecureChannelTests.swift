@@ -43,7 +43,7 @@ struct SecureChannelTests {
         }
     }
 
-    @Test("two ends with one key deliver hellos and frames, in any segmentation")
+    @Test("two ends with the same key exchange hellos and frames, in any segmentation")
     func delivers() throws {
         for size in [1, 2, 3, 5, 7, 48, 61, 1000, 100_000] {
             let a = channel(.initiator, node: 7, random: 1, payload: [1, 2, 3])
@@ -78,7 +78,7 @@ struct SecureChannelTests {
         }
     }
 
-    @Test("nothing of the payload is readable on the wire, and equal frames look different")
+    @Test("the payload is not readable on the wire, and equal frames encrypt differently")
     func hides() throws {
         let (a, _) = try pair()
         var first: [UInt8] = []
@@ -91,7 +91,7 @@ struct SecureChannelTests {
         #expect(!first.contains(0x41) || first.split(separator: 0x41).count > 1)
     }
 
-    @Test("a wrong key is found by both sides with the first sealed frame")
+    @Test("both ends detect a wrong key at the first sealed frame")
     func wrongKey() throws {
         let a = channel(.initiator, random: 1)
         let b = channel(.acceptor, key: Self.otherKey, random: 2)
@@ -113,7 +113,7 @@ struct SecureChannelTests {
         }
     }
 
-    @Test("every changed byte of a hello is found before its payload is believed")
+    @Test("any modified byte in a hello is detected before its payload is trusted")
     func tamperedHello() throws {
         var hello: [UInt8] = []
         channel(.initiator, node: 3, payload: [9, 9]).start(into: &hello)
@@ -134,7 +134,8 @@ struct SecureChannelTests {
                     var events = try b.receive(changed, into: &answer)
                     events += try b.receive(proof, into: &toB)
                     #expect(events == [])
-                    // With a longer length the channel waits for more bytes, and takes those of the proof for them.
+                    // An increased length makes the channel consume the proof as part of the hello
+                    // and keep waiting.
                     #expect((position == 2 || position == 3) && !b.isEstablished)
                 } catch {
                     found = error
@@ -159,7 +160,7 @@ struct SecureChannelTests {
         #expect(error(a, hello) == .sameRole)
     }
 
-    @Test("a recorded conversation does not replay to a fresh end")
+    @Test("a recorded handshake cannot be replayed to a new end")
     func replayedHandshake() throws {
         let a = channel(.initiator, random: 1)
         let b = channel(.acceptor, random: 2)
@@ -172,7 +173,7 @@ struct SecureChannelTests {
         #expect(error(channel(.acceptor, random: 3), recorded) == .wrongKey)
     }
 
-    @Test("changed, replayed, dropped and swapped frames are forged")
+    @Test("modified, replayed, dropped and reordered frames are rejected")
     func forgedFrames() throws {
         func frames() throws -> (SecureChannel, [[UInt8]]) {
             let (a, b) = try pair()
@@ -195,11 +196,11 @@ struct SecureChannelTests {
         #expect(error(b, sealed[1]) == .forged)
         (b, sealed) = try frames()
         #expect(error(b, sealed[0] + sealed[2]) == .forged)
-        // A length that was made shorter is authenticated, too.
+        // The length is authenticated too, so shortening it is detected.
         (b, sealed) = try frames()
         sealed[0][3] -= 1
         #expect(error(b, sealed[0]) == .forged)
-        // A frame of one direction is not accepted in the other.
+        // A frame cannot be reflected to its sender.
         let (c, d) = try pair()
         var own: [UInt8] = []
         try c.seal([1], into: &own)
@@ -207,7 +208,7 @@ struct SecureChannelTests {
         #expect(d.isEstablished)
     }
 
-    @Test("lengths are bounded before the bytes come")
+    @Test("a frame's length is checked before its bytes arrive")
     func lengths() throws {
         let (a, b) = try pair(maximumFrame: 64)
         var frame: [UInt8] = []
@@ -222,7 +223,7 @@ struct SecureChannelTests {
         #expect(error(channel(.acceptor), [0, 0, 0x10, 0x2B]) == .notParley)
     }
 
-    @Test("SHA-256 and HKDF give the values of their standards (FIPS 180-4, RFC 5869 A.1)")
+    @Test("SHA-256 and HKDF match their test vectors (FIPS 180-4, RFC 5869 A.1)")
     func vectors() {
         #expect(
             hexText(sha256(Array("abc".utf8)))
@@ -240,7 +241,7 @@ struct SecureChannelTests {
         )
     }
 
-    @Test("random bytes come in any number and differ")
+    @Test("random bytes have the requested length and differ between calls")
     func random() {
         #expect(randomBytes(0) == [])
         #expect(randomBytes(1000).count == 1000)
@@ -274,7 +275,7 @@ extension String {
 }
 
 extension SecureChannel {
-    /// Takes in bytes in any segmentation; appends what must be sent in answer to `out`.
+    /// Receives bytes in any segmentation, and appends the bytes to send back to `out`.
     func receive(
         _ bytes: [UInt8], into out: inout [UInt8]
     ) throws(SecureChannelError) -> [SecureChannelEvent] {

@@ -2,8 +2,8 @@ import Foundation
 import Testing
 
 extension Live {
-    /// Requests as people and their programs write them, which is not always as documented.
-    @Suite("requests as they are typed")
+    /// Requests as people and their programs really write them, which is not always as documented.
+    @Suite("lenient request parsing")
     struct SentAsTyped {
         private func send(
             _ request: String, _ node: NodeProcess, _ body: String = "",
@@ -20,7 +20,7 @@ extension Live {
             answer.json["detail"] as? String ?? "\(answer.status)"
         }
 
-        @Test("a condition is obeyed however its name is written, and refused where nobody would")
+        @Test("a condition is honored in any spelling, and refused where it is not supported")
         func conditions() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -48,8 +48,8 @@ extension Live {
             #expect(try send("POST /queue/q", node, "{}", ["If-Match": "\"3\""]).status == 400)
             #expect(try send("GET /cache/a", node).json["data"] as? String == "old")
             #expect(try send("GET /registers/a", node).json["value"] as? String == "old")
-            // A client may send back an answer that it has read. That writes the value, unless it was
-            // changed meanwhile.
+            // A client may post a response back unchanged. That writes the value, unless it has
+            // changed in the meantime.
             for path in ["POST /cache/a", "PUT /registers/a"] {
                 let read = try send("GET \(path.split(separator: " ")[1])", node)
                 let body = String(decoding: read.body, as: UTF8.self)
@@ -58,7 +58,7 @@ extension Live {
             }
         }
 
-        @Test("null is stored as a value, says nothing elsewhere, and harmless fields stop nothing")
+        @Test("null is stored as data and means absent elsewhere, and harmless fields are accepted")
         func harmless() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -82,7 +82,7 @@ extension Live {
             #expect(batch.status == 409, "\(detail(batch))")
         }
 
-        @Test("times and owners count in the query, in a body and in a form")
+        @Test("TTLs and owners are accepted in the query, in a JSON body and in a form")
         func parameters() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -104,7 +104,7 @@ extension Live {
             #expect(try send("POST /lock/a", node, #"{"sharde": true}"#).status == 400)
         }
 
-        @Test("what can be left out is ignored, and the answer says so")
+        @Test("unknown harmless fields are ignored and listed in the response")
         func ignored() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -118,13 +118,13 @@ extension Live {
             )
             #expect(batch.json["ignored"] as? [String] == ["operations[0].note"])
             #expect(try send("POST /cache/a", node, #"{"data": 1}"#).json["ignored"] == nil)
-            // Names in a message are part of the message, and are not checked.
+            // The fields of a queue message are payload, and are not checked.
             let message = #"{"ttl": 5, "version": 1, "data": {}}"#
             #expect(try send("POST /queue/q", node, message).json["ignored"] == nil)
             #expect((try send("GET /queue/q", node).json["message"] as? [String: Any])?.count == 3)
         }
 
-        @Test("messages over WebSocket are understood and answered likewise")
+        @Test("WebSocket messages are parsed with the same leniency")
         func webSocket() throws {
             let cluster = try Cluster(1)
             let client = try cluster.nodes[0].connect()
@@ -157,7 +157,7 @@ extension Live {
             #expect(flat.data["ignored"] as? [String] == ["id"])
         }
 
-        @Test("numbers come back as they were sent, whatever their size")
+        @Test("numbers of any size are returned exactly as they were sent")
         func numbers() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -178,7 +178,7 @@ extension Live {
             #expect(text(try send("GET /queue/q", node)).contains(numbers))
         }
 
-        @Test("a body is refused for what is wrong with it")
+        @Test("the error for an invalid body names the cause")
         func reasons() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -202,7 +202,7 @@ extension Live {
             #expect(
                 try send("POST /queue/q", node, "{}", ["Content-Encoding": "identity"]).status
                     == 200)
-            // Programs on Windows begin a text with a byte order mark.
+            // Windows programs often prepend a byte order mark.
             #expect(try send("POST /queue/q", node, "\u{FEFF}{\"a\": 1}").status == 200)
             for (request, path) in [
                 ("GET /lock/shop/till", "/lock/shop%2Ftill"),
@@ -214,7 +214,7 @@ extension Live {
             }
         }
 
-        @Test("a batch with too many operations or locks is refused for that")
+        @Test("the error for a batch with too many operations or locks gives their number")
         func longBatches() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
@@ -238,7 +238,7 @@ extension Live {
             #expect(detail(try locks(9)).contains("9 do"))
         }
 
-        @Test("each answer has its date, and waiting that was asked for is no latency")
+        @Test("every response has a Date header, and a requested wait does not count as latency")
         func datesAndTimes() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]

@@ -37,7 +37,7 @@ extension Live {
             #expect(try put(nodes[0], "color", value, "If-Match: 1\r\n").status == 400)
         }
 
-        @Test("requests in one segment are answered in their order, over one connection")
+        @Test("pipelined requests in one segment are answered in order")
         func pipelined() throws {
             let cluster = try Cluster(1)
             let body = #"{"value":"a"}"#
@@ -50,7 +50,7 @@ extension Live {
             #expect(tags == [#"ETag: "1""#, #"ETag: "2""#, #"ETag: "2""#])
         }
 
-        @Test("without a majority the answer is 503, and the same connection may ask again")
+        @Test("without a majority the response is 503 with Retry-After")
         func unavailable() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]

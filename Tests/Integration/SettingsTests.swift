@@ -34,7 +34,7 @@ struct SettingsTests {
         return try withExtendedLifetime(directory) { try body(path) }
     }
 
-    @Test("without any setting a node is alone, on the usual ports")
+    @Test("by default a node runs alone on the standard ports")
     func defaults() throws {
         let settings = try read()
         #expect(settings.node == NodeID(1))
@@ -51,7 +51,7 @@ struct SettingsTests {
         #expect(settings.limits.stateBytes == 512 << 20)
     }
 
-    @Test("flags go before the environment, that before the file, that before the defaults")
+    @Test("flags override the environment, which overrides the file, which overrides the defaults")
     func order() throws {
         let file =
             #"{"data_dir": "from-file", "log_level": "error", "port": 8101, "node_id": 4}"#
@@ -76,7 +76,7 @@ struct SettingsTests {
         }
     }
 
-    @Test("a file's settings may be texts, numbers, or true or false")
+    @Test("settings in a file may be strings, numbers or booleans")
     func kindsInFile() throws {
         try withFile(#"{"insecure": true, "state_limit": "1M", "node_id": 2, "peers": null}"#) {
             path in
@@ -94,7 +94,7 @@ struct SettingsTests {
         }
     }
 
-    @Test("once a port is chosen, only the chosen edges listen")
+    @Test("once any port is set, only the configured ports are opened")
     func chosenEdges() throws {
         let settings = try read(["WEBSOCKET_PORT": "8081"])
         #expect(settings.webSocket?.port == 8081)
@@ -104,12 +104,12 @@ struct SettingsTests {
         let bound = try read(["BIND": "127.0.0.1:7009", "WEBSOCKET_PORT": "8081"])
         #expect(bound.tcp == Endpoint(host: "127.0.0.1", port: 7009))
         #expect(try read(["BIND": "[::]"]).http == Endpoint(host: "::", port: 8000))
-        // A member that is listed with a TCP address always listens for links there.
+        // A member listed with a TCP address always accepts peer links there.
         let member = try read(["NODE_ID": "2", "PEERS": Self.three, "WEBSOCKET_PORT": "8082"])
         #expect(member.tcp == Endpoint(host: "127.0.0.1", port: 7002))
     }
 
-    @Test("members are named by PEERS, ALL_NODES, PEER_NODES or a file")
+    @Test("members can be listed in PEERS, ALL_NODES, PEER_NODES or a file")
     func memberForms() throws {
         func ids(_ settings: NodeSettings) -> [UInt32] { settings.members.map(\.id.rawValue) }
         let peers = try read(["NODE_ID": "node2", "PEERS": " 2=127.0.0.1:7002 , 1=127.0.0.1:7001"])
@@ -126,20 +126,20 @@ struct SettingsTests {
         #expect(all.members[1].endpoint == Endpoint(host: "node2", port: 8000))
         #expect(all.members.allSatisfy { $0.transport == .upgrade })
 
-        // Numeric addresses contain no member number, so the position in the list counts.
+        // IP addresses contain no node number, so the position in the list is used.
         let placed = try read([
             "NODE_ID": "3", "ENCRYPTION_KEY": Self.key,
             "ALL_NODES": "http://10.0.0.9:8000,http://10.0.0.7:8000,http://10.0.0.8:8000",
         ])
         #expect(placed.members.map(\.endpoint.host) == ["10.0.0.9", "10.0.0.7", "10.0.0.8"])
 
-        // The guides say that `PEER_NODES` lists only the other members.
+        // In the predecessor system, `PEER_NODES` lists only the other members.
         let others = try read([
             "NODE_ID": "node1", "ENCRYPTION_KEY": Self.key,
             "PEER_NODES": "node2:http://10.0.0.2:9090,node3:http://10.0.0.3:9090",
         ])
         #expect(ids(others) == [1, 2, 3])
-        // No setting gives the node's own address, so it must not tell the others one.
+        // No setting gives the node's own address, so it must not advertise one.
         #expect(others.address == "")
         #expect(try read().address == "")
 
@@ -159,7 +159,7 @@ struct SettingsTests {
         #expect(agreeing.members.map(\.endpoint.port) == [7001, 7002, 7003])
     }
 
-    @Test("two lists that name different members are refused, and so is one without the node")
+    @Test("conflicting member lists are refused, and so is a list that omits the node")
     func disagreement() {
         #expect(
             refusal([
@@ -177,7 +177,7 @@ struct SettingsTests {
         }
     }
 
-    @Test("members on other machines need a key, or a word that none is wanted")
+    @Test("members on other machines require a key or INSECURE=1")
     func keys() throws {
         let remote = ["PEERS": "1=127.0.0.1:7001,2=10.0.0.2:7000"]
         let line = refusal(remote)
@@ -194,7 +194,7 @@ struct SettingsTests {
         #expect(keyed.keySource == .clients)
         #expect(keyed.key == EncryptionKey(bytes: [UInt8](repeating: 0xAB, count: 32)))
         #expect(try read(["PEERS": Self.three]).keySource == .none)
-        // Clients that send images have one key, and members have another.
+        // Image clients and members can use different keys.
         let other = String(repeating: "cd", count: 32)
         let apart = try read(
             remote.merging(["ENCRYPTION_KEY": Self.key, "CLUSTER_KEY": other]) { $1 })
@@ -202,14 +202,14 @@ struct SettingsTests {
         #expect(try apart.key == EncryptionKey(hex: other))
         #expect(try apart.clientKey == EncryptionKey(hex: Self.key))
         #expect(refusal(["TLS_CERT": "a.pem"]).contains("TLS_KEY"))
-        // A key with a typo is never shown.
+        // The error never shows a mistyped key.
         let broken = refusal(["ENCRYPTION_KEY": String(Self.key.dropLast()) + "g"])
         #expect(broken.contains("64 hexadecimal digits"))
         #expect(!broken.contains("abab"))
     }
 
     @Test(
-        "a bad value is one line that names the variable, the value and what would be right",
+        "the error for a bad value is one line with the variable, the value and what is expected",
         arguments: [
             ("NODE_ID", "first", "a number"),
             ("NODE_ID", "0", "a number"),
@@ -254,14 +254,14 @@ struct SettingsTests {
         #expect(line.hasPrefix(variable), "\(line)")
         #expect(line.contains(right), "\(line)")
         #expect(!line.contains("\n"))
-        // The bounds of an election are shown as numbers.
+        // The error shows the election timeout bounds as separate numbers.
         let shown =
             value.contains("-") && right.hasPrefix("at least")
             ? String(value.split(separator: "-")[0]) : value
         #expect(line.contains(shown), "\(line)")
     }
 
-    @Test("other clusters are read, a name that comes twice has two addresses")
+    @Test("federation peers are parsed, and a repeated name has several addresses")
     func federation() throws {
         let settings = try read([
             "NODE_ID": "4", "HEARTBEAT_INTERVAL": "0.5", "XMLRPC_HOST": "127.0.0.1",
@@ -287,7 +287,7 @@ struct SettingsTests {
         #expect(anywhere?.hasPrefix("http://") == true && anywhere?.contains("0.0.0.0") == false)
     }
 
-    @Test("a cluster of several members needs a name before it is federated")
+    @Test("a cluster of several members needs FEDERATION_ID to be federated")
     func federationName() throws {
         var environment = ["PEERS": Self.three, "FEDERATION_PEERS": "other:http://host:9090"]
         #expect(refusal(environment).contains("3 members: give all of them the same FEDERATION_ID"))
@@ -296,7 +296,7 @@ struct SettingsTests {
         #expect(try read(["PEERS": Self.three]).federation.name == ClusterName("node1"))
     }
 
-    @Test("a file that cannot be used is named")
+    @Test("the error names an unusable configuration file")
     func badFiles() {
         for content in ["", "{", "[]", "{\"peers\": [{\"id\": 1}]}", "{\"peers\": [1]}"] {
             withFile(content) { path in
@@ -307,7 +307,7 @@ struct SettingsTests {
         }
     }
 
-    @Test("arguments that are not known or lack a value are refused")
+    @Test("unknown arguments and missing values are refused")
     func badArguments() {
         #expect(refusal([:], ["--colour", "red"]).contains("--colour"))
         #expect(refusal([:], ["up"]).contains("up"))

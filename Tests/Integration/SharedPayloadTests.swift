@@ -3,9 +3,9 @@ import Testing
 
 @testable import LiveCore
 
-@Suite("payloads that streams share")
+@Suite("shared payloads")
 struct SharedPayloadTests {
-    @Test("a payload counts for one of the streams that wait for it, until the last has gone")
+    @Test("a payload is charged to one of the streams that hold it, until the last is discarded")
     func countsOnce() throws {
         let loop = Loop()
         defer { loop.shutDown() }
@@ -30,7 +30,7 @@ struct SharedPayloadTests {
         withExtendedLifetime(readers) {}
     }
 
-    @Test("equal responses become one payload while a stream holds it, and others do not")
+    @Test("equal responses share a payload while it is held, and different ones do not")
     func equalResponses() {
         var recent = RecentPayloads()
         let first = recent.payload([1, 2, 3])

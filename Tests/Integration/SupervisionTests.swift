@@ -3,7 +3,7 @@ import Glibc
 import Testing
 
 extension Live {
-    /// What systemd, Docker and an operator learn about a node.
+    /// What a node reports to systemd, Docker and operators.
     @Suite("supervision")
     struct Supervision {
         private func run(
@@ -12,7 +12,7 @@ extension Live {
             try runToEnd(try program(name), arguments, environment, within: 60)
         }
 
-        @Test("systemd hears that the node has begun, that its loop turns, and that it stops")
+        @Test("systemd is notified of readiness, watchdog pings and shutdown")
         func notified() throws {
             let directory = TemporaryDirectory()
             let node = NodeProcess(1, in: directory.path)
@@ -32,7 +32,7 @@ extension Live {
             #expect(try node.waitForEnd() == .exited(0))
         }
 
-        @Test("healthcheck finds the node by its settings, and says what is wrong")
+        @Test("healthcheck locates the node from its settings and reports failures")
         func healthcheck() throws {
             let directory = TemporaryDirectory()
             // The node waits for the other members, but is healthy.
@@ -50,7 +50,7 @@ extension Live {
             #expect(try run("parley-node", ["healthcheck", "--port", "x"]).end == .exited(2))
         }
 
-        @Test("doctor says what is wrong with a cluster, and what to do")
+        @Test("doctor diagnoses a cluster as its nodes fail")
         func doctor() throws {
             let cluster = try Cluster()
             let list = cluster.nodes.map { "127.0.0.1:\($0.ports.http)" }.joined(separator: ",")
@@ -72,7 +72,7 @@ extension Live {
             }
         }
 
-        @Test("doctor --here looks at a machine before the first start")
+        @Test("doctor --here checks a machine before the first start")
         func machine() throws {
             let directory = TemporaryDirectory()
             let ports = FreePorts.take(4)
@@ -102,7 +102,7 @@ extension Live {
     }
 }
 
-/// A socket like the one on which systemd receives reports.
+/// Stands in for systemd's notification socket.
 private final class DatagramSocket {
     private let descriptor: Int32
 
@@ -124,7 +124,6 @@ private final class DatagramSocket {
 
     deinit { close(descriptor) }
 
-    /// The next message.
     func next() throws -> String {
         var buffer = [UInt8](repeating: 0, count: 4_096)
         let count = recv(descriptor, &buffer, buffer.count, 0)

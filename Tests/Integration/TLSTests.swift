@@ -4,12 +4,12 @@ import Glibc
 import LiveNet
 import Testing
 
-/// The output of a shell command, including errors.
+/// Runs a shell command and returns its combined standard output and standard error.
 private func shell(_ script: String) throws -> String {
     try runToEnd("/bin/sh", ["-c", script], ["PATH": "/usr/bin:/bin"]).text
 }
 
-/// A new authority and a certificate for this machine, in a directory of their own.
+/// A new CA and a certificate for localhost, in a temporary directory.
 struct TestCertificate {
     let directory = TemporaryDirectory()
     var authority: String { directory.path + "/ca.crt" }
@@ -18,7 +18,6 @@ struct TestCertificate {
 
     init() throws { try renew() }
 
-    /// The context of a server with this certificate.
     func server() throws -> TLSContext {
         try TLSContext.server(certificate: contents(of: certificate), key: contents(of: key))
     }
@@ -40,7 +39,8 @@ struct TestCertificate {
 
 @Suite("TLS without a socket")
 struct TLSTests {
-    /// Carries bytes between both sides until neither has more to send.
+    /// Exchanges bytes until neither side has more to send. Returns the plaintext that each side
+    /// received.
     private func talk(_ a: TLSSession, _ b: TLSSession) throws -> (a: [UInt8], b: [UInt8]) {
         var heard: (a: [UInt8], b: [UInt8]) = ([], [])
         while true {
@@ -51,7 +51,7 @@ struct TLSTests {
         }
     }
 
-    @Test("an error that other code left in the thread's queue does not end a session")
+    @Test("a stale error in the thread's OpenSSL error queue does not end a session")
     func staleError() throws {
         let files = try TestCertificate()
         let server = TLSSession(try files.server())
@@ -69,7 +69,7 @@ struct TLSTests {
         #expect(server.heldBytes == idle)
     }
 
-    @Test("bytes come out as they went in, and the end is told")
+    @Test("data round-trips in both directions, and the peer sees the close")
     func bytes() throws {
         let files = try TestCertificate()
         let server = TLSSession(try files.server())
@@ -91,7 +91,7 @@ struct TLSTests {
         #expect(server.hasEnded && !client.hasEnded)
     }
 
-    @Test("a client refuses another name and an authority that it does not trust")
+    @Test("a client refuses a wrong host name and an untrusted CA")
     func refused() throws {
         let files = try TestCertificate()
         let other = try TestCertificate()
@@ -102,12 +102,12 @@ struct TLSTests {
             let client = TLSSession(try TLSContext.client(trusting: authority), host: host)
             #expect(throws: TLSError.self) { _ = try talk(client, server) }
         }
-        // This RSA key does not belong to the certificate, which has an elliptic-curve key.
+        // This RSA key does not match the certificate, which has an elliptic-curve key.
         _ = try shell("openssl genrsa -out \(files.key) 2048")
         #expect(throws: TLSError.self) { _ = try files.server() }
     }
 
-    @Test("a file that a node cannot use is refused with its setting and what would be right")
+    @Test("the error for an unusable certificate or key names the setting and the remedy")
     func badFiles() throws {
         let files = try TestCertificate()
         func refusal(_ certificate: String, _ key: String) -> String {
@@ -156,13 +156,13 @@ struct TLSTests {
 }
 
 extension Live {
-    @Suite("encrypted clients")
+    @Suite("TLS clients")
     struct Encrypted {
         private func curl(_ arguments: String) throws -> String {
             try shell("curl --silent --show-error --max-time 10 " + arguments)
         }
 
-        @Test("one port takes plain and encrypted clients; SIGHUP brings a new certificate")
+        @Test("one port serves plain and TLS clients, and SIGHUP reloads the certificate")
         func onePort() throws {
             let files = try TestCertificate()
             let cluster = try Cluster(1, starts: false)
@@ -181,7 +181,7 @@ extension Live {
             node.process?.signal(SIGHUP)
             try node.waitForLog("certificate read again")
             #expect(try curl(trusting).contains("ready"))
-            // The node must refuse a key with a passphrase: it would hang if it asked for it.
+            // The node must refuse a key with a passphrase, because prompting for it would hang.
             let locked = files.key + ".locked"
             _ = try shell(
                 "openssl pkey -in \(files.key) -aes256 -passout pass:a -out \(locked); mv \(locked) \(files.key)"

@@ -1,6 +1,6 @@
 import Glibc
 
-/// A shell in its own terminal of 80 by 24, run by tmux; removed after the test.
+/// A shell in an 80x24 tmux terminal, which is removed after the test.
 final class TerminalPane {
     static let prompt = "ready>"
 
@@ -41,12 +41,12 @@ final class TerminalPane {
         return text
     }
 
-    /// A variable of tmux.
+    /// Expands a tmux format string, such as `#{pid}`.
     func ask(_ format: String) throws -> String {
         String(try tell("display-message", "-p", format).dropLast())
     }
 
-    /// Presses keys by their names in tmux, such as `Enter` and `C-c`.
+    /// Presses keys by their tmux names, such as `Enter` and `C-c`.
     func press(_ keys: String...) throws {
         for key in keys { try tell("send-keys", key) }
     }
@@ -57,7 +57,7 @@ final class TerminalPane {
         try tell("resize-window", "-x", "\(columns)", "-y", "\(rows)")
     }
 
-    /// The rows of the screen, without spaces at their ends.
+    /// The rows of the screen, without trailing spaces.
     func rows() throws -> [String] {
         var rows = try tell("capture-pane", "-p").split(
             separator: "\n", omittingEmptySubsequences: false
@@ -84,7 +84,7 @@ final class TerminalPane {
         }
     }
 
-    /// Waits until a row has this text.
+    /// Waits until a row contains this text.
     @discardableResult
     func wait(for text: String, within seconds: Double = 30) throws -> [String] {
         try wait(for: text, within: seconds) { $0.contains { $0.contains(text) } }
@@ -98,7 +98,7 @@ final class TerminalPane {
         try press("Enter")
     }
 
-    /// All settings of the terminal's driver.
+    /// The terminal settings, as printed by `stty -a`.
     func settings() throws -> String {
         let file = directory.path + "/stty"
         unlink(file)
@@ -108,7 +108,7 @@ final class TerminalPane {
         return String(decoding: contents(of: file), as: UTF8.self)
     }
 
-    /// The process that the shell waits for.
+    /// The shell's foreground process.
     func child() throws -> pid_t {
         let shell = try ask("#{pane_pid}")
         var child: pid_t?

@@ -2,7 +2,7 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("the chat client line by line")
+    @Suite("the chat client in line mode")
     struct TerminalPlain {
         /// Runs the client with this input. Returns its exit status, its standard output and its standard error.
         private func chat(
@@ -19,7 +19,7 @@ extension Live {
             return (end, text[0].split(separator: "\n").map(String.init), text[1])
         }
 
-        @Test("says the lines of a pipe and prints the room")
+        @Test("sends piped lines and prints the room's messages")
         func pipe() throws {
             let cluster = try Cluster(1)
             let node = "ws://127.0.0.1:\(cluster.nodes[0].ports.webSocket)"
@@ -42,7 +42,7 @@ extension Live {
             #expect(third.notes.contains("* unknown command; there are /members, /rooms and /quit"))
         }
 
-        @Test("a line that is refused, a room that is not there and a node that is not make a 1")
+        @Test("exits with 1 for a refused line, a missing room or an unreachable node")
         func failures() throws {
             let cluster = try Cluster(1)
             let node = "127.0.0.1:\(cluster.nodes[0].ports.webSocket)"
@@ -61,7 +61,7 @@ extension Live {
             #expect(lost.notes.contains("* no node serves for 1 s"))
         }
 
-        @Test("ends when nobody reads its output any more, also while the room is silent")
+        @Test("exits when its output is closed, even while the room is idle")
         func unread() throws {
             let cluster = try Cluster(1)
             let directory = TemporaryDirectory()
@@ -82,7 +82,7 @@ extension Live {
             #expect(output == "[1] ann: done\n141\n")
         }
 
-        @Test("bad arguments make a 2 and say what is wrong, --help tells every option")
+        @Test("bad arguments exit with 2 and an explanation, and --help lists every option")
         func arguments() throws {
             let cases = [
                 ("--user ann", "--room is missing"), ("--room tea", "--user is missing"),

@@ -20,14 +20,14 @@ extension Live {
             #expect(try pane.settings() == settings)
         }
 
-        @Test("connects, makes a room, talks, outlives its node, and gives the terminal back")
+        @Test("connects, creates a room, chats, fails over, and restores the terminal")
         func conversation() throws {
             let cluster = try Cluster()
             let pane = try TerminalPane()
             let settings = try pane.settings()
             try pane.run(try command("--node \(nodes(cluster.nodes))"))
 
-            // The form, and the list of rooms.
+            // The connection form, then the room list.
             try pane.wait(for: " Parley: connect")
             try pane.type("ann")
             try pane.press("Enter")
@@ -38,7 +38,7 @@ extension Live {
             let home = cluster.nodes[0].ports.webSocket
             try pane.wait(for: "* joined tea on 127.0.0.1:\(home), 1 in the room")
 
-            // Another member, and text of several bytes in both directions.
+            // A second user, and multibyte text in both directions.
             let list = try cluster.nodes[1].connect()
             let rooms = try list.ask("discover_rooms", for: "global_rooms_list")
             list.close()
@@ -55,7 +55,7 @@ extension Live {
             try pane.wait(for: "ben: grüße 😀 back")
             try pane.wait(for: "ann: hällo 日本語")
 
-            // The node dies. Messages that both members send meanwhile arrive exactly once.
+            // The node dies. Messages that both users send during the failover arrive exactly once.
             cluster.nodes[0].kill()
             try pane.type("while away")
             try pane.press("Enter")
@@ -79,7 +79,7 @@ extension Live {
             ben.leave()
             try pane.wait(for: "* ben left")
 
-            // Back to the list, and out.
+            // Return to the list, delete the room, and quit.
             try pane.press("Escape")
             try pane.wait(for: " Parley: 1 room")
             try pane.wait(for: "> tea")
@@ -94,7 +94,7 @@ extension Live {
             try expectEnd(pane, code: 0, settings: settings)
         }
 
-        @Test("follows the terminal's size, and scrolls")
+        @Test("adapts to the terminal's size, and scrolls")
         func sizes() throws {
             let cluster = try Cluster(1)
             let room = try cluster.nodes[0].createRoom("tea")
@@ -144,7 +144,7 @@ extension Live {
             speaker.leave()
         }
 
-        @Test("gives the terminal back at Ctrl-C, at signals, and when it crashes")
+        @Test("restores the terminal on Ctrl-C, on signals and on a crash")
         func ends() throws {
             let cluster = try Cluster(1)
             let pane = try TerminalPane()
@@ -163,7 +163,7 @@ extension Live {
             }
         }
 
-        @Test("says in place why it cannot connect, and which terminal it cannot use")
+        @Test("shows connection errors in the form, and refuses unsupported terminals")
         func failures() throws {
             let pane = try TerminalPane()
             let settings = try pane.settings()

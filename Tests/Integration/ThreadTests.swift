@@ -16,12 +16,12 @@ extension Live {
             return cluster
         }
 
-        @Test("one core is left to the node, and eight threads are enough")
+        @Test("the default thread count leaves one core for the node and is at most eight")
         func usual() {
             #expect([1, 2, 3, 4, 9, 64].map(NodeSettings.threads) == [1, 1, 2, 3, 8, 8])
         }
 
-        @Test("all members of a room hear the same, and /metrics counts all", arguments: [1, 4])
+        @Test("all users get the same messages, and /metrics sums all threads", arguments: [1, 4])
         func room(threads: Int) throws {
             let cluster = try node(threads: threads)
             let node = cluster.nodes[0]
@@ -40,7 +40,7 @@ extension Live {
         }
 
         @Test(
-            "a sender hears that its message is sent before it hears the message",
+            "a sender gets the acknowledgement before the broadcast of its message",
             arguments: [1, 4])
         func order(threads: Int) throws {
             let cluster = try node(threads: threads)
@@ -68,7 +68,7 @@ extension Live {
         }
 
         @Test(
-            "large answers that nobody reads do not pile up between the threads", arguments: [1, 4])
+            "large unread responses do not pile up between the threads", arguments: [1, 4])
         func unreadAnswers(threads: Int) throws {
             let cluster = try node(threads: threads)
             let node = cluster.nodes[0]
@@ -76,7 +76,7 @@ extension Live {
             try eventually("the value is written") {
                 try ask("POST", node, "/cache/large", value).status == 200
             }
-            // The answers to all requests have 1 GB.
+            // The responses add up to 1 GB.
             var text: [UInt8] = []
             ChatJSON.encode(.service(.cached("large"), request: nil), into: &text)
             let request = WebSocketFrame.encoded(.text, text, mask: WebSocketMask(0x0102_0304))
@@ -90,7 +90,7 @@ extension Live {
             #expect(try ask("GET", node, "/cache/large").status == 200)
         }
 
-        @Test("requests that are followed by the client's end are all answered", arguments: [1, 4])
+        @Test("requests sent before a half-close are all answered", arguments: [1, 4])
         func halfClosed(threads: Int) throws {
             let cluster = try node(threads: threads)
             for _ in 1...20 {
@@ -103,7 +103,7 @@ extension Live {
             }
         }
 
-        @Test("refusals come in the order of their requests", arguments: [1, 4])
+        @Test("errors arrive in request order", arguments: [1, 4])
         func refusals(threads: Int) throws {
             let cluster = try node(threads: threads)
             let room = try cluster.nodes[0].createRoom()
@@ -118,7 +118,7 @@ extension Live {
             #expect(types == ["message_error", "error", "message_error"])
         }
 
-        @Test("clients do not get the descriptors that the threads need")
+        @Test("clients cannot take the descriptors that the threads need")
         func descriptors() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
@@ -127,7 +127,7 @@ extension Live {
             try cluster.start()
             let sockets = try (1...400).map { _ in try RawSocket(port: node.ports.http) }
             try node.waitForLog("connections are refused")
-            // When the last one is refused, the node opens and closes nothing any more.
+            // Once the last connection is refused, the number of open descriptors is stable.
             #expect(try sockets.last?.receiveAll() == [])
             let open = try FileManager.default.contentsOfDirectory(
                 atPath: "/proc/\(node.process!.id)/fd")
@@ -135,7 +135,7 @@ extension Live {
             for socket in sockets { socket.close() }
         }
 
-        @Test("a node that reads its data is healthy and not ready, and then gives up the port")
+        @Test("a starting node is healthy but not ready, and then releases the port")
         func starting() throws {
             let port = NodeProcess.Ports().http
             let settings = try NodeSettings(

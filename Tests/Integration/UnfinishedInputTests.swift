@@ -3,7 +3,7 @@ import Protocols
 import Testing
 
 extension Live {
-    @Suite("what clients begin to send and do not finish")
+    @Suite("unfinished client input")
     struct UnfinishedInput {
         private static let size = 1_000_000
 
@@ -27,7 +27,7 @@ extension Live {
             return cluster
         }
 
-        @Test("takes a bounded part of the node's memory, and gives it back when they go")
+        @Test("unfinished bodies take bounded memory, which is freed on disconnect")
         func bodies() throws {
             let cluster = try Self.cluster()
             let node = cluster.nodes[0]
@@ -36,7 +36,8 @@ extension Live {
             // The HTTP port refuses this POST with 405. The XML-RPC port answers 200 with a fault.
             for (port, served) in [(node.ports.http, 405), (node.ports.xmlRPC, 200)] {
                 var sockets: [RawSocket] = []
-                // It holds less than the others, so it is never the one that is refused.
+                // This connection holds less than the others, so it is never the one that is
+                // refused.
                 let modest = try RawSocket(port: port)
                 modest.send(Array(Self.request.prefix(Self.size / 2)))
                 for _ in 0..<200 {
@@ -76,7 +77,7 @@ extension Live {
             #expect(node.errors == [])
         }
 
-        @Test("messages in fragments count, too: too many are closed with 1013")
+        @Test("fragmented messages count toward the limit, and excess connections close with 1013")
         func fragments() throws {
             let cluster = try Self.cluster()
             let node = cluster.nodes[0]
@@ -92,7 +93,7 @@ extension Live {
             let codes = Set(sockets.compactMap(\.closeCode))
             #expect(codes == [1013])
             #expect(sockets.filter { !$0.isOver }.count >= 60)
-            // A message that arrives whole is always accepted.
+            // A message that arrives in one piece is always accepted.
             try node.expectService(in: room)
             for socket in sockets { socket.close() }
             let socket = try node.connect()
@@ -101,7 +102,7 @@ extension Live {
             #expect(try socket.wait(for: "error").text("message") == "Invalid JSON format")
         }
 
-        @Test("the echo server goes on after an echo of many megabytes")
+        @Test("the echo server keeps working after a message of several megabytes")
         func echo() throws {
             let port = FreePorts.take(1)[0]
             let directory = TemporaryDirectory()

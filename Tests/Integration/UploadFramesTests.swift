@@ -2,7 +2,7 @@ import EdgeCodecs
 import Protocols
 import Testing
 
-@Suite("Frames of clients that send images")
+@Suite("framed image uploads")
 struct UploadFramesTests {
     private let key = EncryptionKey(bytes: [UInt8](repeating: 7, count: 32))
 
@@ -27,7 +27,7 @@ struct UploadFramesTests {
     }
 
     @Test(
-        "an image comes out as it went in, however the bytes are cut", arguments: [1, 7, 16, 1_000])
+        "an image round-trips in any segmentation", arguments: [1, 7, 16, 1_000])
     func image(cut: Int) throws {
         let image = (0...255).map { UInt8($0) } + [0, 10, 200]
         let frames = UploadFrames(key)
@@ -50,7 +50,7 @@ struct UploadFramesTests {
         #expect(!frames.isUnfinished && frames.heldBytes == 0)
     }
 
-    @Test("another key, a changed byte, numbers over 255 and lengths that cannot be are refused")
+    @Test("a wrong key, a modified byte, values over 255 and impossible lengths are refused")
     func refused() throws {
         let other = EncryptionKey(bytes: [UInt8](repeating: 8, count: 32))
         let sound = UploadFrames.sealed(request([1, 2, 3], separator: ","), with: key)
