@@ -1,8 +1,8 @@
-"""What it costs a cluster when much waits or lies there: python3 crowds.py HOST:PORT ...
+"""Measures the cost of many waiters and much stored data: python3 crowds.py HOST:PORT ...
 
-After each step of a crowd, such as 10, 100 and 1,000 clients that wait for one lock, it measures
-others who go on working: writes of the cache a second, and how long they take. If waiting costs
-nothing, each table has the same figures in all rows. Only the standard library is needed.
+At each load level, such as 10, 100 and 1,000 clients waiting for one lock, it measures the
+throughput and latency of unrelated cache writes. If the load costs nothing, all rows of a table
+show the same figures. Only the standard library is needed.
 """
 
 import asyncio
@@ -14,7 +14,7 @@ NODES = [tuple(node.split(":")) for node in sys.argv[1:]]
 
 
 class Client:
-    """One connection that is kept open; asks one thing at a time."""
+    """A keep-alive connection with one request at a time."""
 
     def __init__(self, node=0):
         self.host, self.port = NODES[node % len(NODES)]
@@ -44,7 +44,7 @@ class Client:
 
 
 async def probe():
-    """Writes a second over 16 connections, and the median of their times in milliseconds."""
+    """Returns writes per second over 16 connections, median latency in ms, and memory in MiB."""
     times = []
     end = time.monotonic() + 2
 
@@ -118,7 +118,7 @@ async def long_polls():
 
 
 async def fill(first, last, path, body, size):
-    """Posts the bodies of these numbers, so many of them in one request."""
+    """Posts the items numbered from `first` to `last - 1`, `size` of them per request."""
     numbers = iter(range(first, last, size))
 
     async def work(node):

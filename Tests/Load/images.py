@@ -1,9 +1,9 @@
-"""Uploads images while the coordinator is killed again and again: images.py PROGRAMS [COUNT] [GIGABYTES]
+"""Uploads images while repeatedly killing the coordinator: images.py PROGRAMS [COUNT] [GIGABYTES]
 
-It starts three nodes of its own. Every few seconds the node that coordinates is killed with SIGKILL and
-started again. Each image that was accepted must be on the disks of a majority and come back byte for byte;
-nothing else may be in the list. With GIGABYTES one image of that size is uploaded first, by tuspy if that is
-installed (pip install tuspy).
+Starts three nodes. Every few seconds the coordinator is killed with SIGKILL and restarted. Every
+accepted image must be on a majority of disks and download unchanged, and no other image may be
+listed. With GIGABYTES, one image of that size is uploaded first, which requires tuspy
+(pip install tuspy).
 """
 
 import concurrent.futures
@@ -46,7 +46,7 @@ class Node:
                  "LOG_FILE": str(WORK / f"node{self.number}.log"), "CLUSTER_KEY": "5a" * 32})
 
     def look(self):
-        """The most memory that the process has had."""
+        """Records the peak resident memory of the process, in MiB."""
         try:
             for line in open(f"/proc/{self.process.pid}/status"):
                 if line.startswith("VmHWM"):
@@ -74,7 +74,7 @@ def ask(node, method, target, body=None, fields=None, timeout=30):
 
 
 def persist(method, target, body=None, fields=None, wanted=(200,)):
-    """Asks one node after the other until one answers as wanted."""
+    """Retries on random nodes, for up to a minute, until the status is one of `wanted`."""
     end = time.monotonic() + 60
     while time.monotonic() < end:
         node = random.choice(NODES)
@@ -100,7 +100,7 @@ def coordinator():
 
 
 def torment(over):
-    """Kills the coordinator every few seconds, and starts it again."""
+    """Kills the coordinator every few seconds and restarts it. Returns the number of kills."""
     kills = 0
     while not over.wait(PAUSE):
         node = coordinator()
@@ -155,7 +155,7 @@ def upload_large(size):
             while uploader.offset < size:
                 uploader.upload_chunk()
             return url.rsplit("/", 1)[1], size, digest
-        except Exception as error:  # tuspy has errors of several libraries; all mean: go on elsewhere
+        except Exception as error:  # tuspy raises errors of several libraries; fail over on any
             print(f"  goes on after: {type(error).__name__}", flush=True)
             time.sleep(0.3)
 

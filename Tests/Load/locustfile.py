@@ -1,7 +1,7 @@
-"""Draws on every call of the HTTP interface. scripts/load-test runs it.
+"""Exercises the routes of the HTTP API. Run by scripts/load-test.
 
-A call counts as good when its answer is one that a correct client must expect: a queue may be empty, a
-lock may be somebody else's.
+A request succeeds if its status is one that a correct client must expect: a queue may be empty,
+and a lock may be held by another client.
 """
 
 import random
@@ -13,7 +13,7 @@ class Client(FastHttpUser):
     wait_time = between(0.01, 0.05)
 
     def call(self, method, path, good, name=None, **options):
-        """Asks; any status that is not among the good ones is a failure."""
+        """Sends a request; any status not in `good` is a failure."""
         with self.client.request(
             method, path, name=f"{method} {name or path}", catch_response=True, **options
         ) as answer:

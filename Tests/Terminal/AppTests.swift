@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The connect screen")
 struct ConnectScreenTests {
-    @Test("shows both fields as they were given, with the cursor in the name")
+    @Test("shows both fields prefilled, with the cursor in the user name")
     func fields() {
         let run = AppRun(connects: false)
         #expect(run.rows[0] == " Parley: connect")
@@ -14,7 +14,7 @@ struct ConnectScreenTests {
         #expect(run.app.render().cursor == Frame.Cursor(row: 3, column: 11))
     }
 
-    @Test("Enter connects to the nodes that were typed, as the user that was typed")
+    @Test("Enter connects with the nodes and user name that were typed")
     func connects() {
         var run = AppRun(user: "", connects: false)
         run.type("ben")
@@ -28,7 +28,7 @@ struct ConnectScreenTests {
         #expect(run.rows[0].hasSuffix(" ben"))
     }
 
-    @Test("what is wrong with a field is said in place, and the cursor goes there")
+    @Test("an invalid field shows an error and gets the cursor")
     func wrongFields() {
         var run = AppRun(user: "", connects: false)
         #expect(run.press(.enter) == [])
@@ -44,7 +44,7 @@ struct ConnectScreenTests {
         #expect(run.app.render().cursor?.row == 2)
     }
 
-    @Test("a connection that fails everywhere is told of, and can be tried again")
+    @Test("failure to connect to any node is shown, and can be retried")
     func failure() {
         var run = AppRun()
         run.step(.link(.ended(why: "cannot connect: refused")))
@@ -57,7 +57,7 @@ struct ConnectScreenTests {
         #expect(run.press(.enter) == [.link(.connect(nodeA))])
     }
 
-    @Test("Escape gives up connecting, and quits when nothing is under way")
+    @Test("Escape cancels connecting, and otherwise quits")
     func escape() {
         var run = AppRun()
         #expect(run.press(.escape) == [.link(.abandon(why: "given up"))])
@@ -65,7 +65,7 @@ struct ConnectScreenTests {
         #expect(run.press(.escape) == [.quit(0)])
     }
 
-    @Test("keys do not change the fields while it connects")
+    @Test("the fields are read-only while connecting")
     func frozen() {
         var run = AppRun()
         run.type("x")
@@ -87,7 +87,7 @@ struct RoomsScreenTests {
         #expect(run.status == " connected to a:1")
     }
 
-    @Test("r asks for the list again; the same room stays selected")
+    @Test("r refreshes the list; the same room stays selected")
     func refresh() {
         var run = AppRun()
         run.open([tea])
@@ -100,7 +100,7 @@ struct RoomsScreenTests {
         #expect(run.rows[2] == "  There are no rooms; c makes one.")
     }
 
-    @Test("arrows, Home, End, PgUp and PgDn choose; a long list follows")
+    @Test("arrows, Home, End, PgUp and PgDn move the selection and scroll a long list")
     func choosing() {
         var run = AppRun(rows: 8)
         run.open((1...9).map { room($0, "room\($0)") })
@@ -124,7 +124,7 @@ struct RoomsScreenTests {
         #expect(selected() == "> room1")
     }
 
-    @Test("Enter joins the chosen room, and does nothing without one")
+    @Test("Enter joins the selected room, and does nothing without one")
     func joins() {
         var run = AppRun()
         run.open([])
@@ -137,7 +137,7 @@ struct RoomsScreenTests {
         #expect(run.rows[0].hasPrefix(" tea "))
     }
 
-    @Test("c asks for a name and makes the room, or joins the one that has it")
+    @Test("c prompts for a name, looks it up, and creates the room if it is missing")
     func creates() {
         var run = AppRun()
         run.open([tea])
@@ -153,7 +153,7 @@ struct RoomsScreenTests {
             ])
     }
 
-    @Test("Escape leaves the question for a name")
+    @Test("Escape cancels the name prompt")
     func noCreation() {
         var run = AppRun()
         run.open([tea])
@@ -163,7 +163,7 @@ struct RoomsScreenTests {
         #expect(run.status == " connected to a:1")
     }
 
-    @Test("d asks first; y deletes the room, any other key does not")
+    @Test("d asks for confirmation; y deletes the room, any other key cancels")
     func deletes() {
         var run = AppRun()
         run.open([])
@@ -203,7 +203,7 @@ struct RoomsScreenTests {
         #expect(other.rows[3] == " User   ann")
     }
 
-    @Test("a room that cannot be joined leads back to the list, which says why")
+    @Test("a failed join returns to the list, which shows the reason")
     func refused() {
         var run = AppRun()
         run.open([tea])
@@ -214,7 +214,7 @@ struct RoomsScreenTests {
             run.status == " tea: Room not found; list the rooms and choose another")
     }
 
-    @Test("the room of the command line is entered at once")
+    @Test("a room named on the command line is entered at once")
     func firstRoom() {
         var run = AppRun(room: "tea")
         #expect(run.step(.link(.opened)) == [.link(.send(findTea))])
@@ -227,7 +227,7 @@ struct RoomsScreenTests {
 
 @Suite("The chat screen")
 struct ChatScreenTests {
-    @Test("shows the log, the members beside it, the connection and the line of input")
+    @Test("shows the log, the member list, the connection status and the input line")
     func screen() {
         var run = AppRun()
         run.openTea()
@@ -243,7 +243,7 @@ struct ChatScreenTests {
         #expect(run.app.render().cursor == Frame.Cursor(row: 23, column: 4))
     }
 
-    @Test("a narrow terminal shows the log alone")
+    @Test("a narrow terminal shows only the log")
     func narrow() {
         var run = AppRun(columns: 59)
         run.openTea()
@@ -257,7 +257,7 @@ struct ChatScreenTests {
         #expect(run.rows[1...3].map { String($0.suffix(10)) }.last == "and 7 more")
     }
 
-    @Test("Enter says the line; it shows as not acknowledged until it is")
+    @Test("Enter sends the line, which is shown as pending until it is acknowledged")
     func says() {
         var run = AppRun()
         run.openTea()
@@ -280,7 +280,7 @@ struct ChatScreenTests {
         #expect(run.press(.enter) == [])
     }
 
-    @Test("joins, leaves, losses and returns are notices in the log")
+    @Test("joins, leaves, disconnects and reconnects appear as notices in the log")
     func notices() {
         var run = AppRun(columns: 59)
         run.openTea()
@@ -301,7 +301,7 @@ struct ChatScreenTests {
         #expect(run.status == " connected to b:2")
     }
 
-    @Test("text of others cannot steer the terminal")
+    @Test("text from other users cannot inject terminal control sequences")
     func harmless() {
         var run = AppRun(columns: 59)
         run.open([room(1, "\u{1B}[31mtea")])
@@ -319,7 +319,7 @@ struct ChatScreenTests {
         }
     }
 
-    @Test("PgUp and PgDn scroll; the view stays where it is while more comes")
+    @Test("PgUp and PgDn scroll; the view stays put when new messages arrive")
     func scrolls() {
         var run = AppRun(columns: 40, rows: 8)
         run.openTea()
@@ -341,7 +341,7 @@ struct ChatScreenTests {
         #expect(run.rows[5] == "13:34 ben: message 4")
     }
 
-    @Test("Escape leaves the room and shows the rooms anew")
+    @Test("Escape leaves the room and refreshes the room list")
     func leaves() {
         var run = AppRun()
         run.openTea()
@@ -355,7 +355,7 @@ struct ChatScreenTests {
         #expect(run.rows[2].hasPrefix("      "), "the log of the last visit is gone")
     }
 
-    @Test("lines that are not acknowledged are lost only after a question")
+    @Test("unacknowledged lines are dropped only after a confirmation")
     func keepsLines() {
         var run = AppRun()
         run.openTea()
@@ -373,7 +373,7 @@ struct ChatScreenTests {
         #expect(second.step(.quit(0)) == [.link(.close), .quit(1)])
     }
 
-    @Test("commands")
+    @Test("slash commands are executed, and // sends a literal slash")
     func commands() {
         var run = AppRun(columns: 59)
         run.openTea()
@@ -400,7 +400,7 @@ struct ChatScreenTests {
         #expect(other.press(.enter) == [.link(.close), .quit(0)])
     }
 
-    @Test("/delete asks the node; a room that is deleted leads back to the list")
+    @Test("/delete requests a deletion; a deleted room returns to the list")
     func deletion() {
         var run = AppRun(columns: 59)
         run.openTea()
@@ -415,7 +415,7 @@ struct ChatScreenTests {
         #expect(run.rows[0].hasPrefix(" Parley:"))
     }
 
-    @Test("a signal quits with its code, wherever the person is")
+    @Test("a signal quits with its exit code on any screen")
     func signals() {
         var run = AppRun(connects: false)
         #expect(run.step(.quit(130)) == [.quit(130)])
@@ -464,7 +464,7 @@ struct ChatLogTests {
         #expect(log.entries.first == .notice("10"))
     }
 
-    @Test("a window that grows shows more, not nothing")
+    @Test("enlarging the window while scrolled up shows more entries")
     func grows() {
         var log = ChatLog()
         for number in 0..<10 { log.add(.notice("\(number)"), columns: 40) }

@@ -2,9 +2,9 @@ import Protocols
 import TerminalClient
 import Testing
 
-@Suite("What people type, paste and save")
+@Suite("Typed, pasted and saved input")
 struct InputTests {
-    /// All lines of a text that arrives in parts of `parts` bytes: their texts, or what is wrong with them.
+    /// Feeds the bytes `parts` at a time, and returns each line's text or its error.
     private func lines(_ bytes: [UInt8], parts: Int, limit: Int = 100) -> [String] {
         var reader = InputLines(limit: limit)
         var lines: [InputLines.Line] = []
@@ -16,7 +16,7 @@ struct InputTests {
         return lines.map { $0.text ?? "! \($0.fault ?? "")" }
     }
 
-    @Test("the same lines come of a text however it was saved", arguments: [1, 2, 3, 7, 100])
+    @Test("lines are the same for any encoding and line ending", arguments: [1, 2, 3, 7, 100])
     func savedLines(parts: Int) {
         let text = "één\n\n/var 日本 👋🏽\n  x"
         let expected = ["één", "", "/var 日本 👋🏽", "  x"]
@@ -34,7 +34,7 @@ struct InputTests {
         #expect(lines([], parts: parts) == [])
     }
 
-    @Test("a line that is no text is refused with its number, and the others are good")
+    @Test("an invalid line is refused with its number, and the others are kept")
     func noText() {
         let long = String(repeating: "x", count: 101)
         let bytes = Array("a\nM".utf8) + [0xFC] + Array("ller\nb\n\(long)\nc\0\nd".utf8)
@@ -49,7 +49,7 @@ struct InputTests {
                 == true)
     }
 
-    @Test("addresses are understood as they are copied")
+    @Test("addresses are accepted in the forms that people paste")
     func addresses() {
         #expect(
             NodeAddresses.list(" http://a:1/, b:2;c:3\n[::1]:4 ,")
@@ -62,7 +62,7 @@ struct InputTests {
         #expect(NodeAddresses.http("http://[::1]/")?.authority == "[::1]:80")
         #expect(NodeAddresses.http("wss://a:1")?.isEncrypted == true)
         #expect(NodeAddresses.http("a:1")?.isEncrypted == nil)
-        // An address is refused if it has parts that would be ignored, or another protocol.
+        // An address is refused if it has parts that would be ignored, or an unsupported scheme.
         for wrong in ["http://a:1/?b", "a:1/b#c", "http://a:1/é", "ftp://a:1", "http://ann@a:1/"] {
             #expect(NodeAddresses.http(wrong) == nil, "\(wrong)")
         }
@@ -77,7 +77,7 @@ struct InputTests {
         #expect(NodeAddresses.webSocket("ftp://a:1") == nil)
     }
 
-    @Test("the words of a prompt are those of a shell")
+    @Test("a prompt line is split into words as in a shell")
     func prompt() {
         for (line, words) in [
             ("send-image cat.png  dog.png ", ["send-image", "cat.png", "dog.png"]),
@@ -91,14 +91,14 @@ struct InputTests {
         #expect(PromptWords.split("send 'my cat.gif") == nil)
     }
 
-    @Test("only the widest columns of a table give way to a narrow terminal")
+    @Test("only the widest columns of a table shrink in a narrow terminal")
     func widths() {
         #expect(TextLayout.widths([500, 9, 32], in: 80) == [35, 9, 32])
         #expect(TextLayout.widths([20, 9], in: 80) == [20, 9])
         #expect(TextLayout.widths([500, 500], in: 10) == [8, 8])
     }
 
-    @Test("the end of the input waits for the list of rooms that was asked for")
+    @Test("end of input waits for a pending room list")
     func listBeforeEnd() {
         var run = SessionRun()
         run.joinTea()
@@ -107,7 +107,7 @@ struct InputTests {
         #expect(run.hear(.globalRoomsList([tea])) == [.tell(.rooms([tea])), .close])
     }
 
-    @Test("a message that is too long is not cut off, and stays in the line")
+    @Test("a message that is too long is not truncated, and stays in the input line")
     func tooLong() {
         var run = AppRun()
         run.openTea()

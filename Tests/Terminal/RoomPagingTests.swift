@@ -2,7 +2,7 @@ import Protocols
 import TerminalClient
 import Testing
 
-@Suite("A chat session that asks for rooms")
+@Suite("Room listing in a chat session")
 struct RoomPagingTests {
     private let coffee = room(2, "coffee")
     private let join = ChatRequest.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100)
@@ -20,7 +20,7 @@ struct RoomPagingTests {
         return run
     }
 
-    @Test("reads all pages, and begins again on another connection")
+    @Test("reads all pages, and starts over on a new connection")
     func pages() {
         var run = connected()
         #expect(run.step(.list) == [.send(.discoverRooms)])
@@ -33,7 +33,7 @@ struct RoomPagingTests {
         #expect(run.hear(.globalRoomsList([coffee])) == [.tell(.rooms([tea, coffee]))])
     }
 
-    @Test("does not take the answer to a lookup for the list")
+    @Test("does not mistake the answer to a lookup for the list")
     func listDuringLookup() {
         var run = connected()
         #expect(run.step(.enter(name: "tea", creates: false)) == [.send(findTea)])
@@ -42,7 +42,7 @@ struct RoomPagingTests {
         #expect(run.hear(.globalRoomsList([tea, coffee])) == [.tell(.rooms([tea, coffee]))])
     }
 
-    @Test("does not take the lookup of another name for a missing room")
+    @Test("does not mistake the answer to an earlier lookup for a missing room")
     func changedName() {
         var run = connected()
         _ = run.step(.enter(name: "coffee", creates: false))

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("A chat session")
 struct SessionTests {
-    @Test("connects, joins and hears the room's messages in order, each once")
+    @Test("connects, joins and reports the room's messages in order, each once")
     func joins() {
         var run = SessionRun()
         #expect(run.step(.connect) == [.connect(nodeA)])
@@ -24,7 +24,7 @@ struct SessionTests {
     }
 
     @Test(
-        "hears everything again from a cluster that began anew from a backup",
+        "accepts restarted sequence numbers from a cluster restored from a backup",
         arguments: [1, 1 << 40 + 1] as [UInt64])
     func restored(first: UInt64) {
         var run = SessionRun()
@@ -41,7 +41,7 @@ struct SessionTests {
         )
     }
 
-    @Test("gives up when the node wants another token")
+    @Test("gives up when the node denies access")
     func noAccess() {
         var run = SessionRun()
         run.joinTea()
@@ -60,7 +60,7 @@ struct SessionTests {
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
-    @Test("makes a room that is not there, and looks again when somebody was faster")
+    @Test("creates a missing room, and looks it up again if another client won the race")
     func creates() {
         var run = SessionRun()
         _ = run.step(.enter(name: "tea", creates: true))
@@ -76,7 +76,7 @@ struct SessionTests {
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
-    @Test("enters a room that the list had no place for")
+    @Test("joins an unlisted room by the ID in the name-taken error")
     func unlisted() {
         var run = SessionRun()
         _ = run.step(.enter(name: "tea", creates: true))
@@ -88,7 +88,7 @@ struct SessionTests {
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
-    @Test("a room that is not there and may not be made is refused, and the person is in none")
+    @Test("a missing room that may not be created is refused, and no room is joined")
     func refuses() {
         var run = SessionRun()
         _ = run.step(.enter(name: "tea", creates: false))
@@ -100,7 +100,7 @@ struct SessionTests {
         #expect(run.session.lines == [])
     }
 
-    @Test("a room that was entered and is gone is not made again")
+    @Test("a joined room that disappears is not created again")
     func doesNotRevive() {
         var run = SessionRun()
         _ = run.step(.enter(name: "tea", creates: true))
@@ -116,7 +116,7 @@ struct SessionTests {
                 == [.tell(.refused(room: "tea", .roomNotFound))])
     }
 
-    @Test("lines go out one at a time, each when the one before is acknowledged")
+    @Test("lines are sent one at a time, each after the previous one is acknowledged")
     func oneAtATime() {
         var run = SessionRun()
         run.joinTea()
@@ -131,7 +131,7 @@ struct SessionTests {
         #expect(run.session.lines == [])
     }
 
-    @Test("after a loss it goes to the next node, asks for what came since and repeats its line")
+    @Test("fails over to the next node, resumes after its last message and resends its line")
     func failsOver() {
         var run = SessionRun()
         run.joinTea()
@@ -159,7 +159,7 @@ struct SessionTests {
         #expect(run.hear(.newMessage(room: tea.id, message(2))) == [.tell(.message(message(2)))])
     }
 
-    @Test("a loss in an empty room asks for everything, not for the last hundred")
+    @Test("reconnecting to an empty room requests all messages, not the last hundred")
     func sinceZero() {
         var run = SessionRun()
         run.joinTea()
@@ -169,7 +169,7 @@ struct SessionTests {
             run.step(.opened).last == .send(.joinRoom(room: tea.id, user: "ann", since: 0)))
     }
 
-    @Test("what is no longer kept, or does not come, is said")
+    @Test("gaps and expired messages are reported as missed")
     func missed() {
         var run = SessionRun()
         run.joinTea()
@@ -189,7 +189,7 @@ struct SessionTests {
         #expect(run.hear(.newMessage(room: tea.id, message(90))) == [.tell(.message(message(90)))])
     }
 
-    @Test("once around without a wait, then waits that grow to two seconds, each less its jitter")
+    @Test("tries all nodes without delay, then backs off with jitter up to two seconds")
     func backoff() {
         var run = SessionRun([nodeA, nodeB])
         run.joinTea()
@@ -208,7 +208,7 @@ struct SessionTests {
             #expect(wait >= longest / 2 && wait < longest)
         }
         #expect(Set(waits[7...].map(\.nanoseconds)).count == 5, "the waits have no jitter")
-        // After a successful connection the waits begin again at zero.
+        // A successful connection resets the backoff.
         _ = run.step(.opened)
         _ = run.hear(.joined(joined(tea, ["ann"])))
         let last = run.session.node
@@ -230,7 +230,7 @@ struct SessionTests {
         #expect(run.session.deadline == nil)
     }
 
-    @Test("with a time limit it gives up when no room could be entered for so long")
+    @Test("with a time limit, gives up when no room could be entered in time")
     func timeLimit() {
         var run = SessionRun(patience: .time(.seconds(10)))
         _ = run.step(.enter(name: "tea", creates: true))
@@ -244,7 +244,7 @@ struct SessionTests {
     }
 
     @Test(
-        "what cannot be done just now is asked again by itself",
+        "transient errors are retried automatically",
         arguments: [RequestError.unavailable, .outcomeUnknown, .overloaded, .rateLimited])
     func transient(error: RequestError) {
         var run = SessionRun()
@@ -266,7 +266,7 @@ struct SessionTests {
     }
 
     @Test(
-        "a node that reaches no leader is left for the next one",
+        "a node that cannot reach a leader is abandoned for the next one",
         arguments: [RequestError.unavailable, .outcomeUnknown])
     func leaderless(error: RequestError) {
         for nodes in [[nodeA, nodeB], [nodeA]] {
@@ -287,7 +287,7 @@ struct SessionTests {
         }
     }
 
-    @Test("a line that is refused is told of and the next one goes out")
+    @Test("a refused line is reported, and the next one is sent")
     func refusedLine() {
         var run = SessionRun()
         run.joinTea()
@@ -302,7 +302,7 @@ struct SessionTests {
             ])
     }
 
-    @Test("a node that forgot the member is joined again before the line is repeated")
+    @Test("rejoins before resending a line that failed with NOT_MEMBER")
     func rejoins() {
         var run = SessionRun()
         run.joinTea()
@@ -312,7 +312,7 @@ struct SessionTests {
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: 0))])
     }
 
-    @Test("who comes and goes is known; the end of one's own former connection is no news")
+    @Test("tracks joins and leaves, and ignores those of the user's own connections")
     func members() {
         var run = SessionRun()
         run.joinTea()
@@ -334,7 +334,7 @@ struct SessionTests {
         #expect(run.session.members.keys == ["ann"])
     }
 
-    @Test("a person who was removed for being idle is joined again and misses nothing")
+    @Test("a user removed for inactivity rejoins and misses nothing")
     func comesBackFromIdleness() {
         var run = SessionRun()
         run.joinTea()
@@ -349,7 +349,7 @@ struct SessionTests {
         #expect(run.hear(.newMessage(room: tea.id, message(2))) == [.tell(.message(message(2)))])
     }
 
-    @Test("leaving asks the node and drops what was not acknowledged")
+    @Test("leaving notifies the node and drops unacknowledged lines")
     func leaves() {
         var run = SessionRun()
         run.joinTea()
@@ -363,7 +363,7 @@ struct SessionTests {
         #expect(run.step(.leaveRoom) == [.tell(.left)])
     }
 
-    @Test("a list that was asked for is asked for again on the next connection")
+    @Test("a pending list request is repeated on the next connection")
     func lists() {
         var run = SessionRun()
         _ = run.step(.connect)
@@ -378,7 +378,7 @@ struct SessionTests {
         #expect(run.hear(.globalRoomsList([tea])) == [])
     }
 
-    @Test("a node that does not answer, or is silent, is given up")
+    @Test("a silent or unresponsive node is abandoned")
     func deadNodes() {
         var run = SessionRun()
         run.joinTea()
@@ -392,7 +392,7 @@ struct SessionTests {
         #expect(run.tick() == [.abandon(why: "no answer for 12 s")])
     }
 
-    @Test("the end waits until every line is acknowledged and was seen to come back")
+    @Test("finishing waits until every line is acknowledged and echoed")
     func finishes() {
         var run = SessionRun(patience: .time(.seconds(10)))
         run.joinTea()
@@ -406,7 +406,7 @@ struct SessionTests {
         #expect(run.step(.ended(why: "closed with 1000")) == [.tell(.over)])
     }
 
-    @Test("the end does not wait for ever for an acknowledged line to come back")
+    @Test("finishing does not wait forever for the echo of an acknowledged line")
     func finishesWithoutEcho() {
         var run = SessionRun()
         run.joinTea()
@@ -416,7 +416,7 @@ struct SessionTests {
         #expect(run.tick() == [.close])
     }
 
-    @Test("an end with lines that cannot be delivered gives up and says how many there are")
+    @Test("finishing with undeliverable lines gives up and reports their count")
     func finishesInVain() {
         var run = SessionRun(patience: .time(.seconds(10)))
         run.joinTea()
@@ -429,7 +429,7 @@ struct SessionTests {
                 == .tell(.gaveUp(why: "no node serves for 10 s; 1 lines were not acknowledged")))
     }
 
-    @Test("an end gives up when a connected node delivers no line for so long")
+    @Test("finishing gives up when a connected node accepts no line within the time limit")
     func finishesWithoutLeader() {
         var run = SessionRun([nodeA], patience: .time(.seconds(10)))
         run.joinTea()
@@ -449,7 +449,7 @@ struct SessionTests {
             ])
     }
 
-    @Test("an end before any connection is at once")
+    @Test("finishing before any connection is immediate")
     func finishesAtOnce() {
         var run = SessionRun()
         #expect(run.step(.finish) == [.tell(.over)])

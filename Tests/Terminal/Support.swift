@@ -14,7 +14,7 @@ func room(_ number: UInt64, _ name: String, members: Int = 0) -> RoomSummary {
         admin: .node(NodeID(1)))
 }
 
-/// A message whose content is its number by default.
+/// The content defaults to "message N", where N is the sequence number.
 func message(_ sequence: UInt64, _ user: String = "ben", _ content: String? = nil) -> ChatMessage {
     ChatMessage(
         id: UniqueID(high: 2, low: sequence), sequence: sequence, user: user,
@@ -33,7 +33,7 @@ func sent(_ room: RoomSummary, _ sequence: UInt64, _ id: String) -> ChatReply {
         at: WallTime(milliseconds: 0), clientMessageID: id)
 }
 
-/// A session with a clock that the test moves.
+/// A session with a manual clock.
 struct SessionRun {
     var session: ChatSession
     var now = Instant.zero
@@ -55,7 +55,7 @@ struct SessionRun {
         step(.received(.chat(reply)))
     }
 
-    /// Moves the clock to the session's deadline and ticks.
+    /// Advances the clock to the session's deadline and ticks.
     mutating func tick() -> [ChatSession.Effect] {
         guard let deadline = session.deadline else { return [] }
         now = max(now, deadline)
@@ -71,7 +71,7 @@ struct SessionRun {
     }
 }
 
-/// A client with a screen.
+/// Drives the full-screen client.
 struct AppRun {
     var app: ChatApp
     var now = Instant.zero

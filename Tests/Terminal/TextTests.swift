@@ -4,7 +4,7 @@ import Testing
 @Suite("Text on a terminal")
 struct TextTests {
     @Test(
-        "a character takes the columns that terminals give it",
+        "a character's width matches what terminals use",
         arguments: [
             ("a", 1), ("ä", 1), ("a\u{308}", 1), ("日", 2), ("한", 2), ("😀", 2), ("ｱ", 1), ("Ａ", 2),
             ("\u{200D}", 0), ("→", 1), ("€", 1),
@@ -14,7 +14,7 @@ struct TextTests {
     }
 
     @Test(
-        "nothing that steers a terminal is left in a line",
+        "control and formatting characters are removed or replaced",
         arguments: [
             ("\u{1B}[2Jx", "\u{FFFD}[2Jx"), ("a\u{7}b", "a\u{FFFD}b"), ("a\tb\nc\rd", "a b c d"),
             ("\u{9B}31m", "\u{FFFD}31m"), ("\u{202E}abc", "abc"), ("a\u{2028}b", "a b"),
@@ -33,13 +33,13 @@ struct TextTests {
         }
     }
 
-    @Test("a text with line ends is several lines")
+    @Test("text is split at line endings")
     func lines() {
         #expect(SafeText.lines("a\nb\r\n\nc") == ["a", "b", "", "c"])
         #expect(SafeText.lines("") == [""])
     }
 
-    @Test("text breaks at spaces, and further lines are indented")
+    @Test("text wraps at spaces, and continuation lines are indented")
     func wraps() {
         #expect(
             TextLayout.wrapped("one two three", columns: 8, indent: 2) == ["one two", "  three"])
@@ -49,13 +49,13 @@ struct TextTests {
         #expect(TextLayout.wrapped("abc  ", columns: 3, indent: 0) == ["abc"])
     }
 
-    @Test("a wide character is not cut in two, and one that does not fit at all still goes on")
+    @Test("a wide character is never split, and gets its own line if it does not fit")
     func wrapsWide() {
         #expect(TextLayout.wrapped("日本語", columns: 5, indent: 0) == ["日本", "語"])
         #expect(TextLayout.wrapped("日本", columns: 1, indent: 0) == ["日", "本"])
     }
 
-    @Test("clipping shows that something is left out, padding fills columns and not characters")
+    @Test("clipping adds an ellipsis, and padding counts columns rather than characters")
     func clips() {
         #expect(TextLayout.clipped("abcdef", to: 4) == "abc…")
         #expect(TextLayout.clipped("日本語", to: 4) == "日…")
@@ -66,7 +66,7 @@ struct TextTests {
     }
 }
 
-@Suite("A line of input")
+@Suite("Line editor")
 struct LineEditorTests {
     private func edited(_ text: String, _ keys: Key...) -> String {
         var line = LineEditor(text, limit: 10)
@@ -92,17 +92,17 @@ struct LineEditorTests {
         #expect(edited("", .backspace, .delete, .left, .right, .control("w")) == "|")
     }
 
-    @Test("a mark joins the character before it")
+    @Test("a combining mark joins the preceding character")
     func marks() {
         #expect(edited("e", .text("\u{301}"), .backspace) == "|")
     }
 
-    @Test("no more than the limit is taken")
+    @Test("input beyond the limit is ignored")
     func limit() {
         #expect(edited("0123456789", .text("x")) == "0123456789|")
     }
 
-    @Test("keys that mean nothing to a line are left to the screen")
+    @Test("keys that the editor does not handle are left to the screen")
     func others() {
         var line = LineEditor("x", limit: 10)
         for key in [Key.enter, .escape, .up, .down, .pageUp, .pageDown, .tab, .control("x")] {
@@ -130,7 +130,7 @@ struct KeyTests {
         Key.keys(of: text.unicodeScalars.map { .scalar($0) })
     }
 
-    @Test("characters and control characters are told apart")
+    @Test("characters and control characters are distinguished")
     func characters() {
         #expect(keys("aä\r\n\t") == [.text("a"), .text("ä"), .enter, .enter, .tab])
         #expect(
@@ -140,7 +140,7 @@ struct KeyTests {
         #expect(Key.keys(of: [.known(.pageUp), .other, .scalar("x")]) == [.pageUp, .text("x")])
     }
 
-    @Test("Escape is a key; Alt with a key and an unknown escape sequence are none")
+    @Test("Escape is a key; Alt combinations and unknown escape sequences are ignored")
     func escapes() {
         #expect(keys("\u{1B}") == [.escape])
         #expect(keys("\u{1B}dx") == [.text("x")])

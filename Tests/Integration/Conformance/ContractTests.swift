@@ -4,12 +4,12 @@ import Testing
 
 @testable import parley_bench
 
-/// The contracts refuse what no world may do. Each test puts one lie into a true trace.
+/// The contracts reject impossible behavior. Each test injects one error into a valid trace.
 @Suite("Conformance contracts")
 struct ContractTests {
     // MARK: Disks
 
-    /// The trace of a correct directory, as a base for lies.
+    /// A valid trace, for the tests to corrupt.
     private func diskTrace() throws -> [DiskSight] {
         let script = try #require(
             DiskScript(
@@ -40,12 +40,12 @@ struct ContractTests {
 
     private struct Lost: Error {}
 
-    @Test("a true trace is accepted")
+    @Test("a valid trace is accepted")
     func accepted() throws {
         try DiskContract.check(try diskTrace())
     }
 
-    @Test("a completion that comes before its sync: the power fails and the write is gone")
+    @Test("a write that completes before its sync and is lost in a power cut is rejected")
     func completesTooEarly() throws {
         let script = try #require(DiskScript("append 1; settle; append 2"))
         var disk = SimulatedDisk(seed: 1, segmentBytes: 1 << 20)
@@ -56,12 +56,12 @@ struct ContractTests {
         var one = none
         if case .asked(.persist(let write, _)) = trace[2] { one.entries = write.entries }
         refuses(trace + [.began(Boot(2), one)], "which no 2 to 2 writes")
-        // Without this confirmation, the data may be lost.
+        // Without this completion, the write may be lost.
         trace.removeAll { $0 == .told(.persisted(PersistToken(boot: Boot(1), sequence: 2))) }
         try DiskContract.check(trace + [.began(Boot(2), one)])
     }
 
-    @Test("completions out of order, twice, of nothing, and of the dead are refused")
+    @Test("reordered, repeated, unrequested and posthumous completions are rejected")
     func completions() throws {
         let trace = try diskTrace()
         let places = told(trace)
@@ -80,7 +80,7 @@ struct ContractTests {
         refuses(dead, "nobody runs")
     }
 
-    @Test("a snapshot that is done out of turn, and a removal before it is done, are refused")
+    @Test("a repeated snapshot completion, and compaction before completion, are rejected")
     func snapshots() throws {
         let trace = try diskTrace()
         let saved = try #require(
@@ -95,7 +95,7 @@ struct ContractTests {
         refuses(early, "no snapshot has them")
     }
 
-    @Test("a start that lost, kept or changed anything that it must not is refused")
+    @Test("a restart that recovers the wrong state or boot number is rejected")
     func starts() throws {
         let trace = try diskTrace()
         let (position, boot, durable) = try start(trace)
@@ -117,7 +117,7 @@ struct ContractTests {
         refuses(again, "boot 1 begins after 1")
     }
 
-    @Test("a write of which a part survived is refused")
+    @Test("a partially recovered write is rejected")
     func torn() throws {
         let script = try #require(DiskScript("append 1 2 3; end kill"))
         var disk = SimulatedDisk(seed: 1, segmentBytes: 1 << 20)
@@ -145,7 +145,7 @@ struct ContractTests {
 
     private let open: [LinkSight] = [.up(0), .up(1), .said(0, 1), .said(0, 2), .said(0, 3)]
 
-    @Test("messages of a stream come in order, once and without a gap; other links may do worse")
+    @Test("only a stream must deliver messages in order, once and without gaps")
     func streams() throws {
         try LinkContract.check(open + [.heard(1, 1), .heard(1, 2), .heard(1, 3)], isStream: true)
         let worse: [[LinkSight]] = [
@@ -157,7 +157,7 @@ struct ContractTests {
         }
     }
 
-    @Test("nothing is heard before a link is open, after it is closed, or by the dead")
+    @Test("nothing is received while the link is down, or by a dead process")
     func bounds() {
         refuses([.up(0), .said(0, 1), .heard(1, 1)], isStream: false, "while its link is closed")
         refuses(open + [.down(1), .heard(1, 1)], isStream: false, "while its link is closed")
@@ -167,20 +167,20 @@ struct ContractTests {
         refuses([.down(0)], isStream: false, "was not open")
     }
 
-    @Test("nothing is heard that was not said, or was said to an end that took the link for closed")
+    @Test("nothing is received that was not sent, or was sent while the link was down")
     func invented() {
         refuses(open + [.heard(1, 4)], isStream: false, "said to nobody")
         refuses(open + [.down(0), .said(0, 4), .heard(1, 4)], isStream: false, "said to nobody")
     }
 
-    @Test("the words of one opening are not heard in another")
+    @Test("messages of one connection are not received on another")
     func openings() throws {
         let again: [LinkSight] = open + [.down(0), .down(1), .up(0), .up(1), .said(0, 4)]
         try LinkContract.check(again + [.heard(1, 4)], isStream: true)
         refuses(again + [.heard(1, 4), .heard(1, 1)], isStream: false, "of another opening")
         let heard: [LinkSight] = open + [.heard(1, 1), .down(1), .up(1), .heard(1, 2)]
         refuses(heard, isStream: false, "of an earlier opening")
-        // The last messages of a dead process may arrive until the other end knows of its death.
+        // A dead process's last messages may arrive until the other end notices its death.
         try LinkContract.check(open + [.did(.kill(0)), .heard(1, 1)], isStream: true)
     }
 }

@@ -8,16 +8,17 @@ import Testing
 @testable import parley_bench
 
 extension Live {
-    /// Real data directories obey the contract of the simulated ones, and do nothing that those cannot do.
+    /// Real data directories satisfy the disk contract, and the simulated disk can reproduce
+    /// everything they do.
     @Suite("conformance of real disks")
     struct DiskConformance {
         private static let segment = 2_048
         private let directory = TemporaryDirectory()
         private var path: String { directory.path + "/data" }
 
-        // MARK: Processes that are killed
+        // MARK: Killed processes
 
-        /// Opens the directory, closes it again, and returns its content.
+        /// Opens the directory, closes it again, and returns what was recovered.
         private func look() throws -> (Boot, DurableState) {
             let loop = Loop()
             let opened = try LiveNet.Storage.open(
@@ -28,7 +29,7 @@ extension Live {
             return (opened.identity.boot, opened.durable)
         }
 
-        /// Runs a script in another process until that process ends, and adds what it has reported.
+        /// Runs a script in a child process until it exits, and replays its reports into `player`.
         private func live(
             _ script: DiskScript, dieAfter: Int?, as player: inout DiskPlayer
         ) throws -> ProcessEnd {
@@ -69,7 +70,7 @@ extension Live {
             return DiskScript(drawn.acts.filter { if case .end = $0 { false } else { true } })
         }
 
-        @Test("a process that dies at any moment leaves what the simulated disk can leave as well")
+        @Test("the simulated disk can reproduce what a process killed at any moment leaves")
         func killed() throws {
             var prng = Prng(seed: 41)
             var deaths = 0
@@ -104,13 +105,13 @@ extension Live {
 
         // MARK: Power cuts
 
-        /// One event: a file operation, or a report to the node.
+        /// A file operation or a trace event.
         private enum Moment {
             case performed(FileOperation)
             case saw(DiskSight)
         }
 
-        /// Runs a script in this process, and records file operations and reports in their order.
+        /// Runs a script in this process, and records file operations and trace events in order.
         private func record(_ script: DiskScript) throws -> [Moment] {
             let moments = Moments()
             let loop = Loop()
@@ -152,7 +153,7 @@ extension Live {
             return moments.taken
         }
 
-        /// Both the storage thread and the loop add to it.
+        /// Shared by the storage thread and the event loop.
         private final class Moments: Sendable {
             private let all = Mutex<[Moment]>([])
             func add(_ moment: Moment) { all.withLock { $0.append(moment) } }
@@ -160,7 +161,7 @@ extension Live {
         }
 
         @Test(
-            "a real directory keeps every word if the power fails between any two of its steps",
+            "a real directory satisfies the contract if power fails between any two operations",
             arguments: 0..<6 as Range<UInt64>)
         func powerCuts(seed: UInt64) throws {
             var prng = Prng(seed: seed)

@@ -4,25 +4,24 @@ import SimNet
 @testable import SimExplore
 @testable import parley_bench
 
-/// What every data directory promises to its node, be it real or simulated; a trace that breaks a
-/// promise is refused.
+/// The guarantees that every data directory, real or simulated, gives its node. A trace that
+/// violates one is rejected.
 ///
-/// 1. Writes are done in the order in which they were asked for: a completion stands for all writes
-///    up to its token, and comes once. Nothing is done that was not asked for.
-/// 2. Snapshots are done in the order in which they were asked for, each once.
-/// 3. After the end of a process nothing is done until the next one begins, whose boot is later.
-/// 4. A process begins with a whole number of writes from the front, never with a part of one, and
-///    with all that were done; so it is with the snapshots. A process that closed its directory
-///    loses nothing.
-/// 5. Entries that a removal took away are in a snapshot.
+/// 1. Writes complete in request order. A completion covers all writes up to its token and is
+///    reported once. Only requested writes complete.
+/// 2. Snapshots complete in request order, each once.
+/// 3. After a process ends, nothing completes until the next one starts, with a higher boot number.
+/// 4. A process recovers a prefix of the writes that includes all completed ones, and never part of
+///    a write. The same holds for snapshots. A process that closed its directory loses nothing.
+/// 5. Entries removed by compaction are covered by a snapshot.
 ///
-/// A write is done when no loss of power can undo it, and so is a snapshot.
+/// A write or snapshot is complete when it would survive a power cut.
 struct DiskContract: Sendable {
-    /// The name in reports.
+    /// The name used in violations.
     static let name = "disk-contract"
 
     private var boot = Boot(0)
-    /// A process runs that can be told something.
+    /// Whether a process is running and can receive completions.
     private(set) var isRunning = false
     private var ending: DiskEnding?
     private var base = DurableLog()
@@ -32,13 +31,12 @@ struct DiskContract: Sendable {
     private var snapshots: [(snapshot: Snapshot, token: PersistToken)] = []
     private var snapshotsDone = 0
 
-    /// Checks a whole trace.
     static func check(_ trace: [DiskSight]) throws(Violation) {
         var contract = DiskContract()
         for sight in trace { try contract.see(sight) }
     }
 
-    /// Takes the next thing seen.
+    /// Checks the next event of a trace.
     mutating func see(_ sight: DiskSight) throws(Violation) {
         switch sight {
         case .did: break
@@ -88,7 +86,7 @@ struct DiskContract: Sendable {
         guard !isRunning, boot > self.boot else {
             throw refusal("boot \(boot.rawValue) begins after \(self.boot.rawValue)")
         }
-        // A power cut may leave doubts about the end of the log, whatever is there.
+        // After a power cut, recovery may flag the log's tail as suspect even if it is intact.
         var found = durable
         found.mayLackTail = false
         guard explains(found) else { throw refusal(mismatch(durable)) }
@@ -99,7 +97,7 @@ struct DiskContract: Sendable {
         (writes, writesDone, snapshots, snapshotsDone) = ([], 0, [], 0)
     }
 
-    /// True when some number of writes and some number of snapshots give this.
+    /// Whether some prefix of the writes and some prefix of the snapshots yield this state.
     private func explains(_ durable: DurableState) -> Bool {
         let fewest = ending == .stop ? (writes.count, snapshots.count) : (writesDone, snapshotsDone)
         var log = base

@@ -1,26 +1,26 @@
 import Protocols
 
-/// A part of the simulated world that can go on as a trace of another world does.
+/// A simulated component that can try to reproduce a trace recorded elsewhere.
 protocol Follower: Sendable {
-    /// One thing that is seen there.
+    /// One event of the trace.
     associatedtype Sight: Sendable
 
-    /// True for what the node itself does, which follows from all that was seen before.
+    /// Whether the event is the node's own output, which the earlier events determine.
     static func isOwn(_ sight: Sight) -> Bool
 
-    /// Goes on as the trace does; false when it does not do the same.
+    /// Advances by one event; returns false if the simulation diverges from the trace.
     mutating func follow(_ sight: Sight) -> Bool
 
-    /// Another future of the same past.
+    /// Changes all future random choices, keeping the current state.
     mutating func reseed(_ number: UInt64)
 }
 
 extension Follower {
-    /// Looks for a way in which the simulated world shows a trace; returns the position of the
-    /// first thing that it cannot show, or nil when it shows all.
+    /// Searches for a simulated run that reproduces the trace. Returns the index of the first event
+    /// that no run reproduces, or nil if one reproduces all.
     ///
-    /// Many of them follow the trace: more and more as long as none can, for a rare way is not
-    /// found at once.
+    /// Each attempt uses a larger population of followers, because rare behavior takes more samples
+    /// to find.
     static func firstUnshown(
         in trace: [Sight], seed: UInt64, make: (_ seed: UInt64) -> Self
     ) -> Int? {
@@ -34,8 +34,8 @@ extension Follower {
         return furthest
     }
 
-    /// Those that do something else are given up, and copies of the others take their place with
-    /// other chances: as long as one is left, the simulated world can show what was seen so far.
+    /// Works like a particle filter: followers that diverge are replaced by reseeded copies of the
+    /// others. While one survives, the trace so far is reproducible.
     private static func firstUnshown(
         in trace: [Sight], by followers: inout [Self], _ prng: inout Prng
     ) -> Int? {

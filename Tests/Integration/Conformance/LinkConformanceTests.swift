@@ -2,7 +2,8 @@ import Protocols
 import Testing
 
 extension Live {
-    /// Real links obey the contract of the simulated ones, and do nothing that those cannot do.
+    /// Real links satisfy the link contract, and the simulated link can reproduce everything they
+    /// do.
     @Suite("conformance of real links")
     struct LinkConformance {
         private func run(_ script: LinkScript, seed: UInt64) throws -> [LinkSight] {
@@ -11,7 +12,7 @@ extension Live {
             return try pair.run(script)
         }
 
-        @Test("real links are streams: cut, held back, their processes killed and started again")
+        @Test("real links behave as streams through cuts, stalls, kills and restarts")
         func holds() throws {
             var heard = 0
             for seed in 0..<12 as Range<UInt64> {
@@ -24,7 +25,7 @@ extension Live {
             #expect(heard > 40)
         }
 
-        @Test("a link comes back though the log has a wrong address of the other member")
+        @Test("a link reconnects although the log has a wrong address for the peer")
         func wrongAddress() throws {
             let pair = try LinkPair(seed: 1)
             defer { pair.close() }
@@ -34,13 +35,13 @@ extension Live {
             try run("settle")
             pair.mislead()
             try run("cut; say 0 1; settle; kill 1")
-            // In this time the member tries both addresses.
+            // Long enough for the node to try both addresses.
             _ = LiveLoop.run(pair.loop, seconds: 1) { false }
             try run("start 1; settle")
         }
 
         @Test(
-            "the simulated link can show what a real one shows",
+            "the simulated link can reproduce the trace of a real one",
             arguments: [
                 "settle; say 0 1 2; say 1 3; settle",
                 "settle; say 0 10 20; kill 0; start 0; settle",

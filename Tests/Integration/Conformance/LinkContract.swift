@@ -1,51 +1,49 @@
 import Protocols
 import SimNet
 
-/// What every link promises to the two nodes at its ends, be it real or simulated; a trace that
-/// breaks a promise is refused.
+/// The guarantees that every link, real or simulated, gives the nodes at its ends. A trace that
+/// violates one is rejected. A *connection* lasts from an `up` event to the next `down`.
 ///
-/// 1. A node learns that the link is open before it hears anything on it; it learns that the link is
-///    closed before it learns that the next is open, and hears nothing in between.
-/// 2. What a node hears was said to it, by a process that took the link for open.
-/// 3. An opening at one end belongs to one opening at the other: what is heard in one was said in
-///    one, and later openings to later ones.
-/// 4. A process that is dead learns and hears nothing.
-/// 5. Of a *stream*: what is heard in one opening is the beginning of what was said in it, in order,
-///    without gap or double. Real links are streams; the simulated ones lose, double and reorder
-///    messages as well, unless these faults are off.
+/// 1. At each end, `up` and `down` alternate, and messages arrive only while the link is up.
+/// 2. A received message was sent by the other end while it considered the link up.
+/// 3. A connection at one end corresponds to one at the other: the messages received on one were
+///    all sent on one, and later connections correspond to later ones.
+/// 4. A dead process receives no events.
+/// 5. For a *stream*: the messages received on a connection are a prefix of those sent on it, in
+///    order, without gaps or duplicates. Real links are streams. Simulated links also drop,
+///    duplicate and reorder messages, unless those faults are disabled.
 struct LinkContract: Sendable {
-    /// The name in reports.
+    /// The name used in violations.
     static let name = "link-contract"
 
-    /// One member.
+    /// The state of the node at one end.
     private struct End: Sendable {
         var isRunning = true
-        /// How many openings it has learned of.
+        /// How many `up` events it has received.
         var openings = 0
         var isUp = false
-        /// The numbers of what it said in each opening, from 1.
+        /// The numbers of the messages sent on each connection. Connections count from 1.
         var said: [[UInt64]] = [[]]
-        /// The opening of the other end to which the present one belongs; 0 when not known.
+        /// The other end's connection that corresponds to the current one; 0 if not known yet.
         var pair = 0
-        /// The newest opening of the other end that any belonged to.
+        /// The latest connection of the other end that has been matched.
         var newest = 0
-        /// How many messages it has heard in the present opening.
+        /// How many messages it has received on the current connection.
         var heard = 0
     }
 
     private let isStream: Bool
     private var ends = [End(), End()]
 
-    /// Makes a contract for two members that run and do not know each other yet.
+    /// Initially both nodes are running and not connected.
     init(isStream: Bool) { self.isStream = isStream }
 
-    /// Checks a whole trace.
     static func check(_ trace: [LinkSight], isStream: Bool) throws(Violation) {
         var contract = LinkContract(isStream: isStream)
         for sight in trace { try contract.see(sight) }
     }
 
-    /// Takes the next thing seen.
+    /// Checks the next event of a trace.
     mutating func see(_ sight: LinkSight) throws(Violation) {
         switch sight {
         case .did(.kill(let end)):

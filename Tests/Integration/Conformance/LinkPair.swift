@@ -4,12 +4,12 @@ import Testing
 
 @testable import LiveNet
 
-/// Two members on one loop, with real links through a relay that can delay and cut them.
+/// Two nodes on one loop, with real links through a relay that can stall and cut them.
 final class LinkPair {
     let loop = Loop()
     private(set) var trace: [LinkSight] = []
     private var members: [LinkMember?] = [nil, nil]
-    /// Stopped members are kept until the end, because their streams close one turn later.
+    /// Stopped nodes are kept until the end, because their streams close one loop iteration later.
     private var dead: [LinkMember] = []
     private var listener: Listener?
     private var relay: Listener!
@@ -19,7 +19,7 @@ final class LinkPair {
     private let log: Log
     private var said: UInt64 = 0
     private var isUp = [false, false]
-    /// The last message that each member has sent since its start, and the last one that the other has received.
+    /// Per node, the last message sent on the current connection, and the last one received.
     private var lastSaid: [UInt64] = [0, 0]
     private var lastHeard: [UInt64] = [0, 0]
     fileprivate var clogged: [Instant] = [.zero, .zero]
@@ -70,7 +70,7 @@ final class LinkPair {
         loop.shutDown()
     }
 
-    /// Gives the first member a wrong address of the second one, as if it came from the log.
+    /// Gives the first node a wrong address for the second, as if it came from the log.
     func mislead() {
         let nowhere = Endpoint(host: "127.0.0.1", port: own)
         members[0]?.links.know([
@@ -78,7 +78,7 @@ final class LinkPair {
         ])
     }
 
-    // MARK: Acts
+    // MARK: Actions
 
     private func start(_ number: Int) throws {
         let settings = try NodeSettings(
@@ -133,7 +133,7 @@ final class LinkPair {
         _ = LiveLoop.run(loop, seconds: 1, every: 1) { loop.now >= end }
     }
 
-    // MARK: What members hear
+    // MARK: Link events
 
     fileprivate func saw(_ member: LinkMember, _ event: NodeEvent) {
         let number = member.number
@@ -202,7 +202,7 @@ private final class Pipe: StreamHandler {
         }
     }
 
-    /// Stops reading from a member while its direction is clogged.
+    /// Stops reading from a node while its direction is clogged.
     func hold(_ number: Int) {
         let left = pair.clogged[number] - pair.loop.now
         guard left > .zero, let stream = streams[number], streams[1] != nil else { return }
@@ -215,7 +215,7 @@ private final class Pipe: StreamHandler {
         }
     }
 
-    /// Closes both sides at once; what is in between is lost.
+    /// Closes both sides at once, dropping the bytes in flight.
     func cut() {
         connector?.cancel()
         connector = nil

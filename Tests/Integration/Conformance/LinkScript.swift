@@ -1,30 +1,28 @@
 import Protocols
 
-/// One thing that a script does to two members and the link between them.
+/// One step of a `LinkScript`.
 enum LinkAct: Equatable, Sendable {
-    /// A member says so many bytes to the other, one message for each number.
+    /// A node sends the other one message for each of these lengths in bytes.
     case say(Int, [Int])
-    /// Something between the two cuts the connection.
+    /// The network cuts the connection.
     case cut
-    /// The process of a member dies.
+    /// A node's process dies.
     case kill(Int)
-    /// The process of a member begins anew.
+    /// A node's process restarts.
     case start(Int)
-    /// What a member sends does not get through for so many milliseconds; it is not lost.
+    /// A node's outgoing messages are delayed, but not lost, for this many milliseconds.
     case clog(Int, Int)
-    /// Waits until both that run know that the link is open, and have heard what was said.
+    /// Waits until both nodes see the link up and have received what was sent.
     case settle
 }
 
-/// What befalls two members, numbered 0 and 1: `settle; say 0 10 70000; cut; settle; kill 1`.
+/// Actions on two nodes, numbered 0 and 1: `settle; say 0 10 70000; cut; settle; kill 1`.
 struct LinkScript: Equatable, Sendable, CustomStringConvertible {
-    /// What is done, one after the other.
     var acts: [LinkAct]
 
-    /// Makes a script.
     init(_ acts: [LinkAct]) { self.acts = acts }
 
-    /// Reads a script; nil when a word in it makes no sense. Lengths are 0 to 1,000,000.
+    /// Parses a script; nil if it is malformed. Lengths range from 0 to 1,000,000.
     init?(_ text: String) {
         acts = []
         for part in text.split(separator: ";") {
@@ -50,7 +48,7 @@ struct LinkScript: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The text that makes this script.
+    /// The text form, which `init?(_:)` parses.
     var description: String {
         acts.map { act in
             switch act {
@@ -65,7 +63,7 @@ struct LinkScript: Equatable, Sendable, CustomStringConvertible {
         }.joined(separator: "; ")
     }
 
-    /// Draws a script of about so many acts; at its end both members run.
+    /// A random script of about `count` actions that ends with both nodes running.
     static func draw(_ count: Int, longest: Int, from prng: inout Prng) -> LinkScript {
         var acts: [LinkAct] = [.settle]
         var isUp = [true, true]
@@ -90,22 +88,20 @@ struct LinkScript: Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// One thing that is seen where two members meet their link.
+/// One event of a link trace. The first value, where it is an `Int`, is the node.
 enum LinkSight: Equatable, Sendable {
-    /// The script's next act.
+    /// The script performed an action.
     case did(LinkAct)
-    /// A member said a message of this number.
+    /// A node sent the message with this number.
     case said(Int, UInt64)
-    /// A member learned that the link is open.
     case up(Int)
-    /// A member learned that the link is closed.
     case down(Int)
-    /// A member heard a message of this number.
+    /// A node received the message with this number.
     case heard(Int, UInt64)
 }
 
 extension LinkSight {
-    /// What is seen when the node of a member takes an event; nil when it is none of a link.
+    /// Nil if the node event does not concern the link.
     init?(_ member: Int, _ event: NodeEvent) {
         switch event {
         case .peerUp: self = .up(member)
@@ -115,7 +111,7 @@ extension LinkSight {
         }
     }
 
-    /// The message of a number with so many bytes in it.
+    /// A message that carries `number` as its term, with a payload of `bytes` bytes.
     static func message(_ number: UInt64, bytes: Int) -> PeerMessage {
         .raft(
             RaftMessage(

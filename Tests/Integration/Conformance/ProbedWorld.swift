@@ -4,9 +4,9 @@ import SimNet
 @testable import SimWorld
 
 extension World {
-    /// A world of `options.nodes` hosts without nodes, clients and faults; all hosts are down.
+    /// A world of `options.nodes` hosts, all down, without nodes, clients or faults.
     ///
-    /// The disks and links are driven by whoever made it, through `perform`.
+    /// The caller drives the disks and links through `perform`.
     static func probed(seed: UInt64, options: Options) -> World {
         var options = options
         options.load.only = []
@@ -17,8 +17,7 @@ extension World {
         return world
     }
 
-    /// Takes the events up to a time and stands at that time; stops early when something was
-    /// heard, right after the event that brought it.
+    /// Advances to `time`, but stops right after an event that gives the probe an input.
     mutating func wait(until time: Int64) {
         while verdict == nil, probe?.sights.isEmpty != false, let next = schedule.nextTime,
             next <= time
@@ -28,7 +27,7 @@ extension World {
         if verdict == nil, probe?.sights.isEmpty != false { now = max(now, time) }
     }
 
-    /// Takes what was heard.
+    /// Removes and returns the inputs that the probe has recorded.
     mutating func takeSights() -> [Probe.Sight] {
         let sights = probe?.sights ?? []
         probe?.sights.removeAll(keepingCapacity: true)

@@ -4,10 +4,9 @@ import Testing
 
 @testable import parley_bench
 
-/// The simulated disk keeps the contract of every data directory.
 @Suite("Conformance of the simulated disk")
 struct DiskConformanceTests {
-    @Test("any script over any disk keeps the contract, through kills, power cuts and clean stops")
+    @Test("random scripts satisfy the contract through kills, power cuts and clean stops")
     func holds() throws {
         var kinds = [0, 0, 0]
         var partial = 0
@@ -26,7 +25,7 @@ struct DiskConformanceTests {
         #expect(partial > 200, "\(partial) starts found less than was asked for")
     }
 
-    /// How many starts found fewer entries than were written.
+    /// How many restarts recovered fewer entries than were written.
     private func lost(_ trace: [DiskSight]) -> Int {
         var asked = LogIndex.zero
         var count = 0
@@ -45,7 +44,7 @@ struct DiskConformanceTests {
         return count
     }
 
-    @Test("a script is text that reads back as itself")
+    @Test("scripts round-trip through their text form")
     func scripts() {
         for seed in 0..<100 as Range<UInt64> {
             var prng = Prng(seed: seed)
@@ -65,7 +64,7 @@ struct DiskConformanceTests {
         }
     }
 
-    @Test("a disk can show what another of it showed", arguments: 0..<40 as Range<UInt64>)
+    @Test("a simulated disk can reproduce another's trace", arguments: 0..<40 as Range<UInt64>)
     func showsItself(seed: UInt64) throws {
         var prng = Prng(seed: seed)
         let script = DiskScript.draw(12, power: false, from: &prng)
@@ -75,7 +74,7 @@ struct DiskConformanceTests {
         #expect(position == nil, "\(script): \(trace[position ?? 0])")
     }
 
-    @Test("what a disk cannot show is found where it first differs")
+    @Test("an impossible disk trace is reported at its first divergence")
     func unshown() throws {
         let script = try #require(DiskScript("append 1; settle; append 2; settle"))
         var disk = SimulatedDisk(seed: 1, segmentBytes: 1_024)
@@ -85,7 +84,7 @@ struct DiskConformanceTests {
         #expect(SimulatedDisk.firstUnshown(in: trace, seed: 1, segmentBytes: 1_024) == first)
     }
 
-    @Test("writes of one turn are done at once, though nothing else was under way")
+    @Test("writes of one loop iteration can complete together, even on an idle disk")
     func oneBatch() throws {
         let trace = try shown("append 1; append 2; settle") {
             $0 == [.persisted(token(2))]
@@ -93,7 +92,7 @@ struct DiskConformanceTests {
         #expect(trace)
     }
 
-    @Test("a closed directory has all that was asked for, though nobody was told")
+    @Test("a directory can be closed before any write is reported complete")
     func closes() throws {
         #expect(try shown("append 1; turn; append 2; end stop; settle") { $0.isEmpty })
     }
@@ -102,7 +101,7 @@ struct DiskConformanceTests {
         PersistToken(boot: Boot(1), sequence: sequence)
     }
 
-    /// True if one of 100 seeds gives events that `told` accepts.
+    /// Whether any of 100 seeds yields completions that satisfy the predicate.
     private func shown(_ text: String, _ told: ([NodeEvent]) -> Bool) throws -> Bool {
         let script = try #require(DiskScript(text))
         return try (0..<100 as Range<UInt64>).contains { seed in
@@ -115,11 +114,10 @@ struct DiskConformanceTests {
     }
 }
 
-/// The simulated link keeps the contract of every link.
 @Suite("Conformance of the simulated network")
 struct LinkConformanceTests {
     @Test(
-        "any script over any link keeps the contract, as a stream where nothing is lost by chance",
+        "random scripts satisfy the contract, as streams unless the link is lossy",
         arguments: SimulatedLink.Manner.allCases)
     func holds(manner: SimulatedLink.Manner) throws {
         var heard = 0
@@ -152,7 +150,7 @@ struct LinkConformanceTests {
         return count
     }
 
-    @Test("a hostile link is no stream")
+    @Test("a hostile link is not a stream")
     func hostile() {
         let broken = (0..<50 as Range<UInt64>).contains { seed in
             var prng = Prng(seed: seed)
@@ -164,7 +162,7 @@ struct LinkConformanceTests {
         #expect(broken)
     }
 
-    @Test("a link can show what another of it showed", arguments: 0..<20 as Range<UInt64>)
+    @Test("a simulated link can reproduce another's trace", arguments: 0..<20 as Range<UInt64>)
     func showsItself(seed: UInt64) throws {
         var prng = Prng(seed: seed)
         let script = LinkScript.draw(8, longest: 100, from: &prng)
@@ -174,7 +172,7 @@ struct LinkConformanceTests {
         #expect(position == nil, "\(script): \(trace[position ?? 0])")
     }
 
-    @Test("what a calm link cannot show is found where it first differs")
+    @Test("an impossible link trace is reported at its first divergence")
     func unshown() {
         let trace: [LinkSight] = [
             .did(.settle), .up(0), .up(1), .did(.say(0, [1, 1])), .said(0, 1), .said(0, 2),
@@ -183,7 +181,7 @@ struct LinkConformanceTests {
         #expect(SimulatedLink.firstUnshown(in: trace, seed: 1, .calm) == 6)
     }
 
-    @Test("one end is up again before the other knows that it was down")
+    @Test("one end can reconnect before the other notices the disconnection")
     func reopens() throws {
         let script = try #require(LinkScript("settle; cut; settle"))
         let shown = try (0..<200 as Range<UInt64>).contains { seed in

@@ -4,14 +4,14 @@ import SimNet
 @testable import SimWorld
 @testable import parley_bench
 
-/// A disk script driven through the simulated disk of one host.
+/// Runs disk scripts on the simulated disk of one host.
 struct SimulatedDisk: Follower {
-    /// The node of the script, with all that was seen.
+    /// Plays the node's part and records the trace.
     private(set) var player = DiskPlayer()
     private var world: World
     private var prng: Prng
 
-    /// Makes a disk of a seed, which draws how fast it is; the log's files end at `segmentBytes`.
+    /// The seed determines the disk's latency. Log segments end at `segmentBytes`.
     init(seed: UInt64, segmentBytes: Int) {
         prng = Prng(seed: seed ^ 0xD15C)
         var options = Options()
@@ -22,8 +22,8 @@ struct SimulatedDisk: Follower {
         world = World.probed(seed: seed, options: options)
     }
 
-    /// Runs a script from an empty directory and returns what was seen; throws when the directory
-    /// is refused.
+    /// Runs a script on an empty directory and returns the trace. Throws if recovery rejects the
+    /// directory.
     mutating func run(_ script: DiskScript) throws(Violation) -> [DiskSight] {
         try begin()
         for act in script.acts {
@@ -44,7 +44,7 @@ struct SimulatedDisk: Follower {
 
     // MARK: Steps
 
-    /// Nothing for most acts, for a node does several things in one turn.
+    /// Often zero, because a node does several things in one loop iteration.
     private mutating func pause() -> Interval {
         switch prng.int(in: 0..<4) {
         case 0: .microseconds(Int64(prng.below(150)))
@@ -68,7 +68,7 @@ struct SimulatedDisk: Follower {
     private mutating func end(_ ending: DiskEnding) {
         switch ending {
         case .kill:
-            // A process may die while it closes its directory, too.
+            // A process may also die while closing its directory.
             if prng.chance(1, in: 4) { world.beginClosing(0) }
             world.crash(0, prng.chance(1, in: 4) ? .torn : .nothing)
         case .power: world.crash(0, prng.chance(1, in: 3) ? .unsynced : .power)
@@ -85,7 +85,7 @@ struct SimulatedDisk: Follower {
         for effect in effects { _ = world.perform(effect, 0) }
     }
 
-    /// Lets time pass; what is done meanwhile is told.
+    /// Advances time, delivering completions to the player.
     private mutating func pass(_ time: Interval) {
         let end = world.now + time.nanoseconds
         repeat { world.wait(until: end) } while hear()
@@ -107,9 +107,9 @@ struct SimulatedDisk: Follower {
         }
     }
 
-    // MARK: Following
+    // MARK: Reproducing a trace
 
-    /// The position of the first thing in a trace that no disk shows; nil when all is shown.
+    /// The index of the first event that no simulated disk reproduces; nil if there is none.
     static func firstUnshown(in trace: [DiskSight], seed: UInt64, segmentBytes: Int) -> Int? {
         firstUnshown(in: trace, seed: seed) {
             SimulatedDisk(seed: $0, segmentBytes: segmentBytes)

@@ -3,31 +3,29 @@ import SimNet
 
 @testable import SimWorld
 
-/// A link script driven through the simulated network of two hosts.
+/// Runs link scripts on the simulated network between two hosts.
 struct SimulatedLink: Follower {
-    /// What the network does by itself.
+    /// How the network behaves, apart from what the script does.
     enum Manner: CaseIterable, Sendable {
-        /// Nothing but to take its time.
+        /// Only delays messages.
         case calm
-        /// As calm, through the codecs and in pieces.
+        /// Like `calm`, but messages pass through the codecs and arrive in segments.
         case bytes
-        /// It loses, doubles and reorders messages.
+        /// Drops, duplicates and reorders messages.
         case hostile
 
-        /// True when each opening is a stream.
         var isStream: Bool { self != .hostile }
     }
 
-    /// All that was seen, oldest first.
     private(set) var trace: [LinkSight] = []
     private var world: World
     private var prng: Prng
     private var said: UInt64 = 0
     private var isUp = [false, false]
-    /// What was heard at once and not followed yet.
+    /// Events that were delivered together and have not been matched with the trace yet.
     private var queue: [LinkSight] = []
 
-    /// Makes a link of a seed, which draws how fast it is.
+    /// The seed determines the link's latency.
     init(seed: UInt64, _ manner: Manner) {
         prng = Prng(seed: seed ^ 0x117C)
         var options = Options()
@@ -47,7 +45,7 @@ struct SimulatedLink: Follower {
         _ = world.takeSights()
     }
 
-    /// Runs a script and returns what was seen.
+    /// Runs a script and returns the trace.
     mutating func run(_ script: LinkScript) throws(Violation) -> [LinkSight] {
         for act in script.acts {
             pass(pause())
@@ -129,13 +127,13 @@ struct SimulatedLink: Follower {
             }
             pass(.milliseconds(1))
         }
-        // Longer than anything is on its way.
+        // Longer than any message stays in flight.
         pass(.milliseconds(100))
     }
 
-    // MARK: Following
+    // MARK: Reproducing a trace
 
-    /// The position of the first thing in a trace that no link shows; nil when all is shown.
+    /// The index of the first event that no simulated link reproduces; nil if there is none.
     static func firstUnshown(in trace: [LinkSight], seed: UInt64, _ manner: Manner) -> Int? {
         firstUnshown(in: trace, seed: seed) { SimulatedLink(seed: $0, manner) }
     }

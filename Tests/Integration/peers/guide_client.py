@@ -1,7 +1,7 @@
-"""A client of the guides' protocol: does every request and checks every field of the answers.
+"""A client of the legacy chat protocol: sends every request and checks every response field.
 
-guide_client.py cluster URL...             the nodes of one cluster, one or more
-guide_client.py federation PID URL URL URL three clusters of one node; PID is the third's: it dies
+guide_client.py cluster URL...             one or more nodes of one cluster
+guide_client.py federation PID URL URL URL three one-node clusters; kills PID, the third
 """
 
 import asyncio
@@ -29,7 +29,7 @@ truth = lambda value: type(value) is bool
 
 
 def moment(value):
-    """A time with an offset, which is UTC's, and not far from now."""
+    """Whether the value is a UTC timestamp within five minutes of now."""
     at = datetime.datetime.fromisoformat(value)
     now = datetime.datetime.now(datetime.timezone.utc)
     return at.utcoffset() == datetime.timedelta(0) and abs(now - at).total_seconds() < 300
@@ -63,7 +63,7 @@ MESSAGE = {
 MEMBER = {"room_id": uuid_text, "username": name, "member_count": count, "timestamp": moment}
 FAILURE = {"error": name, "error_code": name}
 
-# All fields of all answers. A question mark means that the field may be absent.
+# The fields of every response. A question mark marks an optional field.
 SHAPES = {
     "rooms_list": {"rooms": listed, "total_count": count},
     "global_rooms_list": {
@@ -140,7 +140,7 @@ def check(what, data, shape):
 
 
 class Client:
-    """One connection. Everything that comes is checked; what nobody waited for stays in `inbox`."""
+    """One connection. Every message is validated; those not yet awaited are kept in `inbox`."""
 
     def __init__(self, socket):
         self.socket = socket
@@ -159,7 +159,7 @@ class Client:
         return type, data
 
     async def wait(self, *types):
-        """The first message of these types that nobody has taken."""
+        """Returns the first unconsumed message of one of these types."""
         for index, (type, data) in enumerate(self.inbox):
             if type in types:
                 del self.inbox[index]
@@ -175,12 +175,12 @@ class Client:
         return await self.wait(*answers)
 
     async def quiet(self):
-        """Nothing is left over: what had come before an answer is taken."""
+        """Asserts that no message is left unconsumed, using one request as a barrier."""
         await self.ask("discover_rooms", None, "global_rooms_list")
         assert self.inbox == [], self.inbox
 
     async def joins(self, room, user, **more):
-        """Joins, as soon as the node knows the room, which may be another's."""
+        """Joins, retrying until the node knows the room, which another node may host."""
         for _ in range(LIMIT * 10):
             data = {"room_id": room, "username": user, **more}
             type, answer = await self.ask(
@@ -207,7 +207,7 @@ class Client:
 
 
 async def refusals(client, room):
-    """Requests that cannot be met, and that the connection outlives."""
+    """Invalid requests get an error and leave the connection open."""
 
     async def fails(type, data, answer, code, key="error_code"):
         refusal = await client.ask(type, data, answer)
@@ -258,7 +258,7 @@ async def plain_http(url):
 
 
 async def listing(ann, bob, room, title, urls):
-    """The room in the lists: its own node's, and everybody's."""
+    """The room appears in its own node's list and in the global list."""
 
     def find(answer):
         assert answer["total_count"] == len(answer["rooms"]), answer
@@ -301,7 +301,7 @@ async def cluster(urls):
         await listing(ann, bob, room, title, urls)
         await refusals(eve, room)
 
-        # All members are told who joins, with the right count. The new member gets the history.
+        # All members are notified of a join, with the right count. The new member gets the history.
         joined = await ann.joins(room, "ann")
         assert joined["members"] == ["ann"] and joined["description"] == "täglich <&>", joined
         assert joined["history_from"] == 1 and joined["history_complete"] is True, joined
@@ -324,7 +324,7 @@ async def cluster(urls):
             news = await member.wait("member_joined")
             assert (news["username"], news["member_count"]) == ("eve", 3), news
 
-        # A refused message gets no number. A message that is sent again under the same name is one message.
+        # A refused message uses no sequence number. A retry with the same ID is deduplicated.
         for content in ("", "x" * 5001):
             data = {"room_id": room, "username": "bob", "content": content}
             refusal = await bob.ask("send_message", data, "message_error")
@@ -373,7 +373,7 @@ async def cluster(urls):
 
 
 async def order(client):
-    """Lists are in the order of creation."""
+    """Rooms are listed in creation order."""
     made = [str(uuid.uuid4()) for _ in range(20)]
     for title in made:
         await client.send("create_room", {"room_name": title, "creator_id": "ann"})
@@ -386,7 +386,7 @@ async def order(client):
 
 
 async def history(speaker, reader):
-    """The guides' client shows nothing without the first message: a join brings them all."""
+    """A join delivers the full history: the legacy client shows nothing without message 1."""
     made = {"room_name": str(uuid.uuid4()), "creator_id": "bob"}
     room = (await speaker.ask("create_room", made, "room_created"))["room_id"]
     await speaker.joins(room, "bob")
@@ -404,9 +404,9 @@ async def history(speaker, reader):
 
 
 async def deletion(creator, members, guests, room, title):
-    """The creator, whose name is ann, deletes a room; members are told, wherever they are.
+    """The creator, ann, deletes a room, and members on all nodes are notified.
 
-    No call between clusters says who asks for a deletion: guests of others hear of its end only.
+    Federation calls do not name the initiator, so guests in other clusters get only `room_deleted`.
     """
     asked = {"room_id": room, "username": "ann"}
     begun = await creator.ask("delete_room", asked, "delete_room_initiated")
@@ -434,7 +434,7 @@ async def federation(pid, urls):
         made = {"room_name": title, "creator_id": "ann"}
         room = (await ann.ask("create_room", made, "room_created"))["room_id"]
 
-        # All clients find the room and the nodes, once the clusters have met.
+        # All clients see the room and the nodes once the clusters have discovered each other.
         for user, client in clients[1:]:
             for _ in range(LIMIT * 10):
                 answer = await client.ask("discover_rooms", None, "global_rooms_list")
@@ -465,7 +465,7 @@ async def federation(pid, urls):
                 heard = await member.hears(room, user, f"von {user}: {sequence}", sequence)
                 assert heard["message_id"] == sent["message_id"], (heard, sent)
 
-        # After a node has died, its members have left, and it is listed as unavailable.
+        # When a node dies, its users leave the room and it is listed as unavailable.
         os.kill(pid, signal.SIGKILL)
         for client in (ann, bob):
             news = await client.wait("member_left")

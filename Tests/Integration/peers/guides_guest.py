@@ -1,7 +1,7 @@
-"""A foreign node whose users are guests in a room: guides_guest.py URL ROOM PORT.
+"""A legacy node whose users are guests in a room: guides_guest.py URL ROOM PORT.
 
-It serves on PORT under the name `python`, which the node was told, joins, talks, hears what is
-said, leaves with one of its users, and takes part in the room's deletion.
+It serves on PORT as `python`, a peer in the node's configuration. It joins, sends and receives
+messages, lets one of its users leave, and takes part in the room's deletion.
 """
 
 import datetime
@@ -90,7 +90,7 @@ def join(user):
     return answer if answer["success"] else None
 
 
-# Retry until the node has noticed this cluster; before that it refuses it.
+# Retry: the node refuses this cluster until it has noticed it.
 first = until("join", lambda: join("pia"))
 assert first["room_info"]["room_id"] == room
 assert sorted(first["room_info"]["members"]) == ["alice", "pia"], first
@@ -103,7 +103,7 @@ assert hosted["node_address"] == url.rstrip("/"), hosted
 
 sent = node.forward_message(room, "pia", "from python: ä <&>", "python")
 assert sent["success"] and sent["sequence_number"] == 2, sent
-# The broadcast arrived before the answer. Alice may have answered it already.
+# The broadcast arrives before the response. Alice may have replied already.
 assert said and said[0]["content"] == "from python: ä <&>", said
 until("answer", lambda: "from alice" in [message["content"] for message in said])
 assert [message["sequence_number"] for message in said] == [2, 3], said

@@ -1,7 +1,8 @@
-"""A client that knows nothing but the encrypted frames: image_client.py KEY FILE HOST:PORT ...
+"""A client of the legacy encrypted frame protocol: image_client.py KEY FILE HOST:PORT ...
 
-As the guides' client does, it greets all nodes, sends to the one with the highest number that took the
-connection, reads nothing there, and listens on a port of its own for the answer.
+Like the legacy client, it greets all nodes, sends the image to the highest-numbered one that
+accepted the connection, and listens for the reply on a port of its own. It also checks that the
+same reply arrives on the original connection.
 """
 
 import json

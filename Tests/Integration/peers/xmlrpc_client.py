@@ -1,4 +1,4 @@
-"""Python's own XML-RPC client against a node: xmlrpc_client.py URL NODE_NAME."""
+"""Tests a node with Python's standard XML-RPC client: xmlrpc_client.py URL NODE_NAME."""
 
 import http.client
 import sys
@@ -50,7 +50,7 @@ assert fault_code(lambda: node.join_room()) == -32602
 assert fault_code(lambda: node.join_room(room, "ann", 7)) == -32602
 assert fault_code(lambda: node.join_room(room, None, "python")) == -32602
 
-# Ids are any strings; an unknown one is no fault.
+# Any string is accepted as an ID; an unknown one is not a fault.
 for missing in (room, "no uuid", ""):
     for answer in (
         node.join_room(missing, "ann", "python"),

@@ -1,8 +1,8 @@
-"""A foreign node made with Python's own XML-RPC server; prints its port, then serves.
+"""A legacy node built on Python's standard XML-RPC server. Prints its port, then serves.
 
-It hosts one room and answers as the documents of the protocol say, in memory. With the argument
-`keep` it keeps connections open (HTTP/1.1), else it closes each after its answer (HTTP/1.0). With
-`tell=URL` it tells the node there what is said in the room.
+It hosts one room in memory and follows the documented protocol. With the argument `keep` it keeps
+connections open (HTTP/1.1); otherwise it closes each after the response (HTTP/1.0). With
+`tell=URL` it broadcasts the room's messages to the node at that URL.
 """
 
 import datetime

@@ -17,7 +17,7 @@ struct CacheTests {
         return answer
     }
 
-    @Test("a value is replaced if it has the version that is named, and no version comes twice")
+    @Test("conditional writes need the current version, and versions are never reused")
     func versions() {
         var cache = Cache()
         #expect(apply(put("x", ifVersion: 5), to: &cache, 10) == .changed(version: 0))
@@ -49,7 +49,7 @@ struct CacheTests {
             cache.answer(.list, of: "k2", at: .zero) == .list([keys[100]], next: nil, at: .zero))
     }
 
-    @Test("a value ends when its time is over, unless it was written again")
+    @Test("a value expires after its lifetime unless it is overwritten")
     func lives() throws {
         var cache = Cache()
         _ = apply(put("x", life: .seconds(5)), to: &cache, 1, seconds: 1)
@@ -68,7 +68,7 @@ struct CacheTests {
         #expect(apply(put("z", life: .zero), to: &other, 4) == nil)
     }
 
-    @Test("a node reads alone for a while, also when nobody answers it, and then not any more")
+    @Test("an isolated node serves local reads until its lease expires")
     func alone() {
         var net = NodeNet.newest {
             $0.raft.readLease = .milliseconds(200)

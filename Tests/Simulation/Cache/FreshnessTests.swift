@@ -4,7 +4,7 @@ import Testing
 
 @testable import SimServices
 
-@Suite("Freshness: what clients read of the cache")
+@Suite("Cache checker")
 struct FreshnessTests {
     private struct Story {
         var checker = Freshness()
@@ -36,7 +36,7 @@ struct FreshnessTests {
         .value(CachedValue(Array(text.utf8), version: version))
     }
 
-    @Test("an older value is right while the newer one is being written, and wrong afterwards")
+    @Test("an old value may be read during a newer write, but not after it")
     func stale() throws {
         var story = Story()
         try story.write("x", 5)
@@ -47,7 +47,7 @@ struct FreshnessTests {
         #expect(throws: Violation.self) { try story.tell(2, late, value("x", 5)) }
     }
 
-    @Test("a value that was removed, was never written, or is gone without a reason is seen")
+    @Test("reading a removed or unwritten value, or missing a live one, is a violation")
     func wrong() throws {
         var story = Story()
         try story.write("x", 5)
@@ -62,7 +62,7 @@ struct FreshnessTests {
         try story.tell(2, try story.ask(2, nil), .absent)
     }
 
-    @Test("a write in the place of a version that was replaced before is seen")
+    @Test("a conditional write that succeeds on a stale version is a violation")
     func lostUpdate() throws {
         var story = Story()
         try story.write("x", 5)

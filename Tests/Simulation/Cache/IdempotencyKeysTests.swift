@@ -17,7 +17,7 @@ struct IdempotencyKeysTests {
     }
 
     @Test(
-        "a request that was done is not done again for ten minutes, and one that was not is tried")
+        "a successful request is deduplicated for ten minutes, and a failed one can be retried")
     func repeated() throws {
         var services = Services.empty
         var entry = applied(5, seconds: 0)
@@ -63,7 +63,7 @@ struct IdempotencyKeysTests {
         }
     }
 
-    @Test("before version 11 a slot's keys are plain keys, and afterwards they are replaced")
+    @Test("slot keys are plain keys before version 11, and replace each other from then on")
     func slotsDuringUpdate() {
         var services = Services.empty
         var old = Applied(
@@ -78,7 +78,7 @@ struct IdempotencyKeysTests {
         #expect(services.state(of: IdempotencyKeys.self)?.count == 1)
     }
 
-    @Test("the last tenth of the keys is reserved for callers who have few")
+    @Test("the last tenth of the keys is reserved for callers that hold few")
     func reserve() {
         var state = ReplicatedState()
         let greedy = "https://id/50%:x"

@@ -24,7 +24,7 @@ struct ChatJSONTests {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// The answer to a client whose text must be refused.
+    /// The error response to a request that must be rejected.
     private func refusal(_ text: String) -> String {
         guard case .failure(let refusal) = request(text) else { return "" }
         return String(decoding: refusal.answer, as: UTF8.self)
@@ -44,7 +44,7 @@ struct ChatJSONTests {
 
     // MARK: Requests
 
-    @Test("every request of the table is read")
+    @Test("every documented request is parsed")
     func requests() {
         let r = Self.roomText
         let expected: [(String, ClientRequest)] = [
@@ -143,7 +143,7 @@ struct ChatJSONTests {
         #expect(refusal(#"{"type":"\#(long)"}"#) == unknown(String(long.prefix(64))))
     }
 
-    @Test("missing or ill-typed fields get the request's own error")
+    @Test("missing or mistyped fields get the error type of their request")
     func badFields() {
         let r = Self.roomText
         func end(_ fields: String, _ code: String = "INVALID_REQUEST") -> String {
@@ -201,7 +201,7 @@ struct ChatJSONTests {
         }
     }
 
-    @Test("a room_id that is no UUID is a room that is not found")
+    @Test("a room_id that is not a UUID is treated as an unknown room")
     func unknownRooms() {
         let words =
             #""Room not found; list the rooms and choose another","error_code":"ROOM_NOT_FOUND""#
@@ -318,7 +318,7 @@ struct ChatJSONTests {
         )
     }
 
-    @Test("answers about registers repair bytes that are not UTF-8")
+    @Test("register replies replace bytes that are not UTF-8")
     func registerAnswers() {
         #expect(
             text(.sessionOpened(SessionID(9)))
@@ -343,7 +343,7 @@ struct ChatJSONTests {
         )
     }
 
-    // MARK: Both ways
+    // MARK: Round trips
 
     private var everyMessage: [ServerMessage] {
         let errors: [RequestError] = [
@@ -393,13 +393,13 @@ struct ChatJSONTests {
         return messages
     }
 
-    @Test("what a node says, a client reads")
+    @Test("server messages round-trip")
     func messagesRoundTrip() throws {
         for message in everyMessage {
             let bytes = Array(text(message).utf8)
             #expect(try ChatJSON.message(parsing: bytes, with: reader) == message)
         }
-        // A list describes the cluster as its node knows it, besides the other clusters.
+        // A list reports the node's own cluster as well as the remote ones.
         let list = text(
             .chat(.globalRoomsList([foreign], Reach(available: [ClusterName("berlin")]))))
         let expected = ServerMessage.chat(
@@ -417,7 +417,7 @@ struct ChatJSONTests {
         #expect(try ChatJSON.message(parsing: bytes, with: reader) == message)
     }
 
-    @Test("after a restore messages count from 1, with the epoch beside the number")
+    @Test("after a restore, sequence numbers restart at 1 and carry an epoch")
     func epochs() throws {
         let raised: UInt64 = 3 << 40 + 12
         let message = ChatMessage(id: id, sequence: raised, user: "u", content: "c", at: at)
@@ -436,7 +436,7 @@ struct ChatJSONTests {
         }
     }
 
-    @Test("what a client asks, a node reads")
+    @Test("client requests round-trip")
     func requestsRoundTrip() {
         let numbered = RequestNumbering(
             session: SessionID(5), sequence: 6, acknowledgedBelow: 4)
@@ -466,7 +466,7 @@ struct ChatJSONTests {
         }
     }
 
-    @Test("a client tells unknown types from broken messages")
+    @Test("a client distinguishes unknown types from malformed messages")
     func unreadable() {
         func error(_ text: String) -> ChatJSON.Unreadable? {
             do {
@@ -483,13 +483,13 @@ struct ChatJSONTests {
         #expect(
             error(#"{"type":"rooms_list","data":{"rooms":[{"room_id":1}]}}"#)
                 == .malformed("rooms_list"))
-        // The reader's root is complete again after a list that was not read to its end.
+        // The reader is back at the root object, although the list was not read to its end.
         #expect(reader.string("type") == "rooms_list")
     }
 
     // MARK: Details
 
-    @Test("times are exact at leap days, before 1970 and at the edges")
+    @Test("timestamps are exact on leap days, before 1970 and at the ends of the range")
     func times() throws {
         for (milliseconds, words) in [
             (0, "1970-01-01T00:00:00.000"), (-1, "1969-12-31T23:59:59.999"),
@@ -515,7 +515,7 @@ struct ChatJSONTests {
             let bytes = Array(text(event).utf8)
             #expect(try ChatJSON.message(parsing: bytes, with: reader) == event)
         }
-        // Times as other servers write them.
+        // Formats that other servers use.
         for words in [
             "2026-01-02T03:04:05.678901+00:00", "2026-01-02T03:04:05.678Z",
             "2026-01-02T05:34:05.678+02:30", "2026-01-02T03:04:05.678",
@@ -547,7 +547,7 @@ struct ChatJSONTests {
         }
     }
 
-    @Test("garbage and damaged messages are answered, never trapped")
+    @Test("garbage and corrupted messages get an error response and never trap")
     func garbage() {
         var prng = Prng(seed: 3)
         var texts = everyMessage.map { Array(text($0).utf8) }

@@ -21,7 +21,7 @@ struct DeletionTests {
         return nil
     }
 
-    @Test("alone, a cluster deletes at once; the asker and the members learn of it in order")
+    @Test("an unfederated cluster deletes at once and notifies requester and members in order")
     func alone() throws {
         var net = NodeNet.ready(3)
         let ann = net.connectClient(1)
@@ -56,10 +56,10 @@ struct DeletionTests {
         #expect(net.marks.contains(.deletionCommitted))
     }
 
-    @Test("a deletion that outlives its time limit is in progress, and has one end")
+    @Test("a deletion that outlasts its timeout is reported in progress, and completes once")
     func outlivesItsTime() throws {
         var net = NodeNet.ready(3)
-        // The node knows its leader, but its messages do not arrive there.
+        // The node knows the leader, but its messages to the leader are lost.
         let node = net.followers[0]
         let ann = net.connectClient(node)
         let tea = net.createRoom(node, ann, "tea")
@@ -70,7 +70,7 @@ struct DeletionTests {
         #expect(
             answers == [
                 .message(.deletionBegun(room: tea, transaction: transaction, initiator: nil)),
-                // Other requests still end at their timeout.
+                // Other requests still time out.
                 .message(.messageFailed(room: tea, clientMessageID: nil, .outcomeUnknown)),
             ])
         let before = net.heard(node, ann).count
@@ -82,7 +82,7 @@ struct DeletionTests {
         #expect(net[node].state.room(tea) == nil)
     }
 
-    @Test("a deletion that was never proposed fails in time, and nothing is done")
+    @Test("a deletion that was never proposed times out and has no effect")
     func neverProposed() {
         var net = NodeNet.ready(3)
         let node = net.followers[0]
@@ -101,7 +101,7 @@ struct DeletionTests {
         #expect(net[node].state.room(tea) != nil)
     }
 
-    @Test("with other clusters it is committed when all are ready, and their members learn of it")
+    @Test("a federated deletion commits when all clusters vote ready, and notifies guests")
     func committed() {
         var net = FederationNet.ready([3, 1, 1])
         let ann = net.client(0)
@@ -124,19 +124,19 @@ struct DeletionTests {
         let asked = net.calls.filter { if case .prepareDeletion = $0.call { true } else { false } }
         #expect(asked.map(\.to).sorted() == [1, 2])
         #expect(net.marks.contains(.deletionPrepared))
-        // Nothing is left to be sent.
+        // All outboxes drain.
         net.run(2_000)
         for cluster in 0..<3 {
             #expect(net.state(cluster).clusters.table.allSatisfy { $0.value.outbox.items.isEmpty })
         }
     }
 
-    @Test("a vote against it keeps the room everywhere")
+    @Test("one vote to abort keeps the room everywhere")
     func aborted() {
         var net = FederationNet.ready([1, 1])
         let ann = net.client(0)
         let tea = room(&net, ann)
-        // The other cluster has a mirror of a room with this id, but of another host.
+        // Make cluster b the host of a room with the same ID, so that it votes to abort.
         net.nets[1].step(1, .wallClock(net.nets[1].wall))
         let bob = net.client(1)
         _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
@@ -160,7 +160,7 @@ struct DeletionTests {
         #expect(net.marks.contains(.deletionAborted))
     }
 
-    @Test("a cluster that is away delays a deletion by five seconds, then it is done without it")
+    @Test("an unreachable cluster delays a deletion by five seconds, but does not block it")
     func withoutVote() {
         var net = FederationNet.ready([1, 1])
         let ann = net.client(0)
@@ -182,7 +182,7 @@ struct DeletionTests {
         #expect(
             net.nets[0].notes[0].contains(
                 .deletionDecided(room: tea, isCommitted: true, without: [net.names[1]])))
-        // The other cluster learns of the deletion when it is back.
+        // The other cluster learns of the deletion when it is reachable again.
         #expect(net.state(1).room(tea) != nil)
         net.heal()
         net.run(10_000)
@@ -190,7 +190,7 @@ struct DeletionTests {
         #expect(net.heard(1, bob).last == .roomDeleted(room: tea, name: "tea"))
     }
 
-    @Test("a cluster that is known to be away delays no deletion")
+    @Test("a cluster already marked as away does not delay a deletion")
     func awayAlready() {
         var net = FederationNet.ready([1, 1])
         let ann = net.client(0)

@@ -4,18 +4,18 @@ import Testing
 @testable import ParleyChatAgent
 
 extension FanOut {
-    /// The places of the connections that are behind.
+    /// The history cursors of the connections that are behind.
     fileprivate var places: [Behind] { behind.map(\.value) }
 }
 
-@Suite("Fan-out: who receives what happens in a room")
+@Suite("Fan-out of room events")
 struct FanOutTests {
     let room = UniqueID(high: 1, low: 1)
     let other = UniqueID(high: 1, low: 2)
     let a = ConnectionID(slot: 1, generation: 0)
     let b = ConnectionID(slot: 2, generation: 0)
 
-    /// Both connections live in the room after message 3.
+    /// Both connections are live in the room and have received message 3.
     func live() -> FanOut {
         var fanOut = FanOut()
         for connection in [b, a] {
@@ -40,7 +40,7 @@ struct FanOutTests {
         #expect(fanOut.receivers(of: 5, in: room) == [a])
     }
 
-    @Test("receivers ascend and each gets a message once")
+    @Test("receivers are sorted, and each gets a message once")
     func receivers() {
         var fanOut = live()
         #expect(fanOut.receivers(of: 4, in: room) == [a, b])
@@ -48,7 +48,7 @@ struct FanOutTests {
         #expect(fanOut.receivers(of: 1, in: other) == [])
     }
 
-    @Test("a jump of the state throws every live connection behind where it stood (planted 51)")
+    @Test("installing a snapshot puts live connections behind at their cursor (planted 51)")
     func fallBehind() {
         var fanOut = live()
         _ = fanOut.receivers(of: 4, in: room)
@@ -61,7 +61,7 @@ struct FanOutTests {
             ])
     }
 
-    @Test("a connection that leaves gets nothing more of the room")
+    @Test("a connection that unsubscribes receives nothing more from the room")
     func unsubscribe() {
         var fanOut = live()
         fanOut.unsubscribe(a, from: room)
@@ -70,7 +70,7 @@ struct FanOutTests {
         #expect(fanOut.rooms.count == 0)
     }
 
-    @Test("joining again begins anew and is not doubled")
+    @Test("joining again resets the cursor and does not subscribe twice")
     func rejoin() {
         var fanOut = live()
         fanOut.subscribe(a, to: room, from: 2, .zero)
@@ -79,7 +79,7 @@ struct FanOutTests {
         #expect(fanOut.places == [.init(connection: a, room: room, next: 3)])
     }
 
-    @Test("a closed connection is gone from all rooms, and says whether it may be a member")
+    @Test("closing a connection unsubscribes it and reports whether it may have memberships")
     func close() {
         var fanOut = live()
         fanOut.subscribe(a, to: other, from: 1, .zero)
@@ -89,7 +89,7 @@ struct FanOutTests {
         #expect(fanOut.places == [] && fanOut.rooms.count == 0 && fanOut.members.count == 0)
     }
 
-    @Test("many who join at once get the history in several steps")
+    @Test("when many clients join at once, their histories are spread over several steps")
     func crowd() {
         var net = NodeNet.ready(1)
         let ann = net.connectClient(1)
@@ -103,13 +103,13 @@ struct FanOutTests {
             net.step(1, .request(client, .chat(join)))
         }
         net.run(100)
-        // Besides the history, each client is told of members that join.
+        // Besides the history, each client is notified of the users who join.
         #expect(net.mostEffects <= FanOut.tickCount + 2 * FanOut.batchCount)
         #expect(clients.allSatisfy { net.sequences(1, $0) == Array(1...128) })
         #expect(!net.hasSpun)
     }
 
-    @Test("who had a batch stands behind those who wait for theirs")
+    @Test("connections take turns to receive history batches")
     func turns() {
         var fanOut = FanOut()
         for connection in [a, b] { fanOut.subscribe(connection, to: room, from: 1, .zero) }
@@ -119,13 +119,13 @@ struct FanOutTests {
         let later = Instant.zero + .seconds(1)
         #expect(fanOut.nextReader(later)?.connection == b)
         #expect(fanOut.nextReader(later)?.connection == a)
-        // Neither connection has taken its messages.
+        // Both cursors have been dequeued, and neither has been advanced or woken since.
         #expect(fanOut.nextReader(later) == nil)
         fanOut.wake(b)
         #expect(fanOut.nextReader(later)?.connection == b)
     }
 
-    @Test("a batch for a connection that is gone changes nothing")
+    @Test("a batch for a closed connection changes nothing")
     func gone() {
         var fanOut = FanOut()
         fanOut.subscribe(a, to: room, from: 1, .zero)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ParleyChat
 
-@Suite("History limits that travel through the log")
+@Suite("Replicated history limits")
 struct HistoryLimitTests {
     private static func stamp(_ seconds: Int64) -> ClusterTime {
         ClusterTime.zero + .seconds(seconds)
@@ -20,7 +20,7 @@ struct HistoryLimitTests {
 
     // MARK: One history
 
-    @Test("messages leave with their age, at most an eighth of it late, the last one too")
+    @Test("messages expire by age, at most an eighth of it late, including the last one")
     func age() {
         var limits = StateLimits()
         limits.historyAge = .seconds(80)
@@ -29,7 +29,7 @@ struct HistoryLimitTests {
             Self.said(&history, at: second, limits)
             _ = history.expire(at: Self.stamp(second), age: limits.historyAge)
             guard second > 90 else { continue }
-            // A message stays for at least 80 seconds and at most ten more.
+            // A message is kept for 80 to 90 seconds.
             let oldest = second - Int64(history.count) + 1
             #expect((second - 90...second - 80 + 1).contains(oldest), "\(oldest) at \(second)")
         }
@@ -42,7 +42,7 @@ struct HistoryLimitTests {
         #expect(history.messages(from: 1, limit: 9).map(\.sequence) == [101])
     }
 
-    @Test("the payload comes back, and nothing else is read")
+    @Test("limits round-trip, and malformed encodings are rejected")
     func payload() throws {
         let told = HistoryLimits(count: 5, bytes: 1 << 40, age: .milliseconds(3))
         let bytes = told.encoded()
@@ -62,7 +62,7 @@ struct HistoryLimitTests {
 
     // MARK: A cluster
 
-    /// Three nodes that are each configured with another number of messages.
+    /// Three nodes, configured to keep 10, 20 and 30 messages.
     private static func net(_ age: Interval = .zero) -> NodeNet {
         NodeNet.ready {
             $0.state.historyBlockBytes = 128
@@ -72,7 +72,7 @@ struct HistoryLimitTests {
         }
     }
 
-    @Test("the leader's limits are in force on all nodes, and the next leader's after it")
+    @Test("all nodes use the limits of the current leader")
     func leaderDecides() {
         var net = Self.net()
         let first = net.leader
@@ -94,7 +94,7 @@ struct HistoryLimitTests {
         #expect(Set(net.nodes.map(\.state.rollingDigest)).count == 1)
     }
 
-    @Test("old messages go on all nodes by the log's time, and a late joiner is told so")
+    @Test("messages expire on all nodes by cluster time, and a late joiner sees the gap")
     func ageInCluster() {
         var net = Self.net(.seconds(20))
         let client = net.connectClient(1)
@@ -119,7 +119,7 @@ struct HistoryLimitTests {
         #expect(net.sequences(2, late) == [6])
     }
 
-    @Test("limits and ages come through a snapshot")
+    @Test("limits survive a snapshot")
     func snapshot() throws {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -131,7 +131,7 @@ struct HistoryLimitTests {
         #expect(restored == driver.state && restored.historyLimits == told)
     }
 
-    @Test("seeds in which members were told different limits hold")
+    @Test("seeds in which nodes have different limits pass")
     func seeds() {
         let result = run(seeds: 30_500..<30_520, duration: .seconds(30), codecs: chatCodecs)
         #expect(result.failures.map(\.seed) == [])

@@ -11,7 +11,7 @@ struct HistoryTests {
         return (driver, session)
     }
 
-    @Test("messages are read back from any number on, across blocks")
+    @Test("messages can be read from any sequence number, across blocks")
     func reading() {
         var limits = StateLimits()
         limits.historyBlockBytes = 300
@@ -49,7 +49,7 @@ struct HistoryTests {
         #expect(driver.state.lastSequence(in: roomID(1)) == 200)
     }
 
-    @Test("a history keeps what it promises and at most a block more, by count and by bytes")
+    @Test("a history keeps its limit, by count or by bytes, and at most one block more")
     func bounds() {
         for (count, bytes) in [(50, 1 << 20), (10_000, 5_000)] {
             var limits = StateLimits()
@@ -75,7 +75,7 @@ struct HistoryTests {
         }
     }
 
-    @Test("a message longer than a block has a block of its own; a longer one is refused")
+    @Test("a message larger than a block gets its own; one over the limit is refused")
     func long() {
         var limits = StateLimits()
         limits.historyBlockBytes = 100

@@ -29,7 +29,7 @@ struct PresenceTests {
         heard.compactMap { if case .message(let message) = $0 { message } else { nil } }
     }
 
-    @Test("an idle member leaves its rooms, hears it once, and stays connected")
+    @Test("an idle user is removed from its rooms, is notified once, and stays connected")
     func idleMember() throws {
         var net = Self.net()
         let (a, b) = (net.followers[0], net.followers[1])
@@ -38,7 +38,7 @@ struct PresenceTests {
         _ = net.ask(a, ann, .joinRoom(room: tea, user: "ann", since: nil))
         _ = net.ask(b, bob, .joinRoom(room: tea, user: "bob", since: nil))
         let (before, heardByBob) = (net.heard(a, ann).count, net.heard(b, bob).count)
-        // Bob sends messages, and ann is silent.
+        // Bob sends messages, and Ann is silent.
         for round in 0..<5 { _ = net.ask(b, bob, say(tea, "bob", "\(round)"), for: 1_000) }
         let isGone = Self.left(tea, "ann", 1, .inactive)
         let annHeard = Self.news(Array(net.heard(a, ann)[before...]))
@@ -52,13 +52,13 @@ struct PresenceTests {
             net.ask(a, ann, say(tea, "ann", "hello?", key: "k")) == [
                 .message(.messageFailed(room: tea, clientMessageID: "k", .notMember))
             ])
-        // She joins again like anyone else, and misses nothing.
+        // She can rejoin, and misses nothing.
         _ = net.ask(a, ann, .joinRoom(room: tea, user: "ann", since: 0))
         #expect(net[b].state.members(of: tea) == ["ann", "bob"])
         #expect(net.sequences(a, ann).suffix(5) == [1, 2, 3, 4, 5])
     }
 
-    @Test("any request keeps a member, and so does the wait for its outcome")
+    @Test("any request counts as activity, and so does waiting for its outcome")
     func activity() {
         var net = Self.net()
         let id = net.followers[0]
@@ -67,14 +67,14 @@ struct PresenceTests {
         _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
         for _ in 0..<4 { _ = net.ask(id, client, .listRooms, for: 1_500) }
         #expect(net[id].state.members(of: room) == ["ann"])
-        // A node that is cut off does not know the message's outcome for longer than the timeout.
+        // The isolated node waits for the message's outcome longer than the inactivity timeout.
         net.step(id, .request(client, .chat(say(room, "ann", "still here"))))
         net.isolate(id)
         net.run(4_000)
         #expect(!net.marks.contains(.idleMemberRemoved))
     }
 
-    @Test("a zero time-out removes nobody")
+    @Test("a timeout of zero removes nobody")
     func never() {
         var net = NodeNet.ready { $0.limits.cleanupInterval = .milliseconds(250) }
         let client = net.connectClient(1)
@@ -84,7 +84,7 @@ struct PresenceTests {
         #expect(net[1].state.members(of: room) == ["ann"])
     }
 
-    @Test("while a removal is under way, requests about rooms are refused and it happens once")
+    @Test("a pending removal blocks room requests, and takes effect once")
     func requestsWhileEnding() {
         var net = Self.net()
         let id = net.followers[0]
@@ -108,7 +108,7 @@ struct PresenceTests {
         #expect(net[id].state.members(of: room) == [])
     }
 
-    @Test("one of two connections of a user is removed: it hears it, the user stays a member")
+    @Test("removing one of a user's two connections notifies only that connection")
     func oneOfTwo() {
         var net = Self.net()
         let (idle, busy, witness) = (
@@ -130,7 +130,7 @@ struct PresenceTests {
     }
 
     @Test(
-        "who left without being told so hears no more of the room, also when it is idle by then",
+        "a connection whose leave commits after its timeout is closed, even if idle by then",
         arguments: [false, true])
     func lateLeave(isIdle: Bool) {
         var net = isIdle ? Self.net() : NodeNet.ready()
@@ -139,12 +139,12 @@ struct PresenceTests {
         let room = net.createRoom(id, ann, "tea")
         _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
         _ = net.ask(net.leader, bob, .joinRoom(room: room, user: "bob", since: nil))
-        // The cluster lets her leave, but the node does not learn of it before its timeout.
+        // The leave commits, but the request times out before her node learns of that.
         net.cuts.append((net.leader, id))
         #expect(
             net.ask(id, ann, .leaveRoom(room: room, user: "ann"), for: 6_000)
                 == [.message(.leaveFailed(room: room, .outcomeUnknown))])
-        // By then, the node wants to remove her for being idle.
+        // By then, the node is trying to remove her for inactivity.
         if isIdle { net.run(3_500) }
         net.heal()
         net.run(2_000)
@@ -152,14 +152,14 @@ struct PresenceTests {
         #expect(net.marks.contains(.lateLeaveClosed))
     }
 
-    @Test("a removed member does not hear of a room that was deleted meanwhile")
+    @Test("an idle user gets no leave event for a room that was deleted meanwhile")
     func removedFromDeletedRoom() {
         var net = Self.net()
         let id = net.followers[0]
         let (ann, bob) = (net.connectClient(id), net.connectClient(net.leader))
         let room = net.createRoom(id, ann, "tea")
         _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
-        // The node asks for the removal, but the deletion is decided first.
+        // The node proposes the removal, but the deletion commits first.
         net.cuts.append((id, net.leader))
         net.run(3_400)
         _ = net.ask(net.leader, bob, .deleteRoom(room: room, user: "ann"))
@@ -170,14 +170,14 @@ struct PresenceTests {
         #expect(!heard.contains(where: Self.left(room, "ann", 0, .inactive)))
     }
 
-    @Test("commands wait for the oldest one without an outcome before the session forgets any")
+    @Test("proposals are held back so that the oldest pending one stays in the session's window")
     func heldBack() {
         var net = NodeNet.ready { $0.state.outcomesPerSession = 4 }
         let id = net.followers[0]
         let (ann, bob) = (net.connectClient(id), net.connectClient(id))
         let room = net.createRoom(id, ann, "tea")
         _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
-        // The first proposal, which ends the membership, is lost; those of later requests are not.
+        // The first proposal, which ends the membership, is lost; later ones are not.
         net.step(id, .disconnected(ann))
         net.letters.removeAll { $0.from == id }
         for _ in 0..<8 { net.step(id, .request(bob, .openSession)) }
@@ -191,7 +191,7 @@ struct PresenceTests {
         #expect(net[id].pendingCount == 0)
     }
 
-    @Test("a node that dies leaves its rooms to the lowest live one, and lists and members hear it")
+    @Test("the lowest live node takes over a dead node's rooms, and its users are removed")
     func takeover() {
         var net = NodeNet.ready()
         let (ann, bob) = (net.connectClient(1), net.connectClient(3))
@@ -214,7 +214,7 @@ struct PresenceTests {
         #expect(!net.notes[2].contains(.roomsTakenOver(from: node(1), count: 1)))
         let gone = Self.news(net.heard(3, bob)).filter(Self.left(tea, "ann", 1, .nodeUnreachable))
         #expect(gone.count == 1)
-        // When the link is back, the room is back, too.
+        // The room returns to its node when the partition heals.
         net.heal()
         net.run(3_000)
         #expect(rooms(1) == [tea] && rooms(2) == [])
@@ -243,7 +243,7 @@ struct PresenceTests {
                 room: room, user: "ann", memberCount: 0, reason: .inactive,
                 at: WallTime(milliseconds: 0))))
 
-    @Test("the checker finds a member that is removed too early")
+    @Test("the checker detects a user who is removed too early")
     func tooEarly() throws {
         var checker = Presence(drift: 0)
         try Self.member(&checker)
@@ -254,7 +254,7 @@ struct PresenceTests {
         }
     }
 
-    @Test("the checker finds a member that is removed twice")
+    @Test("the checker detects a user who is removed twice")
     func twice() throws {
         var checker = Presence(drift: 0)
         try Self.member(&checker)
@@ -265,7 +265,7 @@ struct PresenceTests {
         }
     }
 
-    @Test("the checker finds a message for a connection that is no member any more")
+    @Test("the checker detects a delivery to a connection that is no longer a member")
     func notUnsubscribed() throws {
         var checker = Presence(drift: 0)
         try Self.member(&checker)
@@ -285,7 +285,7 @@ struct PresenceTests {
         }
     }
 
-    @Test("seeds remove idle members, and hold")
+    @Test("seeds that remove idle users pass")
     func seeds() {
         let result = run(seeds: 20_000..<20_020, duration: .seconds(30), codecs: chatCodecs)
         #expect(result.failures.map(\.seed) == [])
@@ -293,11 +293,11 @@ struct PresenceTests {
     }
 }
 
-@Suite("Presence: who is in the rooms at the end")
+@Suite("Presence: room members at the end of a run")
 struct PresenceEndTests {
-    @Test("an hour of chat ends with everyone in their room; one too many or too few is seen")
+    @Test("a run ends with every user in their room; an extra or missing one is detected")
     func hour() throws {
-        // No node is cut off at the end. Such a node could still list its former clients.
+        // This seed ends with no node isolated. An isolated node could still list former clients.
         var world = World(seed: 1, mix: .hour, duration: .seconds(30))
         #expect(world.run().verdict == .held)
         #expect(world.clients.count == 200)

@@ -25,7 +25,7 @@ struct RoomPageTests {
         }
     }
 
-    @Test("rooms beyond the first message are found by name, by permission and on the next page")
+    @Test("rooms beyond the first page are found by name, by permission and by paging")
     func longList() throws {
         var net = NodeNet.closed(1)
         let ann = net.connectUser("ann", write: ["*"])
@@ -120,7 +120,7 @@ struct RoomPageTests {
         }
     }
 
-    @Test("one caller cannot use up the rooms, not even with many requests at all nodes")
+    @Test("one caller cannot exhaust the room limit, even with concurrent requests to all nodes")
     func roomLimit() throws {
         var net = NodeNet.closed { $0.limits.roomLimit = 40 }
         let greedy = (1...3).map { net.connectUser("ann", at: $0, write: ["room*:"]) }

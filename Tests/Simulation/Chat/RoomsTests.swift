@@ -20,7 +20,7 @@ struct RoomsTests {
                     kind: .left, user: user, memberCount: count, reason: reason, at: wall(at))))
     }
 
-    @Test("a name is taken once, byte by byte; the same creation again succeeds")
+    @Test("room names are unique by bytes; repeating the same creation succeeds")
     func names() {
         var (driver, session) = driver()
         #expect(driver.outcome(session, 2, creation(2, name: "room 1")) == .refused(.nameTaken))
@@ -35,7 +35,7 @@ struct RoomsTests {
         #expect(driver.state.rooms.room(named: "\u{E9}") == roomID(3))
     }
 
-    @Test("a user is a member from the first connection to the last")
+    @Test("a user is a member from the first connection's join to the last one's leave")
     func members() {
         var (driver, session) = driver()
         func by(_ slot: UInt32) -> MemberConnection {
@@ -83,7 +83,7 @@ struct RoomsTests {
         #expect(driver.outcome(session, 10, joining(9, "alice", 2)) == .refused(.roomNotFound))
     }
 
-    @Test("a connection that is gone leaves all its rooms and no other's")
+    @Test("a disconnect ends all memberships of that connection, and no others")
     func disconnecting() {
         var (driver, session) = driver()
         let other = driver.openNode(2)
@@ -101,7 +101,7 @@ struct RoomsTests {
         #expect(driver.state.members(of: roomID(1)) == ["bob", "carol"])
     }
 
-    @Test("only a member speaks, through the connection that joined")
+    @Test("only a member can send, and only on the connection that joined")
     func speaking() {
         var (driver, session) = driver()
         _ = driver.run(session, 2, joining(1, "alice", 1))
@@ -111,7 +111,7 @@ struct RoomsTests {
         #expect(driver.state.lastSequence(in: roomID(1)) == 0)
     }
 
-    @Test("a retry under the client's own name is one message, from another node, too")
+    @Test("a retry with the same client message ID is deduplicated, even on another node")
     func retries() {
         var (driver, session) = driver()
         let other = driver.openNode(2)
@@ -131,14 +131,14 @@ struct RoomsTests {
                 .outcome(session: other, sequence: 3, first!)
             ])
         #expect(driver.report.marks.contains(.retryByMessageID))
-        // The same id is another message from another user, and in another room.
+        // The same ID from another user is a different message.
         _ = driver.run(other, 4, joining(1, "bob", 5))
         _ = driver.run(other, 5, saying("hello", as: "bob", via: 5, id: 3, key: "k"))
         #expect(driver.state.lastSequence(in: roomID(1)) == 2)
         #expect(driver.state.lastMessages(in: roomID(1), limit: 5).map(\.user) == ["alice", "bob"])
     }
 
-    @Test("a message's name is remembered for its time and for its count, no longer")
+    @Test("client message IDs are forgotten by age and by count")
     func keyLife() {
         var limits = StateLimits()
         limits.messageKeyCount = 2
@@ -170,7 +170,8 @@ struct RoomsTests {
         #expect(send("c") == 4)
     }
 
-    @Test("a busy room remembers 100,000 names, from version 7 on", arguments: [6, 7] as [UInt32])
+    @Test(
+        "a room remembers over 10,000 message IDs from version 7 on", arguments: [6, 7] as [UInt32])
     func manyKeys(version: UInt32) {
         var (driver, session) = driver()
         driver.speak(version)
@@ -183,7 +184,7 @@ struct RoomsTests {
         #expect(driver.state.lastSequence(in: roomID(1)) == (version < 7 ? 10_002 : 10_001))
     }
 
-    @Test("when a session ends, its users leave one room after the other")
+    @Test("when a session ends, its users leave room by room")
     func leavingTogether() {
         var (driver, session) = driver()
         driver.speak(7)
@@ -208,7 +209,7 @@ struct RoomsTests {
     }
 
     @Test(
-        "names of messages follow a plain model, and leave when their time is over",
+        "client message IDs match a reference model, and expire",
         arguments: 1...4)
     func keyModel(seed: UInt64) {
         var prng = Prng(seed: seed)
@@ -243,14 +244,14 @@ struct RoomsTests {
                 if model.count > 40 { model.removeFirst() }
             }
         }
-        // Without new messages, the ids are still forgotten, a few with each entry.
+        // IDs also expire without new messages, a few with each entry.
         driver.now = driver.now + .seconds(10)
         for _ in 0..<20 { driver.apply(.noop, []) }
         guard let room = driver.state.room(roomID(1)) else { return }
         #expect(driver.state.rooms.byteCount == before + room.history.byteCount)
     }
 
-    @Test("lists show members and the administrator, or who stands in for it")
+    @Test("room lists show the member count and the admin node or its substitute")
     func lists() {
         var (driver, session) = driver()
         _ = driver.openNode(3)
@@ -275,7 +276,7 @@ struct RoomsTests {
         #expect(driver.state.summary(of: roomID(9)) == nil)
     }
 
-    @Test("memberships follow a plain model", arguments: 1...4)
+    @Test("memberships match a reference model", arguments: 1...4)
     func model(seed: UInt64) {
         var prng = Prng(seed: seed)
         var driver = StateDriver()

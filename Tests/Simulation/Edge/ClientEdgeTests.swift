@@ -20,7 +20,7 @@ private struct Driver {
 
     mutating func receive(_ text: String) -> [EdgeEffect] { step(.received(Array(text.utf8))) }
 
-    /// Lets time pass until just before the deadline, where nothing may happen, and then to it.
+    /// Checks that nothing happens just before the deadline, then ticks at the deadline.
     mutating func untilDeadline() -> [EdgeEffect] {
         guard let deadline = edge.deadline else { return [] }
         now = deadline - Interval(nanoseconds: 1)
@@ -60,7 +60,7 @@ private let ok = HTTPResponse(.ok, body: [0x6F, 0x6B])
 
 @Suite("Client edge: WebSocket")
 struct ClientEdgeWebSocketTests {
-    @Test("a handshake opens, and frames behind it are read at once")
+    @Test("a handshake opens the WebSocket, and frames right behind it are read at once")
     func opens() {
         var driver = Driver(.webSocket)
         let effects = driver.step(.received(Array(handshake.utf8) + frame(.text, "hi")))
@@ -70,7 +70,7 @@ struct ClientEdgeWebSocketTests {
         #expect(driver.step(.respond(ok)) == [])
     }
 
-    @Test("an HTTP port speaks WebSocket, too, if its limits allow it")
+    @Test("an HTTP port also accepts WebSockets if its limits allow it")
     func onHTTPPort() {
         var limits = EdgeLimits()
         limits.allowsWebSocket = true
@@ -86,7 +86,7 @@ struct ClientEdgeWebSocketTests {
         }
     }
 
-    @Test("it is known that a page of another site opened the WebSocket")
+    @Test("a cross-origin handshake is flagged")
     func foreignPage() {
         var driver = Driver(.webSocket)
         // "\r\n" is a single `Character`.
@@ -95,7 +95,7 @@ struct ClientEdgeWebSocketTests {
             driver.receive(String(fields)) == [.write(accepted), .opened(isForeign: true)])
     }
 
-    @Test("plain HTTP on the WebSocket port is told what the port is (426)")
+    @Test("plain HTTP on the WebSocket port gets 426")
     func plainHTTP() {
         var driver = Driver(.webSocket)
         #expect(driver.receive(health) == refusal(WebSocketRefusal.notAnUpgrade.response))
@@ -106,7 +106,7 @@ struct ClientEdgeWebSocketTests {
         #expect(driver.marks.contains(.junkRefused))
     }
 
-    @Test("a handshake that is never finished is cut with 408, however busily it drips")
+    @Test("an unfinished handshake times out with 408, even while bytes trickle in")
     func slowHandshake() {
         var driver = Driver(.webSocket)
         for byte in handshake.utf8.prefix(9) {
@@ -121,7 +121,7 @@ struct ClientEdgeWebSocketTests {
         #expect(driver.untilDeadline() == [.disconnect])
     }
 
-    @Test("an idle client is pinged, anything heard counts as an answer, silence ends it")
+    @Test("an idle client is pinged, and disconnected if it stays silent")
     func pings() {
         var driver = Driver.opened()
         let ping = EdgeEffect.write(WebSocketFrame.encoded(.ping, []))
@@ -137,7 +137,7 @@ struct ClientEdgeWebSocketTests {
         #expect(driver.marks.contains(.silentClientDropped))
     }
 
-    @Test("a few pings are answered each, of a flood only the latest besides (RFC 6455 5.5.3)")
+    @Test("in a ping flood, only the first 16 and the last get a pong (RFC 6455 5.5.3)")
     func pingFlood() {
         var driver = Driver.opened()
         func pong(_ number: Int) -> EdgeEffect {
@@ -165,7 +165,7 @@ struct ClientEdgeWebSocketTests {
         }
     }
 
-    @Test("our close waits for the client's, and no message counts in between")
+    @Test("a server-initiated close waits for the client's, ignoring messages meanwhile")
     func weClose() {
         var driver = Driver.opened()
         let close = WebSocketFrame.close(.serviceRestart, reason: "bye")
@@ -184,7 +184,7 @@ struct ClientEdgeWebSocketTests {
         #expect(silent.untilDeadline() == [.disconnect])
     }
 
-    @Test("a broken frame closes with its code, after the messages before it")
+    @Test("an invalid frame closes with its code, after earlier messages are delivered")
     func brokenFrame() {
         var driver = Driver.opened()
         let close = WebSocketFrame.close(.protocolError, reason: "reserved bits are set")
@@ -222,7 +222,7 @@ struct ClientEdgeHTTPTests {
         #expect(driver.step(.respond(ok)) == [])
     }
 
-    @Test("a connection waits for its next request, then goes without a word")
+    @Test("an idle keep-alive connection is closed silently after its timeout")
     func keepAlive() {
         var driver = Driver(.http)
         _ = driver.receive(health)
@@ -236,7 +236,7 @@ struct ClientEdgeHTTPTests {
         #expect(driver.untilDeadline() == [.disconnect])
     }
 
-    @Test("the connection closes when either side says so")
+    @Test("the connection closes when either side asks for it")
     func closing() {
         let answer = EdgeEffect.write(ok.encoded(keepsAlive: false))
         var old = Driver(.http)
@@ -292,7 +292,7 @@ struct ClientEdgeHTTPTests {
         #expect(driver.step(.respond(ok)) == [.write(Array(expected.utf8))])
     }
 
-    @Test("a peer takes the stream over with the bytes that follow")
+    @Test("a peer upgrade hands over the stream with the remaining bytes")
     func peer() {
         var driver = Driver(.http)
         let text =
@@ -309,7 +309,7 @@ struct ClientEdgeHTTPTests {
         #expect(driver.edge.isOver)
     }
 
-    @Test("a client that pipelines without end is not read from, and cut if it is")
+    @Test("endless pipelining pauses reading, and disconnects if bytes keep arriving")
     func backlog() {
         var driver = Driver(.http)
         _ = driver.receive(health)
@@ -320,7 +320,7 @@ struct ClientEdgeHTTPTests {
         #expect(driver.step(.received(flood)) == [.disconnect])
     }
 
-    @Test("when all hold too much, an unfinished request is refused and an unfinished message ends")
+    @Test("under memory pressure, partial requests are refused and partial messages dropped")
     func overfull() {
         var reading = Driver(.http)
         _ = reading.receive("POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 900\r\n\r\nabc")
@@ -331,7 +331,7 @@ struct ClientEdgeHTTPTests {
         #expect(reading.step(.overfull) == refusal(refused))
         #expect(reading.edge.heldBytes == 0)
 
-        // The request that is being answered still gets its answer; later ones are dropped.
+        // The request in progress still gets its response; later ones are dropped.
         var answering = Driver(.http)
         #expect(answering.receive(health + health) == [.request(healthRequest)])
         #expect(answering.edge.heldBytes == health.utf8.count)
@@ -351,7 +351,7 @@ struct ClientEdgeHTTPTests {
         #expect(open.edge.heldBytes == 0)
     }
 
-    @Test("random events never trap, and equal histories end in equal states")
+    @Test("random events never trap, and equal inputs lead to equal states")
     func fuzz() {
         var prng = Prng(seed: 42)
         let pieces: [[UInt8]] = [

@@ -7,7 +7,7 @@ private func id(_ number: Int) -> ConnectionID {
     ConnectionID(slot: UInt32(number), generation: 1)
 }
 
-/// A pool whose connections are numbered from 0 in the order of the list.
+/// A pool whose connections are numbered from 0 in list order.
 private func pool(
     limit: Int = 1_600, requiresTokens: Bool = true, _ holdings: [(String?, Int)]
 ) -> ClientPool {
@@ -20,29 +20,29 @@ private func pool(
 }
 
 extension ClientPool {
-    /// Charges a connection, and returns the numbers of those that are evicted for it.
+    /// Charges a connection, and returns the numbers of the connections evicted as a result.
     fileprivate mutating func charge(_ amount: Int, to number: Int) -> [Int] {
         add(amount, to: id(number))
         return evictExcess(after: id(number)).map { Int($0.connection.slot) }
     }
 }
 
-@Suite("the pool that clients share")
+@Suite("Client pool")
 struct ClientPoolTests {
-    @Test("nobody is evicted up to the limit")
+    @Test("nothing is evicted within the limit")
     func withinLimit() {
         var pool = pool([("ann", 1_000), (nil, 500)])
         #expect(pool.charge(100, to: 0) == [])
         #expect(pool.used == 1_600)
     }
 
-    @Test("anonymous connections go first, the oldest before the largest")
+    @Test("anonymous connections are evicted first, oldest first regardless of size")
     func anonymous() {
         var pool = pool([("ann", 1_000), (nil, 50), (nil, 400), (nil, 100)])
         #expect(pool.charge(200, to: 0) == [1, 2])
     }
 
-    @Test("then the caller who holds the most loses its largest, not the one who asks")
+    @Test("next, the biggest caller loses its largest connection, whoever caused the excess")
     func largestCaller() {
         var pool = pool([("ann", 300), ("ann", 400), ("ann", 300), ("ben", 500)])
         pool.add(200, to: id(3))
@@ -60,7 +60,7 @@ struct ClientPoolTests {
         #expect(pool.charge(1, to: 1) == [0])
     }
 
-    @Test("without tokens the largest connection goes, and of equal ones the one that grew")
+    @Test("without tokens the largest connection is evicted; on a tie, the one that grew")
     func open() {
         var pool = pool(requiresTokens: false, [(nil, 10), (nil, 700), (nil, 800), (nil, 0)])
         #expect(pool.charge(100, to: 0) == [2])
@@ -68,7 +68,7 @@ struct ClientPoolTests {
         #expect(pool.charge(700, to: 3) == [3])
     }
 
-    @Test("room for a new connection is made at the cost of anonymous ones and of a large caller")
+    @Test("a new connection displaces an anonymous one, or one of a caller that holds many")
     func room() {
         let modest: [(String?, Int)] = (0..<29).map { ("user\($0)", 1) }
         var full = pool(limit: 32, modest + [("ann", 1), ("ann", 1), (nil, 1)])
@@ -78,7 +78,7 @@ struct ClientPoolTests {
         #expect(full.makeRoom() == ClientPool.Eviction(connection: id(28), caller: "ann"))
     }
 
-    @Test("the usage names who holds the most")
+    @Test("the usage names the caller that holds the most")
     func usage() {
         var pool = pool([("ann", 400), ("ann", 400), ("ben", 700)])
         #expect(pool.usage("p") == PoolUsage("p", used: 1_500, limit: 1_600, caller: "ann"))
@@ -88,7 +88,8 @@ struct ClientPoolTests {
     }
 
     @Test(
-        "after random operations the total is right and within the limit", arguments: [true, false])
+        "after random operations the total is correct and within the limit",
+        arguments: [true, false])
     func random(requiresTokens: Bool) {
         var prng = Prng(seed: 9)
         var pool = ClientPool(limit: 1_000, requiresTokens: requiresTokens)
@@ -116,15 +117,15 @@ struct ClientPoolTests {
     }
 }
 
-@Suite("the queue of downloads")
+@Suite("Download queue")
 struct DownloadQueueTests {
-    @Test("a caller's further reads wait in order, and delay no other caller")
+    @Test("a caller's excess reads wait in order, and do not delay other callers")
     func order() {
         var queue = DownloadQueue(limit: 2)
         let started = (0..<5).map { queue.enter(id($0), of: "ann") }
         #expect(started == [true, true, false, false, false])
         #expect(queue.enter(id(5), of: "ben") == true)
-        // Connection 2 closes while it waits, which frees no read.
+        // Connection 2 closes while waiting, which frees no slot.
         let next = [5, 2, 1, 1, 0, 3].map { queue.leave(id($0)) }
         #expect(next == [nil, nil, id(3), nil, id(4), nil])
         #expect([0, 1].map { queue.enter(id($0), of: "ann") } == [true, false])

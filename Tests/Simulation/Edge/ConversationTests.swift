@@ -3,7 +3,7 @@ import Testing
 
 @testable import ParleyEdge
 
-/// Takes the place of the codecs and the node. The path of a request says what it asks for.
+/// Stands in for the codecs and the node. A request's path selects its action.
 private struct TestCodec: ConversationCodec {
     var backup = Backup()
     var hasLeader = true
@@ -96,7 +96,7 @@ private func written(
 
 @Suite("Conversations over HTTP")
 struct ConversationTests {
-    @Test("a request is asked for, and what the service answers is written")
+    @Test("a request is forwarded to the node, and the service's answer is written")
     func question() {
         var driver = Driver()
         #expect(
@@ -105,7 +105,7 @@ struct ConversationTests {
         #expect(driver.ask("GET /value") == [.ask(.service(value, request: nil))])
     }
 
-    @Test("what only the node knows is answered when it has said it, and the next request waits")
+    @Test("an inquiry is answered when the node replies, and the next request waits for it")
     func inquiry() {
         var driver = Driver()
         #expect(driver.ask("GET /status") == [.inquire(.copy(asked(value)), by: nil)])
@@ -115,7 +115,7 @@ struct ConversationTests {
     }
 
     @Test(
-        "a WebSocket with unread messages is not read from, and sooner without a token",
+        "unread messages pause reading from a WebSocket, sooner for anonymous clients",
         arguments: [(false, 1 << 20), (true, 32 << 10)])
     func webSocketBackpressure(isAnonymous: Bool, limit: Int) {
         var driver = Driver()
@@ -129,7 +129,7 @@ struct ConversationTests {
         }
     }
 
-    @Test("a backup is not begun for a client that the node has sent away meanwhile")
+    @Test("a backup does not start for a client that the node has closed meanwhile")
     func inquiryAndClose() {
         var driver = Driver()
         #expect(driver.ask("GET /whole") == [.inquire(.backup, by: nil)])
@@ -137,7 +137,7 @@ struct ConversationTests {
         #expect(driver.step(.decided(.backUp)) == [])
     }
 
-    @Test("requests that come together are answered one after the other")
+    @Test("pipelined requests are answered in order")
     func pipelining() {
         var driver = Driver()
         let one = "GET /value HTTP/1.1\r\nHost: a\r\n\r\n"
@@ -148,7 +148,7 @@ struct ConversationTests {
         #expect(driver.step(answer(value)) == [written(200, "page"), written(200)])
     }
 
-    @Test("the node hears whose request it is whenever that changes, as behind a proxy")
+    @Test("the node is notified when the caller changes, as it does behind a proxy")
     func callers() {
         var driver = Driver()
         let ask = ConversationEffect.ask(.service(value, request: nil))
@@ -160,7 +160,7 @@ struct ConversationTests {
         #expect(driver.ask("GET /value") == [.access(nil), ask])
     }
 
-    @Test("a WebSocket does not get the rights of earlier requests on its connection")
+    @Test("a WebSocket does not inherit the rights of earlier requests on its connection")
     func upgradeBehindProxy() {
         var driver = Driver()
         var limits = EdgeLimits()
@@ -176,7 +176,7 @@ struct ConversationTests {
         #expect(effects.last == .access(nil))
     }
 
-    @Test("a client that has said all still gets an answer, but one that waits for a lock has gone")
+    @Test("a half-closed client still gets its response, unless it is waiting for a lock")
     func halfClosed() {
         var driver = Driver()
         _ = driver.ask("GET /value")
@@ -190,7 +190,7 @@ struct ConversationTests {
         #expect(driver.step(answer(lock)) == [])
     }
 
-    @Test("an answer waits until the client has read the earlier ones, and not for ever")
+    @Test("a response waits until the client has read earlier ones, up to a timeout")
     func slowReader() {
         var driver = Driver()
         _ = driver.ask("GET /value")
@@ -208,7 +208,7 @@ struct ConversationTests {
         #expect(driver.step(.edge(.tick)) == [.disconnected, .cut])
     }
 
-    @Test("a node that ends the conversation leaves no request without an answer")
+    @Test("a pending request gets 504 when the node closes the conversation")
     func closedByNode() {
         var driver = Driver()
         _ = driver.ask("POST /lock")
@@ -217,7 +217,7 @@ struct ConversationTests {
                 == [written(504, closes: true), .disconnected, .edge(.disconnect)])
     }
 
-    @Test("a backup follows an answer of the node, as fast as the client reads")
+    @Test("a backup starts after a read barrier, and is paced by the client")
     func backup() {
         var driver = Driver()
         var backup = Backup()
@@ -241,7 +241,7 @@ struct ConversationTests {
         #expect(!driver.conversation.standing.awaitsReading)
     }
 
-    @Test("pieces of an upload that have another checksum are taken back")
+    @Test("the pieces of an upload are discarded on a checksum mismatch")
     func checksum() {
         var driver = Driver()
         let fields = "Content-Length: 4\r\n"
@@ -261,7 +261,7 @@ struct ConversationTests {
                 ])
     }
 
-    @Test("calls of XML-RPC are made one after the other")
+    @Test("an XML-RPC call goes to the node, and a refusal becomes a fault")
     func calls() {
         var driver = Driver()
         let effects = driver.ask("POST /calls")
@@ -289,7 +289,7 @@ struct FrameConversationTests {
             .answered(ServiceMessage(Images.self, id, answer: answer, toQuery: false)))
     }
 
-    @Test("images are stored one after the other, and the connection ends behind the last answer")
+    @Test("images are stored in order, and the connection closes after the last answer")
     func several() {
         var conversation = FrameConversation(at: .zero)
         func step(_ event: FrameEvent) -> [FrameEffect] {
@@ -312,7 +312,7 @@ struct FrameConversationTests {
                 == [.finished(b, error: "there is an image of this id already"), .close])
     }
 
-    @Test("a frame that does not go on ends the connection")
+    @Test("a stalled frame closes the connection")
     func unfinished() {
         var conversation = FrameConversation(at: .zero)
         var out = Outbox<FrameEffect>()

@@ -1,7 +1,6 @@
 import Protocols
 import Testing
 
-/// The result of parsing some input.
 private struct Parsed: Equatable {
     var responses: [HTTPResponse] = []
     var error: HTTP1Error?
@@ -24,7 +23,7 @@ private func parse(
     return parsed
 }
 
-/// Parses the text at once and byte by byte, which must give the same result.
+/// Parses the text in one piece and byte by byte, and checks that the results agree.
 private func parse(_ text: String, ends: Bool = true, limits: HTTP1Limits = HTTP1Limits()) -> Parsed
 {
     let whole = parse([Array(text.utf8)], ends: ends, limits: limits)
@@ -34,7 +33,7 @@ private func parse(_ text: String, ends: Bool = true, limits: HTTP1Limits = HTTP
 
 @Suite("HTTP/1 responses")
 struct HTTP1ResponseTests {
-    @Test("responses follow one another on a connection, with lengths and in chunks")
+    @Test("consecutive responses are parsed, with Content-Length or chunked")
     func sequence() {
         let parsed = parse(
             "HTTP/1.1 200 OK\r\nContent-Length: 2\r\nX: y\r\n\r\nab"
@@ -62,7 +61,7 @@ struct HTTP1ResponseTests {
         #expect(parse(text, ends: false) == Parsed())
     }
 
-    @Test("an answer to HEAD names a length, and no body follows")
+    @Test("a response to HEAD has a Content-Length but no body")
     func head() throws {
         var parser = HTTP1ResponseParser(isForHead: true)
         parser.feed(Array("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n".utf8))

@@ -3,7 +3,6 @@ import Testing
 
 @testable import ParleyWeb
 
-/// The result of parsing some input: the requests, and the error if there was one.
 private struct Parsed: Equatable {
     var requests: [HTTPRequest] = []
     var continues = 0
@@ -50,7 +49,7 @@ private func refusal(_ text: String, limits: HTTP1Limits = HTTP1Limits()) -> HTT
 private let small = HTTP1Limits(
     maximumRequestLineBytes: 40, maximumFieldBytes: 60, maximumFields: 3, maximumBodyBytes: 10)
 
-/// Valid and invalid inputs of every kind, for tests that cut them into pieces.
+/// Valid and invalid inputs of every kind, for the segmentation tests.
 private let corpus: [String] = [
     "GET / HTTP/1.1\r\nHost: a\r\n\r\n",
     "\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\nGET /b?c=d HTTP/1.1\r\nHost: a:80\r\nX:  y \t\r\n\r\n",
@@ -98,7 +97,7 @@ struct HTTP1ParserTests {
         #expect(parsed.requests[1].host == "")
     }
 
-    @Test("byte by byte and at every single cut the outcome is the same")
+    @Test("the result is the same byte by byte and for every split point")
     func segmentation() {
         for text in corpus {
             let bytes = Array(text.utf8)
@@ -124,7 +123,7 @@ struct HTTP1ParserTests {
         #expect(keeps("1.7", "") == true)
     }
 
-    @Test("what a page of another site makes a browser send is known")
+    @Test("cross-site browser requests are recognized")
     func foreignPages() {
         func isForeign(_ fields: String) -> Bool? {
             parse("POST / HTTP/1.1\r\nHost: node1:8001\r\n\(fields)\r\n\r\n").requests.first?
@@ -141,7 +140,7 @@ struct HTTP1ParserTests {
         }
     }
 
-    @Test("a browser's request to a name that may be any site's is known, and its GET")
+    @Test("possible DNS rebinding and a browser's GET are recognized")
     func browsers() {
         func request(_ host: String, _ fields: String) -> HTTPRequest? {
             parse("GET / HTTP/1.1\r\nHost: \(host)\r\n\(fields)\r\n\r\n").requests.first
@@ -163,7 +162,7 @@ struct HTTP1ParserTests {
         #expect(request("a", "User-Agent: curl/8.5.0")?.isBrowsersGet == false)
     }
 
-    @Test("an absolute target overrules Host (RFC 9112 3.2.2)")
+    @Test("an absolute target overrides Host (RFC 9112 3.2.2)")
     func absoluteForm() {
         let request = parse("GET HTTP://b:81?x HTTP/1.1\r\nHost: a\r\n\r\n").requests.first
         #expect(request?.host == "b:81")
@@ -181,7 +180,7 @@ struct HTTP1ParserTests {
     }
 
     @Test(
-        "what two readers could take differently is refused",
+        "heads that two parsers could interpret differently are refused",
         arguments: [
             ("GET / HTTP/1.1\nHost: a\n\n", .bareLineFeed),
             ("GET / HTTP/1.1\r\nHost: a\n\r\n", .bareLineFeed),
@@ -279,7 +278,7 @@ struct HTTP1ParserTests {
         #expect(refusal(line + "Host: a\r\n\r\n") == error, "\(line.debugDescription)")
     }
 
-    @Test("each limit is refused one past it, and not at it")
+    @Test("each limit is accepted exactly, and refused when exceeded by one")
     func limits() {
         func get(_ path: Int, _ fields: String) -> String {
             "GET /" + String(repeating: "x", count: path) + " HTTP/1.1\r\n" + fields + "\r\n"
@@ -307,7 +306,7 @@ struct HTTP1ParserTests {
         #expect(refusal(chunked + extended + extended + extended, limits: small) == .bodyTooLarge)
     }
 
-    @Test("the bytes of an image come in parts, also with the request that begins the upload")
+    @Test("image bodies are streamed, including that of the request that creates the upload")
     func streams() throws {
         var limits = HTTP1Limits(maximumBodyBytes: 4)
         limits.streamsPatches = true
@@ -356,7 +355,7 @@ struct HTTP1ParserTests {
         #expect(parser.takeRest() == [0, 10, 255])
     }
 
-    @Test("garbage and damaged requests never trap, however they are cut")
+    @Test("garbage and corrupted requests never trap, however they are segmented")
     func garbage() {
         var prng = Prng(seed: 9112)
         for _ in 0..<4_000 {
@@ -378,7 +377,7 @@ struct HTTP1ParserTests {
     }
 }
 
-/// Cuts bytes into segments of random sizes.
+/// Splits bytes into segments of random sizes.
 func cut(_ bytes: [UInt8], _ prng: inout Prng) -> [[UInt8]] {
     var segments: [[UInt8]] = []
     var start = 0
@@ -395,7 +394,7 @@ func cut(_ bytes: [UInt8], _ prng: inout Prng) -> [[UInt8]] {
 struct HTTPResponseTests {
     private func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 
-    @Test("a response carries its length and how the connection goes on")
+    @Test("a response carries its length and whether the connection stays open")
     func encoding() {
         let response = HTTPResponse(.ok, fields: ["X-A": "1"], body: Array("hi".utf8))
         #expect(
@@ -419,7 +418,7 @@ struct HTTPResponseTests {
                 == "HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: Upgrade\r\n\r\n")
     }
 
-    @Test("no value can add a field, and framing fields are the encoder's own")
+    @Test("values cannot inject fields, and the encoder sets the framing fields itself")
     func injection() {
         let response = HTTPResponse(
             .ok, fields: ["Location": "/a\r\nSet-Cookie: b", "content-length": "99"])

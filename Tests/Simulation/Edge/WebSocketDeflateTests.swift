@@ -15,7 +15,7 @@ private func frame(
     return bytes
 }
 
-@Suite("WebSocket compression: agreeing")
+@Suite("WebSocket compression: negotiation")
 struct WebSocketDeflateNegotiationTests {
     private func list(_ values: String...) -> [WebSocketExtension]? {
         var fields = HTTPFields()
@@ -23,7 +23,7 @@ struct WebSocketDeflateNegotiationTests {
         return WebSocketExtension.list(in: fields)
     }
 
-    /// A server's answer to this field; `-` if it declines.
+    /// The server's response to this offer; `-` if it declines.
     private func answer(_ offer: String) -> String {
         list(offer).map { WebSocketDeflate.answer(to: $0)?.encoded ?? "-" } ?? "malformed"
     }
@@ -31,7 +31,7 @@ struct WebSocketDeflateNegotiationTests {
     private static let agreed =
         "permessage-deflate; server_no_context_takeover; client_no_context_takeover"
 
-    @Test("a list of extensions is read over several fields, with quotes, spaces and empty places")
+    @Test("extension lists span fields, and allow quotes, spaces and empty elements")
     func lists() {
         #expect(list() == [])
         #expect(
@@ -43,7 +43,7 @@ struct WebSocketDeflateNegotiationTests {
     }
 
     @Test(
-        "a field that is no list of extensions fails the handshake (RFC 6455 9.1)",
+        "a malformed extension list fails the handshake (RFC 6455 9.1)",
         arguments: [
             "", ",", ";", "a b", "a;", "a;b=", "a;=c", "a;b=c d", "a;b=\"", "a;b=\"\"",
             "a;b=\"c", "a;b=\"c d\"", "a;b=\"c\\", "a;b=\"c\"d", "a=b", "a;b==c", "a, b;", "(a)",
@@ -64,7 +64,7 @@ struct WebSocketDeflateNegotiationTests {
         }
     }
 
-    @Test("every offer that can be kept is taken without context takeover (RFC 7692 7.1)")
+    @Test("every supported offer is accepted, without context takeover (RFC 7692 7.1)")
     func offers() {
         for offer in [
             "permessage-deflate", "Permessage-Deflate; Client_No_Context_Takeover",
@@ -84,7 +84,7 @@ struct WebSocketDeflateNegotiationTests {
     }
 
     @Test(
-        "an offer with wrong parameters is declined, and the next one is looked at",
+        "an offer with invalid parameters is declined, and the next one is tried",
         arguments: [
             "server_max_window_bits", "server_max_window_bits=7", "server_max_window_bits=16",
             "server_max_window_bits=012", "server_max_window_bits=+12",
@@ -96,7 +96,7 @@ struct WebSocketDeflateNegotiationTests {
             "client_no_context_takeover; client_no_context_takeover",
             "client_max_window_bits; client_max_window_bits=10",
             "server_max_window_bits=12; server_max_window_bits=13",
-            // Correct, but less than the server needs to send.
+            // Valid, but smaller than the server's window.
             "server_max_window_bits=8", "server_max_window_bits=11",
         ])
     func declined(parameters: String) {
@@ -105,7 +105,7 @@ struct WebSocketDeflateNegotiationTests {
         #expect(answer("x-webkit-deflate-frame; \(parameters)") == "-")
     }
 
-    @Test("a client takes an answer that keeps its offer's terms, and no other")
+    @Test("a client accepts only a response that matches its offer")
     func answers() throws {
         let key = "dGhlIHNhbXBsZSBub25jZQ=="
         func accepts(_ extensions: [String], offered: Bool = true) throws -> [Bool] {
@@ -152,7 +152,7 @@ struct WebSocketDeflateFrameTests {
         return inputs
     }
 
-    @Test("a message is compressed when its first frame says so, whole, in fragments and in bytes")
+    @Test("the first frame marks a message as compressed, however it is fragmented")
     func messages() throws {
         let bytes =
             frame(.text, [0xFF, 1], rsv1: true) + frame(.text, [0x61])
@@ -172,7 +172,7 @@ struct WebSocketDeflateFrameTests {
     }
 
     @Test(
-        "the bit on a continuation or a control frame breaks the protocol (RFC 7692 6.1)",
+        "RSV1 on a continuation or control frame is a protocol error (RFC 7692 6.1)",
         arguments: [
             frame(.text, [1], isFinal: false, rsv1: true) + frame(.continuation, [], rsv1: true),
             frame(.text, [0x61], isFinal: false) + frame(.continuation, [], rsv1: true),
@@ -184,7 +184,7 @@ struct WebSocketDeflateFrameTests {
         #expect(throws: WebSocketError.reservedBits) { try parse(bytes.map { [$0] }) }
     }
 
-    @Test("the message limit holds for the compressed bytes too")
+    @Test("the message limit also applies to the compressed bytes")
     func limit() throws {
         let bytes = frame(.text, [1, 2], isFinal: false, rsv1: true) + frame(.continuation, [3])
         #expect(try parse([bytes], limit: 3) == [.compressed(.text, [1, 2, 3])])
@@ -217,7 +217,7 @@ struct WebSocketDeflateEdgeTests {
 
     private let offer = "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n"
 
-    @Test("compression is agreed on when it is offered and allowed")
+    @Test("compression is negotiated when it is offered and allowed")
     func agreeing() {
         func answer(_ fields: String) -> [EdgeEffect] {
             let head =
@@ -249,7 +249,7 @@ struct WebSocketDeflateEdgeTests {
             ])
     }
 
-    @Test("a compressed message is handed out, and one that nobody agreed on ends it with 1002")
+    @Test("a compressed message is delivered if negotiated, and closes with 1002 if not")
     func messages() {
         var (edge, _) = opened(offer)
         let message = frame(.text, [1, 2], rsv1: true)
@@ -264,7 +264,7 @@ struct WebSocketDeflateEdgeTests {
             ])
     }
 
-    @Test("a message that cannot be used closes with its code, unless a close stood behind it")
+    @Test("an undecodable message closes with its code, unless a close has already begun")
     func unreadable() {
         for (error, code) in [
             (WebSocketError.badCompression, WebSocketCloseCode.invalidData),
@@ -314,11 +314,11 @@ struct MessageDeflateTests {
             #expect(error(bytes, limit: 4) == .messageTooBig)
         }
         #expect(try codec.inflated([0x00], limit: 0) == [])  // 7.2.3.6, empty
-        // The second message of 7.2.3.2 refers to the first one, of which nothing is kept.
+        // The second message of 7.2.3.2 refers back to the first, but no context is kept.
         #expect(error([0xF2, 0x00, 0x11, 0x00, 0x00]) == .badCompression)
     }
 
-    @Test("messages of every length come back as they were, through blocks of any size")
+    @Test("messages of any length round-trip, across buffer boundaries")
     func roundTrips() throws {
         var prng = Prng(seed: 7692)
         for length in [256, 257, 1000, 4096, 16_383, 16_384, 16_385, 65_536, 300_000] {
@@ -331,18 +331,18 @@ struct MessageDeflateTests {
         }
     }
 
-    @Test("what is short or would not become shorter is sent as it is")
+    @Test("short or incompressible messages are sent uncompressed")
     func notWorthIt() {
         #expect(codec.deflated([UInt8](repeating: 7, count: 255)) == nil)
         #expect(codec.deflated([UInt8](repeating: 7, count: 256)) != nil)
         var prng = Prng(seed: 1)
         let noise = (0..<40_000).map { _ in UInt8(truncatingIfNeeded: prng.next()) }
         #expect(codec.deflated(noise) == nil)
-        // The codec works as before.
+        // The codec is still usable.
         #expect(codec.deflated([UInt8](repeating: 7, count: 256)) != nil)
     }
 
-    @Test("a bomb is stopped at the limit, however small it comes")
+    @Test("a decompression bomb is stopped at the limit")
     func bomb() throws {
         let bomb = try #require(codec.deflated([UInt8](repeating: 0x41, count: 60 << 20)))
         #expect(bomb.count * 200 < 60 << 20)
@@ -351,7 +351,7 @@ struct MessageDeflateTests {
         #expect(error([0xF2, 0x48, 0xCD, 0xC9, 0xC9, 0x07, 0x00]) == nil)
     }
 
-    @Test("a text is checked for UTF-8 after it is inflated")
+    @Test("text is validated as UTF-8 after it is inflated")
     func text() throws {
         let text = Array(String(repeating: "grün €", count: 60).utf8)
         let cut = Array(text.dropLast())
@@ -362,21 +362,21 @@ struct MessageDeflateTests {
         #expect(try codec.inflated(deflated, limit: 65_536) == cut)
     }
 
-    @Test("a stream that is cut, damaged or junk is refused or yields something, and never traps")
+    @Test("truncated or corrupted streams never trap or exceed the limit")
     func damage() throws {
         var prng = Prng(seed: 1951)
         let text = (0..<600).map { _ in UInt8(97 + prng.int(in: 0..<20)) }
         let deflated = try #require(codec.deflated(text))
         for count in 0..<deflated.count {
-            // A cut inside the last, empty block may leave the text itself complete.
+            // Truncation inside the final empty block may leave the text itself complete.
             let cut = Array(deflated[..<count])
             if let result = try? codec.inflated(cut, limit: 600) {
                 #expect(count == deflated.count - 1 && result == text)
             }
         }
         #expect(error([]) == .badCompression)
-        #expect(error([0x07]) == .badCompression)  // a reserved kind of block
-        #expect(error([0x00, 0x05, 0x00, 0x00, 0x00]) == .badCompression)  // lengths that differ
+        #expect(error([0x07]) == .badCompression)  // reserved block type
+        #expect(error([0x00, 0x05, 0x00, 0x00, 0x00]) == .badCompression)  // LEN and NLEN disagree
         for _ in 0..<3_000 {
             var bytes = deflated
             for _ in 0...prng.int(in: 0..<4) {

@@ -5,7 +5,6 @@ import Testing
 
 private typealias Input = WebSocketParser.Input
 
-/// The result of parsing some input: the messages, and the error if there was one.
 private struct Parsed: Equatable {
     var inputs: [Input] = []
     var error: WebSocketError?
@@ -67,7 +66,7 @@ struct WebSocketParserTests {
         #expect(parse([longFrame], role: .client) == Parsed(inputs: [.binary(long)]))
     }
 
-    @Test("control frames may stand between fragments (RFC 6455 5.4)")
+    @Test("control frames may appear between fragments (RFC 6455 5.4)")
     func interleaving() {
         let bytes =
             masked(.text, "a", isFinal: false) + masked(.ping, "p")
@@ -99,7 +98,7 @@ struct WebSocketParserTests {
             ([0x88, 0x81, 0, 0, 0, 0, 3], .badClose),
         ] as [([UInt8], WebSocketError)])
     func refused(bytes: [UInt8], error: WebSocketError) {
-        // The error comes with the last byte that it needs, and not later.
+        // The error is raised by the first byte that reveals it, neither earlier nor later.
         #expect(parse([bytes]) == Parsed(error: error))
         #expect(parse(bytes.map { [$0] }) == Parsed(error: error))
         #expect(parse([Array(bytes.dropLast())]).error == nil)
@@ -138,7 +137,7 @@ struct WebSocketParserTests {
         #expect(parse(afterwards.map { [$0] }) == Parsed(inputs: [.close(nil, reason: "")]))
     }
 
-    @Test("a close frame's reason is cut between characters")
+    @Test("a close frame's reason is truncated at a character boundary")
     func longReason() {
         let frame = WebSocketFrame.close(.normal, reason: String(repeating: "€", count: 60))
         #expect(frame.count == 2 + 2 + 123)
@@ -148,7 +147,7 @@ struct WebSocketParserTests {
         #expect(WebSocketFrame.close(nil) == [0x88, 0])
     }
 
-    @Test("a mask fits at every position and length")
+    @Test("unmasking works at every offset and length")
     func masking() {
         let payload = (0..<70).map { UInt8(truncatingIfNeeded: $0 &* 37) }
         for length in 0...payload.count {
@@ -164,7 +163,7 @@ struct WebSocketParserTests {
         }
     }
 
-    @Test("random conversations, some damaged, never trap and never depend on segmentation")
+    @Test("random frames, some corrupted, never trap and never depend on segmentation")
     func fuzz() {
         var prng = Prng(seed: 6455)
         for round in 0..<4_000 {
@@ -194,7 +193,7 @@ struct WebSocketParserTests {
 
 @Suite("WebSocket text")
 struct WebSocketTextTests {
-    /// Invalid texts, each with the number of bytes after which it must have failed.
+    /// Invalid UTF-8, each with the number of bytes after which validation must fail.
     static let invalid: [([UInt8], Int)] = [
         ([0x80], 1), ([0xBF], 1), ([0x80, 0xBF, 0x80], 1),  // continuations alone
         ([0xC0, 0xAF], 1), ([0xC1, 0xBF], 1), ([0xE0, 0x80, 0xAF], 2),  // overlong
@@ -204,7 +203,7 @@ struct WebSocketTextTests {
         ([0xED, 0xA0, 0x80, 0xED, 0xB0, 0x80], 2), ([0xED, 0xAF, 0xBF, 0xED, 0xBF, 0xBF], 2),
         ([0xF4, 0x90, 0x80, 0x80], 2), ([0xF5, 0x80, 0x80, 0x80], 1),  // past U+10FFFF
         ([0xF7, 0xBF, 0xBF, 0xBF], 1), ([0xFE], 1), ([0xFF], 1), ([0xFE, 0xFE, 0xFF, 0xFF], 1),
-        ([0xC2, 0x41], 2), ([0xE2, 0x82, 0x41], 3), ([0xF0, 0x9F, 0x98, 0x41], 4),  // cut short
+        ([0xC2, 0x41], 2), ([0xE2, 0x82, 0x41], 3), ([0xF0, 0x9F, 0x98, 0x41], 4),  // truncated
         ([0xCE, 0xBA, 0xE1, 0xBD, 0xB9, 0xCF, 0x83, 0xCE, 0xBC, 0xCE, 0xB5, 0xED, 0xA0, 0x80], 13),
         ([0x61, 0x62, 0x63, 0x64, 0x65, 0x66, 0x67, 0x68, 0x69, 0xFF], 10),
     ]
@@ -216,7 +215,7 @@ struct WebSocketTextTests {
         Array("Hello-µ@ßöäüàá-UTF-8!! and eight more".utf8),
     ]
 
-    /// The number of bytes after which a text fails, fed byte by byte in one frame; nil if valid.
+    /// Feeds one frame byte by byte; returns how many payload bytes it took to fail, or nil.
     private func failure(_ text: [UInt8], in parser: inout WebSocketParser) -> Int? {
         let frame = masked(.text, text + [0x61], isFinal: false)
         for (index, byte) in frame.enumerated() {
@@ -226,7 +225,7 @@ struct WebSocketTextTests {
         return nil
     }
 
-    @Test("an invalid text fails at its first wrong byte", arguments: invalid)
+    @Test("invalid UTF-8 fails at its first bad byte", arguments: invalid)
     func failsFast(text: [UInt8], position: Int) {
         var parser = WebSocketParser(role: .server)
         #expect(failure(text, in: &parser) == position)
@@ -240,7 +239,7 @@ struct WebSocketTextTests {
         #expect(parse([masked(.binary, text)]) == Parsed(inputs: [.binary(text)]))
     }
 
-    @Test("a valid text passes whole, in fragments and in bytes", arguments: valid)
+    @Test("valid UTF-8 passes in one frame, in fragments and byte by byte", arguments: valid)
     func passes(text: [UInt8]) {
         #expect(parse([masked(.text, text)]) == Parsed(inputs: [.text(text)]))
         var fragments: [UInt8] = []
@@ -252,7 +251,7 @@ struct WebSocketTextTests {
         #expect(parse(fragments.map { [$0] }) == Parsed(inputs: [.text(text)]))
     }
 
-    @Test("a text that ends inside a character is invalid, at the end of the message alone")
+    @Test("a partial character is invalid only at the end of the message")
     func truncated() {
         for text in WebSocketTextTests.valid where text.last! >= 0x80 {
             let short = Array(text.dropLast())
@@ -309,7 +308,7 @@ struct WebSocketHandshakeTests {
         return fields
     }
 
-    @Test("the key of RFC 6455 1.3 is accepted as there")
+    @Test("the sample key of RFC 6455 1.3 yields the sample accept value")
     func acceptance() throws {
         let response = try WebSocketHandshake.answer(to: request(good))
         #expect(
@@ -322,7 +321,7 @@ struct WebSocketHandshakeTests {
                     ]))
     }
 
-    @Test("requests that are no handshake are refused with the right status")
+    @Test("invalid handshakes are refused with the right status")
     func refusals() {
         #expect(refusal(request([:])) == .notAnUpgrade)
         #expect(refusal(request(fields(without: "Connection"))) == .notAnUpgrade)
@@ -367,7 +366,7 @@ struct WebSocketHandshakeTests {
                 == ["", "Zg==", "Zm8=", "Zm9v", "Zm9vYg==", "Zm9vYmE=", "Zm9vYmFy"])
     }
 
-    @Test("a client's handshake is answered, and the answer is recognised")
+    @Test("a client's handshake is answered, and the client accepts the response")
     func bothSides() throws {
         var prng = Prng(seed: 1)
         let key = WebSocketHandshake.key(drawing: &prng)

@@ -47,7 +47,7 @@ struct XMLRPCTests {
                 + "</param></params></methodCall>\n")
     }
 
-    @Test("what is written is read back")
+    @Test("calls, values and faults round-trip")
     func roundTrip() throws {
         let values: [RPCValue] = [
             .int(0), .int(-1), .int(2_147_483_647), .int(2_147_483_648), .int(-2_147_483_649),
@@ -68,7 +68,7 @@ struct XMLRPCTests {
         #expect(try XMLRPCReader.reply(RPCWriter.encode(fault)) == fault)
     }
 
-    @Test("numbers beyond 32 bits go as i8, beyond 64 with sign as a string of digits")
+    @Test("numbers beyond Int32 are written as i8, and beyond Int64 as decimal strings")
     func numbers() {
         func text(_ value: RPCValue) -> String {
             var writer = RPCWriter()
@@ -91,7 +91,7 @@ struct XMLRPCTests {
         #expect(try XMLRPCReader.reply(RPCWriter.encode(reply)) == expected)
     }
 
-    @Test("values of other writers are read")
+    @Test("value forms of other implementations are parsed")
     func foreignForms() {
         #expect(value("plain text") == .string("plain text"))
         #expect(value(" ") == .string(" "))
@@ -112,7 +112,7 @@ struct XMLRPCTests {
         #expect(read("<methodResponse><params/></methodResponse>") == .reply(.value(.null)))
     }
 
-    @Test("documents in the encodings that the parser knows are read")
+    @Test("documents in the supported encodings are parsed")
     func encodings() throws {
         let text =
             "<methodCall><methodName>m</methodName><params><param><value>\u{E4}</value>"
@@ -130,7 +130,7 @@ struct XMLRPCTests {
     }
 
     @Test(
-        "what is no document of XML-RPC is refused with the standard fault",
+        "invalid documents are refused with the standard fault code",
         arguments: [
             ("", -32700), ("hello", -32700), ("<methodCall>", -32700), ("<methodCall></b>", -32700),
             ("<methodCall><methodName>m</methodName></methodCall><a/>", -32700), ("<a/>", -32600),
@@ -154,7 +154,7 @@ struct XMLRPCTests {
     }
 
     @Test(
-        "values that are none are refused",
+        "invalid values are refused",
         arguments: [
             "<int>1.5</int>", "<int></int>", "<int>0x1</int>", "<i8>9223372036854775808</i8>",
             "<boolean>2</boolean>", "<double>one</double>", "<double/>", "<base64>A</base64>",
@@ -169,7 +169,7 @@ struct XMLRPCTests {
         #expect(value("<int>1</int>") == .int(1))
     }
 
-    @Test("a document type declaration is refused before any entity is made")
+    @Test("a document type declaration is refused before any entity is expanded")
     func documentType() {
         let bomb = """
             <?xml version="1.0"?><!DOCTYPE m [<!ENTITY a "aaaaaaaaaa">
@@ -193,7 +193,7 @@ struct XMLRPCTests {
         #expect(refusal(text, limits: RPCLimits(maximumValues: 1)) == .tooManyValues)
     }
 
-    @Test("mutated documents are refused or read, and what is read can be written and read again")
+    @Test("mutated documents are refused or parsed, and the parsed ones round-trip")
     func mutations() throws {
         let call = RPCCall(
             "receive_message_broadcast",

@@ -1,6 +1,6 @@
 import Protocols
 
-/// Several clusters on one clock, with calls that the test can delay or lose.
+/// Several clusters on one clock, with calls that the test can delay or drop.
 struct FederationNet {
     struct Letter {
         /// The calling cluster and node, and the called cluster.
@@ -21,17 +21,17 @@ struct FederationNet {
     var deaf: [(Int, Int)] = []
     /// Directed pairs of clusters whose connection breaks before the answer.
     var broken: [(Int, Int)] = []
-    /// Directed pairs of clusters whose answers to joins are too long to read.
+    /// Directed pairs of clusters between which join answers exceed the size limit.
     var endless: [(Int, Int)] = []
-    /// Clusters of an older system, which knows only the documented calls.
+    /// Clusters that act as a legacy system, which knows only the documented calls.
     var older: [Int] = []
     /// Calls that reached their cluster, in order.
     private(set) var calls: [(from: Int, to: Int, call: FederationCall, CallContext)] = []
-    /// The open calls, by the connection of the called node.
+    /// Unanswered calls, by their connection at the called node.
     private var open: [ConnectionID: Letter] = [:]
     private var incoming: UInt32 = 0
 
-    /// Clusters of these sizes, named a, b, c and so on, which are all federated with each other.
+    /// Fully federated clusters of these sizes, named a, b, c and so on.
     static func ready(
         _ sizes: [UInt32], older: [Int] = [],
         configure: @escaping (inout NodeConfiguration) -> Void = { _ in }
@@ -41,7 +41,7 @@ struct FederationNet {
             NodeNet(sizes[place]) { configuration in
                 configuration.federation.name = names[place]
                 configuration.federation.peers = names.filter { $0 != names[place] }
-                // Random ids must differ between the clusters.
+                // Random IDs must differ between the clusters.
                 configuration.seed &+= UInt64(place) * 7_919
                 configuration.incarnation = Incarnation(
                     configuration.incarnation.rawValue + UInt64(place) * 1_000)
@@ -84,7 +84,7 @@ struct FederationNet {
         }
     }
 
-    /// Delivers calls and answers until none is under way.
+    /// Delivers calls and answers until none is in flight.
     mutating func carry() {
         while let place = nets.indices.first(where: { !nets[$0].outside.isEmpty }) {
             let (node, effect) = nets[place].outside.removeFirst()
@@ -142,7 +142,7 @@ struct FederationNet {
         nets[cluster].connectClient(node)
     }
 
-    /// Ann creates a room in the first cluster, and bob joins it through the second.
+    /// Ann creates a room in the first cluster, and Bob joins it through the second.
     mutating func shareRoom() -> (room: UniqueID, ann: ConnectionID, bob: ConnectionID) {
         let (ann, bob) = (client(0), client(1))
         let room = nets[0].createRoom(1, ann, "tea")
@@ -151,7 +151,7 @@ struct FederationNet {
         return (room, ann, bob)
     }
 
-    /// Sends a request, lets all clusters work for a while, and returns what the client received.
+    /// Sends a request, runs all clusters for `wait` ms, and returns what the client received.
     mutating func ask(
         _ cluster: Int, _ connection: ConnectionID, _ request: ChatRequest, node: UInt32 = 1,
         for wait: Int64 = 100

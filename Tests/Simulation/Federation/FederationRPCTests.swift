@@ -56,7 +56,7 @@ private func text(_ reply: RPCReply) -> String {
 
 @Suite("federation over XML-RPC")
 struct FederationRPCTests {
-    @Test("every call survives the wire, with and without a context")
+    @Test("every call round-trips, with and without a context")
     func wireCalls() throws {
         for call in calls {
             for context in [CallContext(), full] {
@@ -101,7 +101,7 @@ struct FederationRPCTests {
                 == "[\(ids.r), \(ids.t), nil, {caller: 'node2', number: 3}]")
     }
 
-    @Test("every answer survives the wire")
+    @Test("every answer round-trips")
     func wireAnswers() throws {
         let pairs: [(FederationCall, FederationAnswer)] = [
             (
@@ -164,7 +164,7 @@ struct FederationRPCTests {
         #expect(form(.finished, 10) == "{success: true, node_id: 'node1'}")
     }
 
-    @Test("where a result has no place for a refusal, it is the fault 503, false, ABORT or a fault")
+    @Test("a result with no error field reports a refusal as a fault, false or ABORT")
     func refusals() {
         func form(_ call: Int, _ refusal: FederationRefusal) -> String {
             text(FederationAnswer.refused(refusal, "why").reply(to: calls[call], from: node1))
@@ -186,7 +186,7 @@ struct FederationRPCTests {
                 == "{success: false, message: 'why', error_code: 'ADMIN_NODE_UNAVAILABLE'}")
     }
 
-    @Test("answers of a node of the guides are understood")
+    @Test("answers of a legacy node are understood")
     func foreignAnswers() {
         let heartbeat = RPCValue.structure([
             RPCMember("status", .string("ok")), RPCMember("node_id", .string("node3")),
@@ -199,7 +199,8 @@ struct FederationRPCTests {
                     HeartbeatAnswer(
                         name: ClusterName("node3"), at: WallTime(milliseconds: 1_767_355_445_000),
                         understandsContext: false, visit: nil)))
-        // A room without an id is left out. One without a host belongs to the answering cluster.
+        // A room without a valid ID is skipped. One without a host belongs to the answering
+        // cluster.
         let rooms = RPCValue.array([
             .structure([RPCMember("room_id", .string("x")), RPCMember("room_name", .string("a"))]),
             .structure([
@@ -216,7 +217,7 @@ struct FederationRPCTests {
             RPCMember("success", .bool(false)), RPCMember("error_code", .string("SOMETHING_ELSE")),
         ])
         #expect(FederationAnswer(refused, to: calls[4]) == .refused(.unknown, "refused"))
-        // After a restart, the cluster does not know the room any more, so the user is in none.
+        // A restarted cluster no longer knows the room, so the user counts as having left.
         let restarted = RPCValue.structure([
             RPCMember("success", .bool(false)), RPCMember("message", .string("Room not found")),
         ])
@@ -224,7 +225,7 @@ struct FederationRPCTests {
         #expect(FederationAnswer(restarted, to: calls[3]) == .refused(.unknown, "Room not found"))
     }
 
-    @Test("answers that a call cannot have count as faults")
+    @Test("answers of the wrong shape count as faults")
     func wrongAnswers() {
         let success = RPCValue.structure([RPCMember("success", .bool(true))])
         for call in calls {
@@ -246,7 +247,7 @@ struct FederationRPCTests {
     }
 
     @Test(
-        "parameters that a method does not take are a standard fault",
+        "invalid parameters are a standard fault",
         arguments: [
             RPCCall("join_room"), RPCCall("join_room", [.int(1), .string("a"), .string("b")]),
             RPCCall("join_room", [.string("\(room)"), .int(1), .string("b")]),
@@ -272,7 +273,7 @@ struct FederationRPCTests {
         }
     }
 
-    @Test("ids are any strings; one that is no UUID is always the same id, which no room has")
+    @Test("any string is accepted as an ID; a non-UUID maps to a stable ID")
     func anyIDs() throws {
         func prepare(_ room: String, _ transaction: String) throws -> FederationCall {
             try FederationCall.read(
@@ -286,7 +287,7 @@ struct FederationRPCTests {
         #expect(
             try prepare("\(room)", "\(transaction)")
                 == .prepareDeletion(room: room, transaction: transaction, coordinator: node1))
-        // The answer has the caller's own name for the deletion.
+        // The answer echoes the caller's transaction ID unchanged.
         let call = RPCCall(
             "prepare_delete_room", [.string("lobby"), .string("7"), .string("node2")])
         guard case .federation(let read, _, let name)? = RPCPlan(call).tasks.first else {
@@ -298,7 +299,7 @@ struct FederationRPCTests {
                 == "{vote: 'READY', node_id: 'node1', transaction_id: '7'}")
     }
 
-    @Test("a context that cannot be read counts as absent, as do members that are not known")
+    @Test("unreadable and unknown members of a context are ignored")
     func strangeContexts() throws {
         let context = RPCValue.structure([
             RPCMember("caller", .int(1)), RPCMember("stream", .int(-1)), RPCMember("new", .null),

@@ -5,7 +5,7 @@ import Testing
 @testable import ParleyChatAgent
 @testable import ParleyNode
 
-@Suite("Rooms between clusters")
+@Suite("Federated rooms")
 struct FederationTests {
     private func room(_ net: inout FederationNet, _ client: ConnectionID) -> UniqueID {
         let answers = net.ask(
@@ -16,7 +16,7 @@ struct FederationTests {
         return room.id
     }
 
-    /// A connection of a cluster that the test itself plays.
+    /// A connection for calls that the test makes on behalf of a cluster.
     private func caller(_ number: UInt32) -> ConnectionID {
         ConnectionID(slot: 1 << 21, generation: number)
     }
@@ -46,7 +46,7 @@ struct FederationTests {
         }
     }
 
-    @Test("clients of two clusters talk in one room, in one order, and see who comes and goes")
+    @Test("clients of two clusters share a room, with one message order and member events")
     func conversation() throws {
         var net = FederationNet.ready([1, 3])
         let ann = net.client(0)
@@ -80,13 +80,13 @@ struct FederationTests {
         #expect(texts(net.heard(1, bob, node: 2)) == expected)
         #expect(events(net.heard(0, ann)) == ["+bob 2", "-bob 1 requested"])
         #expect(events(net.heard(1, bob, node: 2)) == [])
-        // The mirror ends with its last user, and so do the deliveries to this cluster.
+        // When its last user leaves, the mirror is dropped and deliveries to its cluster stop.
         #expect(net.state(1).room(tea) == nil)
         #expect(net.state(0).services.chat.guests(of: tea) == [])
         #expect(net.marks.contains(.joinForeignAsked))
     }
 
-    @Test("three clusters of one: everybody hears of everybody exactly once")
+    @Test("with three single-node clusters, every event is delivered exactly once")
     func three() {
         var net = FederationNet.ready([1, 1, 1])
         let (tea, ann, bob) = net.shareRoom()
@@ -103,7 +103,7 @@ struct FederationTests {
         #expect(net.state(1).members(of: tea) == ["ann", "bob"])
     }
 
-    @Test("a room that no cluster has is not found; one whose host is away is unavailable")
+    @Test("an unknown room is not found, or unavailable if a peer cluster is unreachable")
     func unknownRooms() {
         var net = FederationNet.ready([1, 1])
         let bob = net.client(1)
@@ -123,7 +123,7 @@ struct FederationTests {
                 ])
     }
 
-    @Test("a cluster whose clients all wait for another one still takes the calls of that one")
+    @Test("a cluster at its pending-request limit still serves calls from the peer it awaits")
     func waitingForEachOther() {
         var net = FederationNet.ready([1, 1]) { $0.limits.pendingRequests = 1 }
         let (ann, bob) = (net.client(0), net.client(1))
@@ -136,7 +136,7 @@ struct FederationTests {
                 == ["bob"])
     }
 
-    @Test("an answer that is lost costs nothing: the call is made again and is an echo")
+    @Test("a call whose answer is lost is retried and deduplicated")
     func lostAnswers() {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()
@@ -158,7 +158,7 @@ struct FederationTests {
             default: false
             }
         }
-        // The request reached its timeout before the answer came. Its outcome is unknown, and a retry is safe.
+        // The request timed out before the answer arrived. Its outcome is unknown; a retry is safe.
         #expect(answers == [.messageFailed(room: tea, clientMessageID: "k", .outcomeUnknown)])
         let again = net.ask(1, bob, say(tea, "bob", "three", key: "k"))
         #expect(
@@ -202,7 +202,7 @@ struct FederationTests {
         #expect(texts(net.heard(0, ann)) == ["1 ann: missed", "2 bob: back"])
     }
 
-    @Test("the users of a cluster that is no peer any more leave")
+    @Test("the users of a cluster that is no longer a peer are removed")
     func formerPeer() {
         final class Peers { var areLeftOut = false }
         let peers = Peers()
@@ -217,11 +217,11 @@ struct FederationTests {
         #expect(!net.state(0).members(of: tea).contains("bob"))
     }
 
-    @Test("a host that removed our users while we noticed nothing takes them back")
+    @Test("users that the host removed in a one-way partition are rejoined")
     func oneSidedFailure() {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()
-        // The calls of the host fail, and ours arrive.
+        // The host's calls are lost, but the guest cluster's calls arrive.
         net.silent = [(0, 1)]
         net.run(66_000)
         #expect(net.state(0).members(of: tea) == ["ann"])
@@ -238,14 +238,14 @@ struct FederationTests {
         #expect(texts(net.heard(1, bob)) == ["1 bob: hello?", "2 ann: there you are"])
     }
 
-    @Test("a message that arrives before its predecessors brings them along")
+    @Test("a message that arrives after a gap triggers a fetch of the missing ones")
     func gap() {
         var net = FederationNet.ready([1, 1], older: [0])
         let (tea, ann, bob) = net.shareRoom()
         net.silent = [(0, 1)]
         for text in ["one", "two"] { _ = net.ask(0, ann, say(tea, "ann", text)) }
         let second = net.state(0).lastMessages(in: tea, limit: 1)[0]
-        // A host of the older system does not deliver in order.
+        // A legacy host does not deliver in order.
         net.nets[1].call(1, caller(1), .messageBroadcast(room: tea, second))
         net.carry()
         net.run(500)
@@ -256,7 +256,7 @@ struct FederationTests {
         #expect(texts(net.heard(1, bob)) == ["1 ann: one", "2 ann: two"])
     }
 
-    @Test("what a host tells in numbers that no room has changes nothing")
+    @Test("broadcasts with impossible sequence numbers are ignored")
     func numbers() {
         var net = FederationNet.ready([1, 1], older: [0])
         let (tea, ann, bob) = net.shareRoom()
@@ -273,12 +273,12 @@ struct FederationTests {
         #expect(texts(net.heard(1, bob)) == ["1 ann: one"])
     }
 
-    @Test("a host that began anew from a backup gives numbers again: the mirror begins anew, too")
+    @Test("a mirror is reset when a host restored from a backup reuses sequence numbers")
     func restoredHost() {
         var net = FederationNet.ready([1, 1], older: [0]) { $0.speakNewest() }
         let (tea, ann, bob) = net.shareRoom()
         _ = net.ask(0, ann, say(tea, "ann", "one"))
-        // Messages that the host sent before it lost them.
+        // Messages that the host broadcast and then lost in the restore.
         for number in 2...3 as ClosedRange<UInt64> {
             let lost = ChatMessage(
                 id: UniqueID(high: 9, low: number), sequence: number, user: "eve", content: "lost",
@@ -289,7 +289,7 @@ struct FederationTests {
         }
         #expect(net.state(1).lastSequence(in: tea) == 3)
         _ = net.ask(0, ann, say(tea, "ann", "two"), for: 1_000)
-        // Bob is disconnected, and receives the new messages when he is back.
+        // Bob is disconnected, and receives the new messages after he rejoins.
         #expect(net.nets[1].heard(1, bob).last == .closed(.serviceRestart))
         let again = net.client(1)
         _ = net.ask(1, again, .joinRoom(room: tea, user: "bob", since: 3), for: 500)
@@ -300,7 +300,7 @@ struct FederationTests {
                 == net.state(0).lastMessages(in: tea, limit: 9))
     }
 
-    @Test("what a cluster must still be told survives that it comes into the room anew, twice")
+    @Test("pending member events survive when a cluster rejoins the room twice")
     func comesTwice() {
         var net = FederationNet.ready([1, 1]) { $0.speakNewest() }
         let (ann, cat) = (net.client(0), net.client(0))
@@ -310,7 +310,7 @@ struct FederationTests {
         }
         let bob = net.client(1)
         _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
-        // The news that cat has left is delayed, and she is already back.
+        // Cat leaves and rejoins while the events for cluster b are delayed.
         net.silent = [(0, 1)]
         _ = net.ask(0, cat, .leaveRoom(room: tea, user: "cat"))
         _ = net.ask(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
@@ -324,7 +324,7 @@ struct FederationTests {
         #expect(told?.last { $0.user == "cat" }?.kind == .joined)
     }
 
-    @Test("an answer to a join that is too long for one entry loses its oldest messages")
+    @Test("a join answer too large for one entry drops its oldest messages")
     func longAnswer() {
         let room = HostedRoom(
             id: UniqueID(high: 1, low: 1), name: "tea", description: "", memberCount: 1,
@@ -348,7 +348,7 @@ struct FederationTests {
         }
     }
 
-    @Test("a client's word on what it has of a room does not spoil the mirror")
+    @Test("a client's bogus `since` does not corrupt the mirror")
     func boastfulClient() {
         var net = FederationNet.ready([1, 1])
         let ann = net.client(0)
@@ -364,7 +364,7 @@ struct FederationTests {
         #expect(net.state(1).lastSequence(in: tea) == 3)
     }
 
-    @Test("a long absence is caught up with in several answers")
+    @Test("catching up after a long outage takes several answers")
     func catchUp() {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, bob) = net.shareRoom()
@@ -379,7 +379,7 @@ struct FederationTests {
         #expect(texts(net.heard(1, bob)) == (1...2_100).map { "\($0) ann: \($0)" })
     }
 
-    @Test("a cluster that answers under another's name is nobody to be federated with")
+    @Test("a heartbeat answered under the wrong cluster name counts as a miss")
     func misnamed() {
         var net = FederationNet.ready([1, 1])
         net.silent = [(0, 1)]
@@ -400,7 +400,7 @@ struct FederationTests {
         #expect(net.nets[0][1].agents.first.federation.standings[net.names[1]]?.misses == 1)
     }
 
-    @Test("what a follower forwards is safe to repeat")
+    @Test("a message forwarded through a follower is safe to retry")
     func followerForwards() {
         var net = FederationNet.ready([1, 3])
         let ann = net.client(0)
@@ -418,7 +418,7 @@ struct FederationTests {
         #expect(net.state(0).lastSequence(in: tea) == 1)
     }
 
-    @Test("only clusters that are known may join; only the host may end a room")
+    @Test("only known clusters may join, and only the host may delete a room")
     func strangers() {
         var net = FederationNet.ready([1, 1, 1])
         let ann = net.client(0)
@@ -445,7 +445,7 @@ struct FederationTests {
         #expect(net.state(1).room(tea) == nil)
     }
 
-    @Test("calls that were overtaken by later ones of the same cluster change nothing")
+    @Test("a call that was overtaken by a later one from the same cluster is ignored")
     func echoes() {
         var net = FederationNet.ready([1, 1])
         let ann = net.client(0)
@@ -486,14 +486,14 @@ struct FederationTests {
         #expect(events(net.heard(0, ann)) == ["+bob 2", "+eve 3"])
     }
 
-    @Test("an older system gets the whole history, and hears what it did before the answer")
+    @Test("a legacy guest gets the full history, and its own broadcast before the answer")
     func olderGuest() {
         var net = FederationNet.ready([1, 1], older: [1]) { $0.limits.joinHistory = 2 }
         let ann = net.client(0)
         let tea = room(&net, ann)
         _ = net.ask(0, ann, .joinRoom(room: tea, user: "ann", since: nil))
         for number in 1...5 { _ = net.ask(0, ann, say(tea, "ann", "\(number)"), for: 10) }
-        /// The effects of the host for the other cluster within 20 ms.
+        /// Returns the host's effects for the other cluster within 20 ms of the call.
         func call(_ id: UInt32, _ call: FederationCall) -> [NodeEffect] {
             net.nets[0].call(1, caller(id), call)
             net.nets[0].run(20)
@@ -542,7 +542,7 @@ struct FederationTests {
         }
     }
 
-    @Test("a mirror that can only go on after a gap closes its clients, who join again")
+    @Test("a mirror that must skip a gap closes its clients so that they rejoin")
     func jump() {
         var net = FederationNet.ready([1, 1], older: [0])
         let (tea, _, bob) = net.shareRoom()
@@ -557,7 +557,7 @@ struct FederationTests {
         net.nets[1].call(1, caller(1), .messageBroadcast(room: tea, messages[1]))
         net.carry()
         net.run(20)
-        // A host of an older system answers a join with only its newest messages.
+        // A legacy host answers a join with only its newest messages.
         let call = net.nets[1][1].agents.first.federation.calls.first {
             if case .outbox = $0.value.purpose { true } else { false }
         }
@@ -575,7 +575,7 @@ struct FederationTests {
         #expect(net.nets[1].heard(1, bob).last == .closed(.serviceRestart))
     }
 
-    @Test("a cluster that takes nothing for too long counts as away")
+    @Test("a cluster whose outbox overflows is marked as away")
     func fullOutbox() {
         var state = ReplicatedState()
         let name = ClusterName("b")
@@ -604,7 +604,7 @@ struct FederationTests {
             state.clusters.table[name]?.outbox.items.count == ForeignClusters.outboxLimit)
     }
 
-    @Test("the state with mirrors, guests and outboxes comes back from a snapshot")
+    @Test("mirrors, guests and outboxes survive a snapshot")
     func snapshot() throws {
         var net = FederationNet.ready([1, 1])
         let (tea, ann, _) = net.shareRoom()

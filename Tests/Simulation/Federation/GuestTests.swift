@@ -6,9 +6,9 @@ import Testing
 @testable import ParleyCore
 @testable import ParleyNode
 
-@Suite("Guests whom a room's host has lost sight of")
+@Suite("Guests after the host has lost track of them")
 struct GuestTests {
-    /// Ann has a room in cluster a, and bob has joined it through cluster b.
+    /// Ann has a room in cluster a, and Bob has joined it through cluster b.
     private func ready(
         memberLimit: Int = 0, older: [Int] = []
     ) -> (net: FederationNet, room: UniqueID, ann: ConnectionID, bob: ConnectionID) {
@@ -20,7 +20,7 @@ struct GuestTests {
         return (net, room, ann, bob)
     }
 
-    @Test("a guest for whom there is no place any more is sent away, and not taken back")
+    @Test("a guest whose room filled up during a partition is closed and cannot rejoin")
     func roomFilled() {
         var (net, tea, ann, bob) = ready(memberLimit: 2)
         net.silent = [(0, 1), (1, 0)]
@@ -37,7 +37,7 @@ struct GuestTests {
                 == [.message(.joinFailed(room: tea, .unavailable))])
     }
 
-    @Test("a client that learns of a room's end by a join hears so, and stays connected")
+    @Test("a client whose join reveals a deletion is notified, and stays connected")
     func roomGone() {
         var (net, tea, ann, bob) = ready()
         // Cluster b does not learn of the deletion.
@@ -52,13 +52,13 @@ struct GuestTests {
     }
 
     @Test(
-        "a late copy of an old member event changes nothing in a mirror that was made since",
+        "a late duplicate of an old member event does not change a newer mirror",
         arguments: [false, true])
     func lateCopy(isMirrorGone: Bool) {
         var (net, tea, _, bob) = ready()
         let cat = net.client(0)
         _ = net.ask(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
-        // Cluster b learns that cat has left while it has a mirror, or after it has lost it.
+        // Cluster b learns that Cat left either while it has a mirror or after dropping it.
         let leave = ChatRequest.leaveRoom(room: tea, user: "bob")
         if isMirrorGone {
             net.silent = [(1, 0)]
@@ -79,9 +79,9 @@ struct GuestTests {
             Issue.record("cluster b was not told that cat has left")
             return
         }
-        // She returns while cluster b has no user in the room, and so is not told.
+        // She rejoins while cluster b has no user in the room, so b is not notified.
         _ = net.ask(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
-        // Nothing newer than the copy may arrive before it.
+        // No newer event may arrive before the duplicate.
         net.silent = [(0, 1)]
         _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
         #expect(net.state(1).members(of: tea) == ["ann", "bob", "cat"])
@@ -92,7 +92,7 @@ struct GuestTests {
     }
 
     @Test(
-        "a message brings back a guest whom the host removed for being idle, and is sent",
+        "sending a message rejoins a guest whom the host removed for inactivity",
         arguments: [[], [0]])
     func idleGuest(older: [Int]) {
         var (net, tea, ann, bob) = ready(older: older)
@@ -114,7 +114,7 @@ struct GuestTests {
         #expect(heard == ["hello"])
     }
 
-    @Test("when a cluster comes back, more users are joined again than it may be told other things")
+    @Test("rejoins for a returning cluster may exceed the outbox limit")
     func manyComeBack() {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -136,7 +136,7 @@ struct GuestTests {
         #expect(driver.state.clusters.table[host]?.outbox.items.count == count)
     }
 
-    @Test("a message that may have been sent is not called unsent when its retry is refused")
+    @Test("a possibly delivered message has an unknown outcome even if its retry is refused")
     func refusedRetry() {
         var (net, tea, ann, bob) = ready()
         net.broken = [(1, 0)]
@@ -151,7 +151,7 @@ struct GuestTests {
     }
 
     @Test(
-        "a room of an older system whose history cannot be read is given up, and holds nothing up")
+        "joining a legacy room with an oversized history fails after a few attempts")
     func endlessHistory() {
         var (net, _, ann, _) = ready(older: [0])
         net.endless = [(1, 0)]
@@ -165,7 +165,7 @@ struct GuestTests {
         #expect(net.heard(1, cat).contains { if case .joinFailed = $0 { true } else { false } })
     }
 
-    @Test("an older system counts the messages of a host that was restored from 1, too")
+    @Test("a legacy guest sees a restored host's messages numbered from 1")
     func olderGuestOfRestoredHost() {
         var net = FederationNet.ready([1, 1], older: [1])
         let ann = net.client(0)
@@ -188,7 +188,7 @@ struct GuestTests {
         #expect(net.state(0).lastSequence(in: tea) == 1 << 40 + 2)
     }
 
-    @Test("a client that asked twice to join stays when a snapshot brings the host's answer")
+    @Test("a client with two pending joins stays joined when a snapshot brings the answer")
     func twoJoinsInSnapshot() {
         var net = FederationNet.ready([1, 1])
         let (tea, _, bob) = net.shareRoom()

@@ -59,7 +59,7 @@ struct RPCServiceTests {
         )
     }
 
-    @Test("what does not exist or has wrong parameters is a standard fault")
+    @Test("an unknown method or wrong parameters are a standard fault")
     func faults() throws {
         func code(_ method: String, _ parameters: [RPCValue] = []) throws -> Int32? {
             guard case .fault(let fault) = try answer(method, parameters) else { return nil }
@@ -87,7 +87,7 @@ struct RPCServiceTests {
         #expect(try answer(request) == .value(.array([])))
     }
 
-    @Test("a multicall answers each call by itself, in order")
+    @Test("a multicall answers each call separately, in order")
     func multicall() throws {
         let calls: [RPCValue] = [
             element("nothing", []), element("get_hosted_rooms", []), .string("no struct"),
@@ -106,7 +106,7 @@ struct RPCServiceTests {
         #expect(try answer("system.multicall", [.array([])]) == .value(.array([])))
     }
 
-    @Test("many small calls cannot ask for many large answers at once")
+    @Test("the total size of a multicall's answers is bounded")
     func multicallBytes() throws {
         let calls = [RPCValue](repeating: element("get_hosted_rooms", []), count: 3)
         var request = request("system.multicall", [.array(calls)], maximumBytes: 1_500)

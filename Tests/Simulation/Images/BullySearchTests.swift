@@ -3,14 +3,14 @@ import Testing
 
 @testable import ParleyImageAgent
 
-/// A message under way.
+/// A message in flight.
 private struct Letter: Hashable {
     var from: Int
     var to: Int
     var message: BullyMessage
 }
 
-/// Three members and the messages between them.
+/// Three nodes and the messages in flight between them.
 private struct Moment {
     static let ids = (1...3).map { NodeID($0) }
     var members = ids.map { Bully(id: $0, members: ids) }
@@ -18,8 +18,8 @@ private struct Moment {
     var now = Instant.zero
     var crashes = 1
 
-    /// Everything that decides what can happen next. The time is left out, because the search lets
-    /// the timer of any member expire at any moment.
+    /// Identifies the state for deduplication. Time is left out, because the search lets any node's
+    /// timer expire at any moment.
     var key: [UInt32] {
         members.flatMap { [UInt32($0.role.rawValue), $0.coordinator?.rawValue ?? 0] }
             + letters.map { UInt32($0.from * 100 + $0.to * 10) + UInt32($0.message.rawValue) }
@@ -44,8 +44,8 @@ private struct Moment {
         step(letter.to, .heard(NodeID(UInt32(letter.from + 1)), letter.message))
     }
 
-    /// What can happen next: a timer expires, a message arrives or is lost, or a member restarts
-    /// without memory.
+    /// The successor states: a timer expires, a message arrives or is lost, or a node restarts with
+    /// empty state.
     var next: [Moment] {
         var all: [Moment] = []
         func add(_ change: (inout Moment) -> Void) {
@@ -88,9 +88,9 @@ private struct Moment {
     }
 }
 
-@Suite("Bully: every order of events")
+@Suite("Bully: exhaustive search")
 struct BullySearchTests {
-    @Test("from wherever three members get, they agree on the highest one once faults stop")
+    @Test("from every reachable state, three nodes agree on the highest once faults stop")
     func everyOrder() {
         var seen: Set<[UInt32]> = []
         var edge = [Moment()]
@@ -99,7 +99,7 @@ struct BullySearchTests {
             for moment in edge where seen.insert(moment.key).inserted {
                 #expect(moment.settled([0, 1, 2]) == [3, 3, 3])
                 #expect(moment.settled([0, 1]) == [2, 2])
-                // The search does not follow moments with more than three messages under way.
+                // Prune states with more than three messages in flight.
                 following += moment.next.filter { $0.letters.count <= 3 }
             }
             edge = following

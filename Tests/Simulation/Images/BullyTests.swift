@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-/// Members with links that the test can cut.
+/// Nodes with links that the test can cut.
 private struct Town {
     var members: [Bully]
     var now = Instant.zero
@@ -41,9 +41,9 @@ private struct Town {
     var coordinators: [UInt32?] { members.map { $0.coordinator?.rawValue } }
 }
 
-@Suite("Bully: who coordinates")
+@Suite("Bully: coordinator election")
 struct BullyTests {
-    @Test("the highest of those who are there, soon after each change")
+    @Test("the highest live node is elected soon after each change")
     func highest() {
         var town = Town(3)
         town.run(500)
@@ -51,7 +51,7 @@ struct BullyTests {
         town.dead = [3]
         town.run(1_000)
         #expect(town.coordinators[0] == 2 && town.coordinators[1] == 2)
-        // The highest member takes the role back when it returns.
+        // The highest node takes the role back when it returns.
         town.members[2] = Bully(id: NodeID(3), members: [1, 2, 3].map { NodeID($0) })
         town.dead = []
         town.run(500)
@@ -59,7 +59,7 @@ struct BullyTests {
         #expect(town.picked[0] == [3, 2, 3])
     }
 
-    @Test("each side of a partition has its own, and one is left when they hear each other again")
+    @Test("each side of a partition elects its own, and one remains after it heals")
     func partition() {
         var town = Town(3)
         town.run(500)
@@ -71,7 +71,7 @@ struct BullyTests {
         #expect(town.coordinators == [3, 3, 3])
     }
 
-    @Test("who hears only one of two follows that one")
+    @Test("a node that cannot reach the highest one does not elect itself")
     func partial() {
         var town = Town(3)
         town.cuts = [(1, 3), (3, 1)]
@@ -80,7 +80,7 @@ struct BullyTests {
         #expect(town.coordinators[0] != 1)
     }
 
-    @Test("who does not hear the coordinator does not make the others look for one")
+    @Test("a node cut off from the coordinator does not disturb the others")
     func calm() {
         var town = Town(3)
         town.run(500)

@@ -5,7 +5,7 @@ import Testing
 @testable import ParleyImageAgent
 @testable import ParleyImages
 
-@Suite("Images: owners, narrow rights and shares")
+@Suite("Images: owners, restricted rights and quotas")
 struct ImageOwnerTests {
     private let own = ["own-image*:"]
 
@@ -43,7 +43,7 @@ struct ImageOwnerTests {
         #expect(try net.result(of: removal, ann).get().answer(of: Images.self) == .absent)
     }
 
-    @Test("with image-by-id a caller reads any image, but lists and changes none")
+    @Test("with image-by-id a caller can read any image, but cannot list or change them")
     func byID() {
         var net = NodeNet.closed()
         #expect(net.error(of: make("a"), net.connectUser("ann", write: own)) == nil)
@@ -58,7 +58,7 @@ struct ImageOwnerTests {
         #expect(net.error(of: .image("a", .remove), admin) == nil)
     }
 
-    @Test("a node that has not heard of an image yet still finds its owner")
+    @Test("ownership is enforced on a node that has not applied the image's creation yet")
     func laggingNode() {
         for (user, isOwner) in [("ann", true), ("ben", false)] {
             var net = NodeNet.closed()
@@ -78,7 +78,7 @@ struct ImageOwnerTests {
         }
     }
 
-    @Test("uploads that one caller announces, also at all nodes at once, leave quota for others")
+    @Test("one caller cannot reserve the whole quota, even through all nodes at once")
     func quota() {
         var net = NodeNet.closed { $0.limits.imageQuota = 10_000 }
         let ann = (1...3).map { net.connectUser("ann", at: $0, write: ["image*:"]) }
@@ -96,7 +96,7 @@ struct ImageOwnerTests {
         #expect(net[1].state.images.lengthByOwner["web/ann"] == 0)
     }
 
-    @Test("an open cluster gives the whole quota to one upload, but not to each of a batch")
+    @Test("an open cluster lets one upload use the whole quota, and sums those of a batch")
     func openQuota() {
         var net = NodeNet.newest(1) { $0.limits.imageQuota = 10_000 }
         let client = net.connectClient(1)
@@ -105,7 +105,7 @@ struct ImageOwnerTests {
         #expect(net.error(of: make("all", length: 10_000), client) == nil)
     }
 
-    @Test("a caller with many uploads neither shrinks the pieces of others nor exceeds the memory")
+    @Test("a caller's concurrent uploads are limited, and do not shrink others' pieces")
     func window() {
         var net = NodeNet.closed(1)
         #expect(net.error(of: make("a"), net.connectUser("ann", write: own)) == nil)

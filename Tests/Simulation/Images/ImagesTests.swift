@@ -47,7 +47,7 @@ struct ImagesTests {
         net.images.map { $0.files[TextKey(id)] }
     }
 
-    @Test("an upload that changes its node goes on where it was, and all nodes have the file")
+    @Test("an upload resumes at its offset on another node, and all nodes get the file")
     func upload() {
         var net = ready()
         #expect(net[1].state.images.coordinator?.node == node(3))
@@ -76,7 +76,7 @@ struct ImagesTests {
                 == [.told(.images(.bytes(Array(content[90...]))))])
     }
 
-    @Test("where the state is full, an upload goes on in pieces of a fair size only")
+    @Test("when the state is full, an upload cannot continue in tiny pieces")
     func smallPieces() {
         var net = NodeNet.newest {
             if $0.id == node(2) { $0.limits.stateBytes = 1 }
@@ -92,11 +92,11 @@ struct ImagesTests {
         }
         let next = ClientRequest.images(.append(id: "a", at: 4, isChecked: false))
         #expect(net.ask(2, net.connectClient(2), next) == [.told(.images(.failed(.stateFull)))])
-        // By its own copy of the state, this node has room.
+        // Node 1 has the default state limit, so it still has room.
         #expect(net.ask(1, net.connectClient(1), next) == [.told(.images(.wantsPiece(1 << 20)))])
     }
 
-    @Test("a member that was away fetches what it missed; a rotten piece is fetched again")
+    @Test("a node fetches the pieces it missed, and fetches a corrupted piece again")
     func repair() throws {
         var net = ready()
         make(&net, "a")
@@ -124,7 +124,7 @@ struct ImagesTests {
         #expect(net.marks.contains(.imageRotten))
     }
 
-    @Test("a node that finds no files at its start fetches all images soon")
+    @Test("a node that starts without its files soon fetches all images")
     func emptied() {
         var net = ready()
         let ids = (0..<40).map { "image-\($0)" }
@@ -135,13 +135,13 @@ struct ImagesTests {
         #expect(net[1].missingImages.isEmpty)
         net.images[2].files = OrderedMap()
         net.restart(3)
-        // In this time, it checks 20 random pieces.
+        // In this time, it scrubs only 20 random pieces.
         net.run(5_000)
         #expect(ids.allSatisfy { files(net, $0) == [content, content, content] })
         #expect(net[1].missingImages.isEmpty)
     }
 
-    @Test("a member whose disk is full is done without, and has the image once there is room")
+    @Test("a node with a full disk is skipped, and fetches the image once it has space")
     func fullDisk() {
         var net = ready()
         make(&net, "a")
@@ -157,7 +157,7 @@ struct ImagesTests {
         #expect(files(net, "a") == [content, content, content])
     }
 
-    @Test("a member whose disk is slow while the client goes on elsewhere has the image in the end")
+    @Test("a node with a slow disk still gets an image whose upload moved to another node")
     func slowDisk() {
         var net = ready()
         make(&net, "a")
@@ -176,7 +176,7 @@ struct ImagesTests {
         #expect(net[1].state.images["a"]?.holders.values == [100, 100, 100])
     }
 
-    @Test("images are there again when the disks of all members could not be read for a while")
+    @Test("images recover after all disks were unreadable for a while")
     func unreadable() {
         var net = ready()
         store(&net, "a", in: [0..<60, 60..<100])
@@ -198,7 +198,7 @@ struct ImagesTests {
         #expect(
             net.ask(3, net.connectClient(3), .images(.read(id: "a", offset: 60, count: 40)))
                 == [.told(.images(.bytes(Array(content[60...]))))])
-        // At any time, the file has the beginning of the image.
+        // At all times, the file is a prefix of the image.
         for _ in 0..<30 {
             #expect(content.starts(with: files(net, "a")[2] ?? []))
             net.run(100)
@@ -206,7 +206,7 @@ struct ImagesTests {
         #expect(files(net, "a") == [content, content, content])
     }
 
-    @Test("pieces that are checked at the end wait for a slow client")
+    @Test("an upload with a final checksum waits for a slow client")
     func slowClient() {
         var net = ready()
         make(&net, "a")
@@ -217,7 +217,7 @@ struct ImagesTests {
         #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
     }
 
-    @Test("the time that a slow client takes for a piece is not the disk's")
+    @Test("time spent waiting for a slow client does not count against the disk")
     func slowPiece() {
         var net = ready(1)
         make(&net, "a")
@@ -230,7 +230,7 @@ struct ImagesTests {
         #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
     }
 
-    @Test("what comes of an upload that was given up does not concern the next one of the client")
+    @Test("the outcome of an aborted upload does not affect the client's next one")
     func pipelined() {
         var net = ready()
         make(&net, "a")
@@ -239,7 +239,7 @@ struct ImagesTests {
         _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: false)))
         net.step(1, piece(0..<100, from: client))
         net.deliverImages()
-        // The pieces are being committed, and one more is too many.
+        // The piece is being committed, and another would exceed the image's length.
         net.step(1, piece(0..<1, from: client))
         net.step(1, .request(client, .images(.append(id: "b", at: 0, isChecked: false))))
         net.run(100)
@@ -252,7 +252,7 @@ struct ImagesTests {
         #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
     }
 
-    @Test("a member whose disk was full while it fetched goes on when there is room")
+    @Test("a fetch interrupted by a full disk resumes when there is space")
     func fetchesAgain() {
         // It fetches 100 bytes at a time.
         var net = ready(imageBytes: 400)
@@ -275,7 +275,7 @@ struct ImagesTests {
         for id in ids { #expect(files(net, id) == [content, content, content]) }
     }
 
-    @Test("clients name images soundly, and say nothing that is for nodes to say")
+    @Test("clients cannot use invalid image IDs or node-only commands")
     func refused() {
         var net = ready()
         make(&net, "a")
@@ -307,7 +307,7 @@ struct ImagesTests {
         #expect(!Images.isSound(.add(huge), for: "a"))
     }
 
-    @Test("files of images that were removed while a node was away go when it is back")
+    @Test("a node deletes the files of images that were removed while it was away")
     func orphanedLists() {
         var net = ready()
         store(&net, "a")
@@ -320,7 +320,7 @@ struct ImagesTests {
         #expect(files(net, "a") == [nil, nil, nil])
     }
 
-    @Test("nothing is added under a coordinator who was replaced, but the entry is made again")
+    @Test("pieces proposed under a replaced coordinator are proposed again in the new epoch")
     func epochs() {
         var net = ready()
         make(&net, "a")
@@ -336,7 +336,7 @@ struct ImagesTests {
         #expect(net.marks.contains(.imageEpochPassed))
     }
 
-    @Test("two members that do not hear each other agree all the same on who coordinates")
+    @Test("a broken link between two nodes does not change the coordinator")
     func brokenLink() {
         var net = ready()
         net.step(net.leader, .transfer(node(1)))
@@ -348,13 +348,13 @@ struct ImagesTests {
         #expect(coordinator?.node == node(3))
         net.run(3_000)
         #expect(net[1].state.images.coordinator == coordinator)
-        // When the higher node is really cut off, the other one takes over.
+        // When the higher node is fully isolated, the other one takes over.
         net.isolate(3)
         net.run(20_000)
         #expect(net[1].state.images.coordinator?.node == node(2))
     }
 
-    @Test("a node whose disk hangs serves what others have, and asks the disk no more")
+    @Test("a node with a hung disk serves images from its peers, and queues no more reads")
     func hungDisk() {
         var net = ready()
         store(&net, "a")
@@ -365,7 +365,7 @@ struct ImagesTests {
         net.slowDisk = id
         #expect(net.ask(id, reader, read, for: 6_000) == [.told(.images(.bytes(content)))])
         #expect(net.ask(id, reader, read) == [.told(.images(.bytes(content)))])
-        // Images are the seventh service of the list.
+        // The image agent is the second in the node's list of agents.
         let agent = net[id].agents.rest.first
         let checks = agent.files.filter {
             if case .check = $0.value { true } else { false }
@@ -376,7 +376,7 @@ struct ImagesTests {
         #expect(net.heard(id, reader).count == 3)
     }
 
-    @Test("a removed image has no file any more")
+    @Test("removing an image deletes its files")
     func removal() {
         var net = ready()
         store(&net, "a")

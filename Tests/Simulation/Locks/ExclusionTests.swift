@@ -4,7 +4,7 @@ import Testing
 
 @testable import SimServices
 
-@Suite("Exclusion: what clients are told of locks")
+@Suite("Lock checker")
 struct ExclusionTests {
     private struct Story {
         var checker = Exclusion()
@@ -38,7 +38,7 @@ struct ExclusionTests {
         }
     }
 
-    @Test("two holders at once are seen, unless they share the lock or a lease may be over")
+    @Test("overlapping holders are a violation, unless they share or a lease may have expired")
     func overlap() throws {
         var story = Story()
         try story.ask(1, 0, at: 0)
@@ -55,7 +55,7 @@ struct ExclusionTests {
         }
     }
 
-    @Test("a fence that is not greater than an earlier one is seen")
+    @Test("a fence that does not increase is a violation")
     func fences() throws {
         var story = Story()
         try story.ask(1, 0, at: 0)
@@ -64,7 +64,7 @@ struct ExclusionTests {
         #expect(throws: Violation.self) { try story.grant(2, 0, 5, at: 21) }
     }
 
-    @Test("a node that takes an old time for the present says that a lease is longer than it is")
+    @Test("a lease overstated because of a node's stale cluster time is a violation")
     func leaseToldTooLong() throws {
         var net = NodeNet.newest()
         let wish = LockWish(owner: "", isShared: false, lease: .seconds(10), wait: .zero)

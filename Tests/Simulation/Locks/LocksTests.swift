@@ -39,7 +39,7 @@ extension Locks {
 
 @Suite("Locks")
 struct LocksTests {
-    @Test("a lock is held by one at a time, and is given back by its fence")
+    @Test("an exclusive lock has one holder, and is released by its fence")
     func exclusive() {
         var table = Table()
         #expect(table.take("ann") == .granted(table.grant("ann", 1)))
@@ -56,7 +56,7 @@ struct LocksTests {
         #expect(table.service.byteCount == 0 && table.service.nextExpiry == nil)
     }
 
-    @Test("whoever waits gets the lock in order; nobody who shares it passes one who waits alone")
+    @Test("waiters are served in order; a shared request never overtakes an exclusive one")
     func order() {
         var table = Table()
         _ = table.take("ann", shared: true)
@@ -73,7 +73,7 @@ struct LocksTests {
         #expect(table.late[5] == .granted(table.grant("dan", 9, shared: true)))
     }
 
-    @Test("a lease ends in its time unless it is renewed, and so does patience")
+    @Test("leases expire unless renewed, and waits time out")
     func leases() {
         var table = Table()
         _ = table.take("ann", lease: 10)
@@ -97,7 +97,7 @@ struct LocksTests {
         #expect(table.apply(.renew(fence: 7, lease: .seconds(20))) == .free)
     }
 
-    @Test("who has gone neither waits nor holds")
+    @Test("a canceled request neither waits nor holds")
     func cancelled() {
         var table = Table()
         _ = table.take("ann")
@@ -112,7 +112,7 @@ struct LocksTests {
         #expect(table.state()?.holderCount == 1)
     }
 
-    @Test("who renews a lock keeps it, though what was asked for then or before is taken back")
+    @Test("a renewed lock is kept when its acquisition or renewal is canceled")
     func renewed() {
         var table = Table()
         _ = table.take("ann")
@@ -120,12 +120,12 @@ struct LocksTests {
         table.cancel(1)
         #expect(table.state()?.holderCount == 1)
         #expect(table.service == (try? table.service.restored()))
-        // A batch that renews one lock and acquires another one is taken back as a whole.
+        // A batch that renews one lock and acquires another is canceled as a whole.
         table.cancel(2)
         #expect(table.state()?.holderCount == 1)
     }
 
-    @Test("a grant that is told late says what is left of it, and nothing once it is over")
+    @Test("a grant reported late carries the remaining lease, or is stale once expired")
     func toldLate() {
         var table = Table()
         let answers = [LockAnswer.granted(table.grant("ann", 1)), .renewed(table.grant("ann", 1))]
@@ -143,7 +143,7 @@ struct LocksTests {
         for answer in answers { #expect(told(answer, at: 11) == .stale) }
     }
 
-    @Test("a client is not told that it has a lock which is somebody else's by then")
+    @Test("a client is not granted a lock that has passed to another owner by then")
     func cutOff() {
         var net = NodeNet.newest()
         let (leader, away) = (net.leader, net.followers[0])
@@ -161,7 +161,7 @@ struct LocksTests {
         net.isolate(away)
         let fence = net[leader].state.services.state(of: Locks.self)?.holder
         _ = net.ask(leader, ann, .service(.lock("a", .release(fence: fence)), request: nil))
-        // Bob has the lock for two seconds, and then cat.
+        // Bob holds the lock for two seconds, and then Cat gets it.
         net.run(4_000)
         #expect(net.heard(leader, cat).count == 1)
         #expect(net.heard(away, bob) == [])
@@ -171,7 +171,7 @@ struct LocksTests {
         #expect(net.heard(away, bob) == [.told(.answered(over))])
     }
 
-    @Test("a grant whose lease ended before the client's node knew of it is not told")
+    @Test("a grant that expired before the client's node learned of it is reported stale")
     func grantedWhileAway() {
         var net = NodeNet.newest()
         let (leader, away) = (net.leader, net.followers[0])
@@ -181,7 +181,7 @@ struct LocksTests {
                 owner: "", isShared: false, lease: .seconds(lease), wait: .seconds(wait))
             return .lock("a", .acquire(wish))
         }
-        // The leader receives bob's request, but his node receives nothing more.
+        // The leader receives Bob's request, but his node receives nothing more.
         net.cuts.append((leader, away))
         net.step(away, .request(bob, acquire(2, wait: 0)))
         net.run(100)
@@ -196,10 +196,10 @@ struct LocksTests {
         #expect(net.heard(away, bob) == [.told(.answered(over))])
     }
 
-    @Test("a node that has just started does not take an old grant for a new one")
+    @Test("a node that has just restarted does not report an old grant as a fresh one")
     func repeatedAfterStart() {
         var net = NodeNet.newest {
-            // So that the node has a state when it starts.
+            // So that the node has a snapshot when it restarts.
             $0.limits.snapshotLogBytes = 256
         }
         let (leader, away) = (net.leader, net.followers[0])
@@ -232,7 +232,7 @@ struct LocksTests {
         #expect(grant.lease > .seconds(3))
     }
 
-    @Test("owners who would wait for each other are told so, and it names them")
+    @Test("a deadlock is refused, with the owners in the cycle")
     func deadlock() {
         var table = Table()
         _ = table.take("ann", "a")
@@ -244,13 +244,13 @@ struct LocksTests {
         #expect(table.take("ann", "a", wait: 9) == .deadlock(["ann"]))
         #expect(table.take("", "a", wait: 9) == nil)
         #expect(table.take("dan", "a", wait: 9) == nil)
-        // The node that he asked before may be dead.
+        // An owner may wait twice: the node of the first request may be dead.
         #expect(table.take("dan", "a", wait: 9) == nil)
-        // Bob waits behind dan, who waits for ann, who waits for bob.
+        // Bob waits behind Dan, who waits for Ann, who waits for Bob.
         #expect(table.take("bob", "a", wait: 9) == .deadlock(["ann", "bob"]))
     }
 
-    @Test("who asks again is not in the own way, whoever waits behind the old place")
+    @Test("a repeated request does not deadlock with the owner's earlier wait")
     func oldPlace() {
         var table = Table()
         _ = table.take("ann", "a")
@@ -258,11 +258,11 @@ struct LocksTests {
         #expect(table.take("bob", "a", wait: 9) == nil)
         #expect(table.take("dan", "a", shared: true, wait: 9) == nil)
         #expect(table.take("bob", "a", wait: 9) == nil)
-        // With a lock that she holds, it is a deadlock.
+        // Waiting for a lock that she already holds is a deadlock.
         #expect(table.take("ann", "a", shared: true, wait: 9) == .deadlock(["ann"]))
     }
 
-    @Test("who would wait for each other is found also where hundreds wait for one lock")
+    @Test("a deadlock is found even when hundreds wait for one lock")
     func crowdedDeadlock() {
         var table = Table()
         _ = table.take("zoe", "a")
@@ -289,7 +289,7 @@ struct LocksTests {
         #expect(first.count == 500 && first[0].name == "n1000" && rest.map(\.name) == ["n1500"])
     }
 
-    @Test("a snapshot restores every holder and waiter; what was damaged does not trap")
+    @Test("a snapshot restores every holder and waiter")
     func snapshot() throws {
         var table = Table()
         for name in ["a", "b", "c"] {
@@ -307,7 +307,7 @@ struct LocksTests {
         #expect(copy.service == table.service && copy.late == table.late)
     }
 
-    @Test("a client that waits is answered by its node; one that left gives the lock back")
+    @Test("a waiting client is answered by its node; one that disconnects is skipped")
     func node() {
         var net = NodeNet.newest()
         let (here, there) = (net.followers[0], net.followers[1])
@@ -335,7 +335,7 @@ struct LocksTests {
         #expect(net.ask(there, bob, wish("bob", wait: 60)) == [])
         #expect(net.ask(there, cat, wish("cat", wait: 60)) == [])
         #expect(net[there].pendingCount == 0)
-        // Longer than the timeout of a request. Waiting clients stay in the line.
+        // Longer than the request timeout. Waiting clients stay in the queue.
         net.run(7_000)
         net.step(there, .disconnected(bob))
         net.run(50)
@@ -348,7 +348,7 @@ struct LocksTests {
         #expect(net.heard(there, bob) == [])
     }
 
-    @Test("a lock can be given back where there is no room for another")
+    @Test("a lock can be released when the state is full")
     func fullState() {
         var net = NodeNet.newest {
             if $0.id == NodeID(3) { $0.limits.stateBytes = 1 }
@@ -362,11 +362,11 @@ struct LocksTests {
         #expect(net[1].state.services.state(of: Locks.self)!.table.isEmpty)
     }
 
-    @Test("who leaves while there is no leader has left the queue when there is one again")
+    @Test("a waiter that disconnects without a leader is dequeued once there is one")
     func leftWithoutLeader() {
         var net = NodeNet.newest {
             $0.state.nodeSessionLife = .seconds(60)
-            // A later leader would withdraw the wait by itself.
+            // From that version on, the leader would withdraw the wait by itself.
             $0.versions = NodeConfiguration.oldestVersion...Operation.withdrawSince - 1
         }
         let (leader, id) = (net.leader, net.followers[0])
@@ -388,14 +388,14 @@ struct LocksTests {
         #expect(after[TextKey("a")]?.waiters.count == 0)
     }
 
-    @Test("a second copy of a command that waits does not end the wait")
+    @Test("a duplicate of a waiting command does not end the wait")
     func copies() {
         var net = NodeNet.newest()
         let (leader, id) = (net.leader, net.followers[0])
         let (ann, bob) = (net.connectClient(leader), net.connectClient(id))
         let wish = LockWish(owner: "", isShared: false, lease: .seconds(60), wait: .seconds(60))
         _ = net.ask(leader, ann, .lock("a", .acquire(wish)))
-        // The node receives nothing from the leader for a while, and sends the command again.
+        // The node receives nothing from the leader for a while, and resends the command.
         net.cuts.append((leader, id))
         net.step(id, .request(bob, .lock("a", .acquire(wish))))
         net.run(300)

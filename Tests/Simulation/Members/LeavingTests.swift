@@ -4,7 +4,7 @@ import Testing
 
 @testable import SimWorld
 
-/// What becomes of the uploads of leaving members, and what delays their leaving.
+/// What happens to uploads when a node leaves, and what delays its removal.
 @Suite("Members: removed and replaced while uploads are paused")
 struct LeavingTests {
     private let content: [UInt8] = (0..<100).map { UInt8($0) }
@@ -23,7 +23,7 @@ struct LeavingTests {
         net.run(100)
     }
 
-    /// Sends the rest of an upload to a node; true if the image can be read there.
+    /// Sends the rest of an upload to a node; returns whether the image can be read there.
     private func finish(_ net: inout NodeNet, _ id: String, at node: UInt32) -> Bool {
         let client = net.connectClient(node)
         _ = net.ask(node, client, .images(.append(id: id, at: 60, isChecked: false)))
@@ -60,7 +60,7 @@ struct LeavingTests {
         return new
     }
 
-    @Test("a member leaves while uploads are paused, and their bytes stay")
+    @Test("paused uploads keep their bytes when a node leaves")
     func pausedUploads() {
         for leaver in UInt32(1)...3 {
             var net = NodeNet.newest()
@@ -73,7 +73,7 @@ struct LeavingTests {
         }
     }
 
-    @Test("the leader and another member are told to leave at once, and both do")
+    @Test("the leader and another node can be removed at the same time")
     func twoAtOnce() {
         var net = NodeNet.newest()
         let (leader, other, last) = (net.leader, net.followers[0], net.followers[1])
@@ -83,7 +83,7 @@ struct LeavingTests {
         #expect(net[last].members == [node(last)])
     }
 
-    @Test("an upload goes on while a member is to leave and another one stores nothing")
+    @Test("an upload continues while one node is leaving and another stores nothing")
     func slowStayer() {
         var net = NodeNet.newest()
         let (leader, leaver, away) = (net.leader, net.followers[0], net.followers[1])
@@ -110,11 +110,11 @@ struct LeavingTests {
                 == [.told(.images(.safe(100, isWhole: true)))])
     }
 
-    @Test("a disk is lost while another member is to leave: both changes come to an end")
+    @Test("a removal and a replacement both finish if a disk is lost during the removal")
     func lostMeanwhile() {
         var net = NodeNet.newest()
         let (leader, leaver, lost) = (net.leader, net.followers[0], net.followers[1])
-        // The leader receives nothing from the member whose disk will be lost. Another node does not know that.
+        // The leader cannot hear the node whose disk will be lost. The leaving node is unaware.
         net.cuts = [(lost, leader)]
         net.run(3_000)
         #expect(wish(&net, leaver, "node\(leaver)", .remove) == .accepted)
@@ -130,7 +130,7 @@ struct LeavingTests {
         #expect(net[leader].memberObstacle == nil)
     }
 
-    @Test("a member that is to leave stays when an operator says so, and never once it has left")
+    @Test("an operator can cancel a pending removal, but not a completed one")
     func staysAfterAll() {
         var net = NodeNet.newest()
         let (leader, leaver, away) = (net.leader, net.followers[0], net.followers[1])
@@ -149,7 +149,7 @@ struct LeavingTests {
         #expect(wish(&net, leader, "node\(leaver)", .add(replacing: nil)) == .unknown)
     }
 
-    @Test("the disks of all members are renewed in turn, each when the last one lacks nothing")
+    @Test("all disks can be replaced in turn, each after the previous one has caught up")
     func allRenewed() {
         var net = NodeNet.newest()
         for place in UInt32(1)...3 { pause(&net, "u\(place)", at: place) }
@@ -171,7 +171,7 @@ struct LeavingTests {
         for place in UInt32(1)...3 { #expect(finish(&net, "u\(place)", at: place)) }
     }
 
-    @Test("a node whose disk hangs refuses at once, and sends those away who wait")
+    @Test("a node with a hung disk refuses requests at once, and closes waiting clients")
     func hungDisk() {
         var net = NodeNet.newest()
         let id = net.followers[0]

@@ -18,7 +18,7 @@ struct MembersTests {
                 ServiceMessage(Members.self, "node3.2", answer: .accepted, toQuery: false)))
     ]
 
-    @Test("names: the directories of one node are numbered from the second on")
+    @Test("a node's name has a directory number from its second directory on")
     func names() {
         #expect(NodeID(name: "node3") == NodeID(3))
         let second = NodeID(3).nextDirectory
@@ -29,7 +29,7 @@ struct MembersTests {
         }
     }
 
-    @Test("a node with an empty disk gets a new name, and takes the place of its old self")
+    @Test("a node with an empty disk gets a new name, and replaces its former identity")
     func replaced() throws {
         var net = NodeNet.newest()
         net.restart(3, incarnation: 999, isBlank: true)
@@ -48,7 +48,7 @@ struct MembersTests {
         }
         #expect(net.marks.contains(.learnerPromoted) && net.marks.contains(.membersChanged))
         #expect(net.marks.contains(.newDirectoryNamed))
-        // The new member counts: without node 1, the other two continue.
+        // The new node votes: without node 1, the other two make progress.
         net.isolate(1)
         net.run(2_000)
         let client = net.connectClient(3)
@@ -58,7 +58,7 @@ struct MembersTests {
     }
 
     @Test(
-        "a disk is lost again: its node gets a third name, also from a member that has just started"
+        "a node that loses its disk again gets a third name, even from a just restarted peer"
     )
     func replacedTwice() throws {
         var net = NodeNet.newest()
@@ -77,7 +77,7 @@ struct MembersTests {
         #expect(net[3].halted == .renamed(second.nextDirectory))
     }
 
-    @Test("who was taken for a newcomer is none once the log names another directory")
+    @Test("a peer accepted as a newcomer is rejected once the log names another directory")
     func mistaken() {
         var net = NodeNet(4) { $0.speakNewest() }
         net.step(1, .found)
@@ -101,14 +101,14 @@ struct MembersTests {
         #expect(net[4].halted == .renamed(node(4).nextDirectory))
     }
 
-    @Test("a member that is removed is told so, also the leader, and the others go on without it")
+    @Test("a removed node halts, even the leader, and the others continue without it")
     func removed() {
         var net = NodeNet.newest()
         let leader = net.leader
         _ = ask(&net, leader, "node\(leader)", .remove)
         #expect(net[leader].halted == .removed)
         #expect(net.leader != leader && net[net.leader].members.count == 2)
-        // The remaining two members need each other.
+        // The remaining two nodes need each other for a majority.
         let next = net.leader
         let other = net.followers.first { $0 != leader }!
         net.isolate(other)
@@ -127,7 +127,7 @@ struct MembersTests {
         #expect(net.marks.contains(.removedNodeTold))
     }
 
-    @Test("a member whose answers do not arrive does not count among those who remain")
+    @Test("a node whose responses are lost does not count toward the remaining majority")
     func unheard() {
         var net = NodeNet.newest()
         let (leader, leaver, other) = (net.leader, net.followers[0], net.followers[1])
@@ -135,7 +135,7 @@ struct MembersTests {
         net.run(3_000)
         #expect(net.leader == leader && net[leader].core.peering.accepts(node(other)))
         let name = "node\(leaver)"
-        // Another node may not know of the cut link. The leader still waits, and does not propose the removal.
+        // Another node may accept the removal, unaware of the cut link. The leader holds it back.
         _ = ask(&net, leaver, name, .remove)
         net.run(3_000)
         #expect(net[leader].raft.quorum.voters.count == 3)
@@ -176,7 +176,7 @@ struct MembersTests {
         return net
     }
 
-    @Test("the first node of a grown cluster lost its disk and began another one: it ends")
+    @Test("a founder that lost its disk and founded a second cluster halts on contact")
     func secondCluster() throws {
         var net = foundedByOne()
         _ = ask(&net, 1, "node2", .add(replacing: nil))
@@ -193,7 +193,7 @@ struct MembersTests {
         #expect(net[1].halted == .wiped(cluster: cluster) && net[2].halted == nil)
     }
 
-    @Test("a node that does not know its own address leaves the one that is known")
+    @Test("a node that does not know its own address keeps the recorded one")
     func withoutAddress() {
         var net = NodeNet(1) {
             $0.speakNewest()
@@ -205,11 +205,11 @@ struct MembersTests {
         let last = net[1].raft.log.lastIndex
         net.run(3_000)
         #expect(net[1].addresses.map(\.address) == ["10.0.0.1:7000"])
-        // It does not repeat that in the log.
+        // It does not keep appending address entries to the log.
         #expect(net[1].raft.log.lastIndex - last < 6)
     }
 
-    @Test("a new leader gives no vote to a node of which it does not know what it lacks")
+    @Test("a new leader does not promote a learner whose progress it does not know")
     func learnerAway() {
         var net = foundedByOne()
         net.isolate(2)
@@ -224,7 +224,7 @@ struct MembersTests {
         #expect(net[2].members == [node(1), node(2)] && net[2].isReady)
     }
 
-    @Test("a member is chosen to lead, through any node")
+    @Test("a leadership transfer can be requested through any node")
     func chosen() {
         var net = NodeNet.newest()
         let next = net.followers[0]

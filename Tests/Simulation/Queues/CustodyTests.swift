@@ -4,7 +4,7 @@ import Testing
 
 @testable import SimServices
 
-@Suite("Custody: what clients are told of messages")
+@Suite("Queue checker")
 struct CustodyTests {
     private struct Story {
         var checker = Custody()
@@ -45,7 +45,7 @@ struct CustodyTests {
         return story
     }
 
-    @Test("two consumers of one message at once are seen, unless the first one's time may be over")
+    @Test("overlapping deliveries are a violation, unless the first may have timed out")
     func overlap() throws {
         var story = try sent()
         try story.receive(1, 2, from: 1, to: 2)
@@ -54,7 +54,7 @@ struct CustodyTests {
         try story.receive(2, 3, from: 2, to: 11)
     }
 
-    @Test("a message that comes back after it was acknowledged is seen")
+    @Test("redelivery after an acknowledgment is a violation")
     func comesBack() throws {
         var story = try sent()
         try story.receive(1, 2, from: 1, to: 2)
@@ -63,7 +63,7 @@ struct CustodyTests {
         #expect(throws: Violation.self) { try story.receive(2, 3, from: 20, to: 21) }
     }
 
-    @Test("a message that nobody sent is seen")
+    @Test("delivery of a message that was never sent is a violation")
     func invented() throws {
         var story = Story()
         #expect(throws: Violation.self) { try story.receive(1, 2, from: 1, to: 2) }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ParleyQueues
 
-/// The few Redis commands that the copy needs, on values in memory.
+/// An in-memory model of the few Redis commands that the copy uses.
 private struct ModelRedis {
     /// The leftmost element comes first.
     var lists: [String: [[UInt8]]] = [:]
@@ -68,7 +68,7 @@ private struct ModelRedis {
     }
 }
 
-/// Three nodes that copy the queues of a log, with a connection that may break at any answer.
+/// Three nodes that copy one set of queues to Redis, over connections that may break at any reply.
 private struct Stage {
     var redis = ModelRedis()
     var queues = Queues()
@@ -77,7 +77,7 @@ private struct Stage {
     var index: UInt64 = 0
     var now = Instant.zero
     var prng: Prng
-    /// One answer in this many is lost, and the connection breaks; 0 for none.
+    /// One reply in this many is lost and breaks the connection; 0 for never.
     var breaks = 0
 
     init(seed: UInt64) { prng = Prng(seed: seed) }
@@ -127,7 +127,7 @@ private struct Stage {
                     let answer = redis.answer(command)
                     if breaks > 0, prng.chance(1, in: UInt64(breaks)) {
                         events = [.closed]
-                        // The rest of the transaction never arrives, so nothing of it is done.
+                        // The rest of the transaction never arrives, so none of it is executed.
                         _ = redis.answer([Array("MULTI".utf8)])
                         _ = redis.answer([Array("EXEC".utf8)])
                         break sending
@@ -147,9 +147,9 @@ private struct Stage {
     }
 }
 
-@Suite("The copy of queues in Redis")
+@Suite("Redis copy of queues")
 struct QueueCopyTests {
-    @Test("a list has the messages of its queue, the newest at the left")
+    @Test("a list holds the messages of its queue, newest on the left")
     func followsTheQueue() {
         var stage = Stage(seed: 1)
         for text in ["a", "b", "c", "d"] {
@@ -173,7 +173,7 @@ struct QueueCopyTests {
     }
 
     @Test(
-        "after any changes, losses of connections and of nodes, the copy is whole",
+        "the copy converges after random changes, broken connections and node failures",
         arguments: 0..<60)
     func isWholeInTheEnd(seed: UInt64) {
         var stage = Stage(seed: seed)
@@ -190,7 +190,7 @@ struct QueueCopyTests {
         #expect(stage.copies.allSatisfy { $0.complaint == nil && $0.completeAt != nil })
     }
 
-    @Test("lists that were there before are kept under other names")
+    @Test("existing lists are preserved under backup names")
     func keepsWhatWasThere() {
         var stage = Stage(seed: 1)
         stage.redis.lists = ["jobs": [[1], [2]], "parley:queues": [[4]]]
@@ -203,7 +203,7 @@ struct QueueCopyTests {
             ])
     }
 
-    @Test("somebody else's change is found and mended within a minute")
+    @Test("a list deleted by another client is repaired within a minute")
     func mendsWhatOthersDo() {
         var stage = Stage(seed: 1)
         _ = stage.apply(.send(NewMessage(Array("a".utf8))), to: "jobs")
@@ -213,7 +213,7 @@ struct QueueCopyTests {
         #expect(stage.redis.lists == stage.expected)
     }
 
-    @Test("contents that somebody else changed are found, also behind the first part of a list")
+    @Test("contents changed by another client are repaired, even deep in a long list")
     func mendsContents() {
         var stage = Stage(seed: 1)
         for byte in UInt8(1)...5 {
@@ -225,12 +225,12 @@ struct QueueCopyTests {
         #expect(stage.redis.lists == stage.expected)
         stage.redis.lists["long"]?.swapAt(0, 1)
         stage.redis.lists["short"] = [Array("b".utf8)]
-        // The copy reads one part after 5 s, and then one every 30 s.
+        // The copy verifies one part after 5 s, and then one every 30 s.
         for _ in 0..<2_000 { stage.turn() }
         #expect(stage.redis.lists == stage.expected)
     }
 
-    @Test("an answer that does not come ends the connection, and it is tried again")
+    @Test("a reply timeout closes the connection, and the copy reconnects")
     func givesUpOnSilence() {
         var copy = QueueCopy(node: NodeID(1), password: "secret")
         let sight = QueueSight(Queues(), live: [NodeID(1)])
@@ -253,7 +253,7 @@ struct QueueCopyTests {
         #expect(copy.complaint == "WRONGPASS")
     }
 
-    @Test("a Redis that has become a replica is left, for its name may lead to the new master")
+    @Test("the copy disconnects from a replica, since the name may lead to the new master")
     func leavesReplica() {
         var copy = QueueCopy(node: NodeID(1), user: "parley", password: "secret")
         var out = Outbox<QueueCopy.Effect>()

@@ -52,7 +52,7 @@ private func delivery(_ message: UInt64, _ delivery: UInt64, count: Int = 1) -> 
 
 @Suite("Queues")
 struct QueuesTests {
-    @Test("a message is one consumer's until its time is over; a late acknowledgement is refused")
+    @Test("a message is hidden until its visibility timeout; a late acknowledgment is refused")
     func visibility() {
         var table = Table()
         #expect(table.send("x") == .sent(1, isRepeated: false))
@@ -70,7 +70,7 @@ struct QueuesTests {
         #expect(table.service.byteCount == 0 && table.service.nextExpiry == nil)
     }
 
-    @Test("high priorities come first, then old messages; a delayed one comes in its time")
+    @Test("messages are delivered by priority, then by age; a delayed one when it is due")
     func order() {
         var table = Table()
         table.send("one")
@@ -84,7 +84,7 @@ struct QueuesTests {
         #expect(table.texts(second) == ["late"])
     }
 
-    @Test("consumers wait in order, and each gets a message of his own")
+    @Test("consumers wait in order, and each gets a different message")
     func waiting() {
         var table = Table()
         #expect(table.take(wait: 5) == nil)
@@ -98,7 +98,7 @@ struct QueuesTests {
         #expect(table.view().waiting == 0)
     }
 
-    @Test("what nobody heard of is as if it had not been taken")
+    @Test("a canceled delivery does not count as an attempt")
     func unheard() {
         var table = Table()
         table.send("x") { $0.attempts = 1 }
@@ -107,7 +107,7 @@ struct QueuesTests {
         #expect(table.take() == .received([delivery(1, 3)]))
     }
 
-    @Test("a worker that takes more time for a message keeps it, whatever is taken back later")
+    @Test("a message whose visibility was extended stays with its consumer on cancellation")
     func extended() {
         var table = Table()
         table.send("x")
@@ -120,7 +120,7 @@ struct QueuesTests {
         #expect(table.apply(.acknowledge([receipt])) == .acknowledged)
     }
 
-    @Test("a queue can be worked off where there is no room, alone and in batches")
+    @Test("a queue can be drained when the state is full, directly and in batches")
     func fullState() {
         var net = NodeNet.newest {
             if $0.id == NodeID(3) { $0.limits.stateBytes = 1 }
@@ -144,7 +144,7 @@ struct QueuesTests {
         #expect(ask(send) == [.told(full)])
         #expect(ask(.queue("a", .acknowledge(found.map(\.receipt)))) != [.told(full)])
         #expect(net[3].state.services.state(of: Queues.self)?.count == 0)
-        // A numbered request continues to wait when its client is gone.
+        // A numbered request would keep waiting after its client disconnects, so it is refused.
         wish.wait = .seconds(60)
         let wait = ServiceMessage.queue("a", .receive(wish))
         let number = RequestNumbering(session: session, sequence: 1, acknowledgedBelow: 1)
@@ -153,7 +153,7 @@ struct QueuesTests {
         #expect(net.ask(3, bob, .service(wait, request: nil)) == [])
     }
 
-    @Test("a message that nobody can work off is a dead letter, until it is sent again")
+    @Test("a message that exhausts its attempts is a dead letter until it is requeued")
     func deadLetters() {
         var table = Table()
         table.send("x") { $0.attempts = 2 }
@@ -174,7 +174,7 @@ struct QueuesTests {
         #expect(table.texts(again) == ["x"])
     }
 
-    @Test("dead letters are counted, and removed 1,000 at a time without the other messages")
+    @Test("dead letters are counted, and purged 1,000 at a time without the other messages")
     func deadPurged() throws {
         var table = Table()
         for _ in 0..<1_001 {
@@ -194,7 +194,7 @@ struct QueuesTests {
         #expect(table.texts(rest) == ["lives"])
     }
 
-    @Test("dead letters are purged only when all members know how, also in a batch")
+    @Test("purging dead letters requires cluster version 10, also in a batch")
     func deadPurgedSince() {
         let purge = ServiceMessage.queue("a", .purgeDead)
         #expect(RequestFacts(purge).since == 10)
@@ -202,7 +202,7 @@ struct QueuesTests {
         #expect(RequestFacts(.queue("a", .purge)).since == 3)
     }
 
-    @Test("a key is taken once in five minutes, a full queue refuses, and purging leaves who waits")
+    @Test("keys deduplicate for five minutes, a full queue refuses, and a purge keeps waiters")
     func bounds() {
         var table = Table()
         #expect(table.send("x") { $0.key = "k" } == .sent(1, isRepeated: false))
@@ -222,7 +222,7 @@ struct QueuesTests {
         for change in unsound { #expect(table.send("x", change) == nil) }
     }
 
-    @Test("a snapshot brings every message, consumer and key back")
+    @Test("a snapshot restores every message, consumer and key")
     func snapshot() throws {
         var table = Table()
         table.send("x") { $0.key = "k" }
@@ -242,7 +242,7 @@ struct QueuesTests {
                 == table.service.answer(.list, of: "", at: .zero))
     }
 
-    @Test("a queue stays where it is when another member goes")
+    @Test("a queue keeps its home node when another node leaves")
     func homes() {
         let members = (1...5).map { NodeID($0) }
         var counts: [NodeID: Int] = [:]

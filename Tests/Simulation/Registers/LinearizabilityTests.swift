@@ -4,7 +4,7 @@ import Testing
 
 @testable import SimServices
 
-/// A history in short form.
+/// Shorthand for building a history and checking it.
 private struct Story {
     var checker = Linearizability()
 
@@ -17,13 +17,13 @@ private struct Story {
                     ?? ServiceMessage(Registers.self, "r", query: Nothing())))
     }
 
-    /// An answer of nil means that the operation was surely not done.
+    /// A nil answer means that the operation definitely failed.
     mutating func end(_ client: Int, _ operation: Int, _ answer: RegisterAnswer?) {
         let message = answer.map { ServiceMessage(Registers.self, "r", answer: $0, toQuery: false) }
         record(client, .returned(operation: operation, message))
     }
 
-    /// An operation that is answered before anything else happens.
+    /// An operation that returns before anything else happens.
     mutating func tell(
         _ client: Int, _ operation: Int, _ write: RegisterOperation?, _ answer: RegisterAnswer?
     ) {
@@ -43,7 +43,7 @@ private struct Story {
         }
     }
 
-    /// True if the checker finds an order.
+    /// Whether the checker finds a linearization.
     var isLinearizable: Bool {
         var copy = checker
         do {
@@ -66,7 +66,7 @@ private func at(_ version: UInt64, _ text: String) -> RegisterValue {
 
 @Suite("Linearizability of registers")
 struct LinearizabilityTests {
-    @Test("operations one after the other are in order")
+    @Test("a sequential history is linearizable")
     func sequential() {
         var story = Story()
         story.tell(0, 0, nil, .value(RegisterValue()))
@@ -77,7 +77,7 @@ struct LinearizabilityTests {
         #expect(story.isLinearizable)
     }
 
-    @Test("a stale read is seen")
+    @Test("a stale read is detected")
     func staleRead() {
         var story = Story()
         story.tell(0, 0, set("a"), .written(version: 1))
@@ -86,7 +86,7 @@ struct LinearizabilityTests {
         #expect(!story.isLinearizable)
     }
 
-    @Test("reads during a write may see it or not, but not the one after the other")
+    @Test("reads concurrent with a write may see either value, but not new and then old")
     func readsDuringWrite() {
         for order in [[0, 1], [1, 0]] {
             var story = Story()
@@ -99,7 +99,7 @@ struct LinearizabilityTests {
         }
     }
 
-    @Test("a lost update is seen: two writers were told the same version")
+    @Test("a lost update is detected: two writers get the same version")
     func lostUpdate() {
         var story = Story()
         story.begin(0, 0, swap(0, "a"))
@@ -109,7 +109,7 @@ struct LinearizabilityTests {
         #expect(!story.isLinearizable)
     }
 
-    @Test("a write of another's value under the right version is seen")
+    @Test("a read of the wrong value under the right version is detected")
     func wrongValue() {
         var story = Story()
         story.tell(0, 0, set("a"), .written(version: 1))
@@ -117,7 +117,7 @@ struct LinearizabilityTests {
         #expect(!story.isLinearizable)
     }
 
-    @Test("a write of unknown outcome may happen late, early or never, but once")
+    @Test("a write with unknown outcome may take effect early, late or never, but not twice")
     func unknownWrite() {
         func story(_ reads: [RegisterValue]) -> Bool {
             var story = Story()
@@ -135,7 +135,7 @@ struct LinearizabilityTests {
         #expect(!story([at(1, "a"), at(2, "a")]))
     }
 
-    @Test("an operation applied twice is seen by the version")
+    @Test("an operation applied twice is detected by its version")
     func appliedTwice() {
         var story = Story()
         story.tell(0, 0, set("a"), .written(version: 1))
@@ -143,7 +143,7 @@ struct LinearizabilityTests {
         #expect(!story.isLinearizable)
     }
 
-    @Test("a write that surely failed must not be seen")
+    @Test("a write that definitely failed must not be visible")
     func failedWrite() {
         var story = Story()
         story.tell(0, 0, set("a"), nil)
@@ -152,7 +152,7 @@ struct LinearizabilityTests {
         #expect(!story.isLinearizable)
     }
 
-    @Test("unseen writes of unknown outcome fill the versions that others skipped")
+    @Test("unobserved writes with unknown outcome can account for skipped versions")
     func unknownFillers() {
         var story = Story()
         story.begin(0, 0, set("a"))
@@ -167,7 +167,7 @@ struct LinearizabilityTests {
         #expect(!story.isLinearizable, "what began after the end cannot have come before it")
     }
 
-    @Test("which unknown write came first is found by trying")
+    @Test("the order of writes with unknown outcome is found by backtracking")
     func backtracking() {
         var story = Story()
         story.begin(0, 0, swap(0, "a"))
@@ -181,7 +181,7 @@ struct LinearizabilityTests {
         #expect(story.isLinearizable)
     }
 
-    @Test("an answer to an operation that is not open is seen")
+    @Test("an answer without a pending operation is a violation")
     func answerToNothing() {
         var checker = Linearizability()
         let answer = ServiceMessage(
@@ -191,7 +191,7 @@ struct LinearizabilityTests {
         }
     }
 
-    @Test("random histories of one copy are linearizable, and stale reads in them are found")
+    @Test("random histories of one replica are linearizable, and stale reads are detected")
     func randomHistories() {
         for seed in 0..<200 as Range<UInt64> {
             let honest = simulate(seed: seed, operations: 60, stale: false)
@@ -204,7 +204,7 @@ struct LinearizabilityTests {
         #expect(found > 50, "what was overwritten meanwhile is not always stale")
     }
 
-    @Test("a history of a thousand operations of eight clients is searched to the end")
+    @Test("a history of 1,000 operations by eight clients is searched completely")
     func longHistory() throws {
         var story = simulate(seed: 5, operations: 1_000, stale: false)
         try story.checker.search()
@@ -213,8 +213,8 @@ struct LinearizabilityTests {
     }
 }
 
-/// Runs clients against one copy. Each operation is done at a random moment between its request and
-/// its answer. Some are never answered, and some of those are never done.
+/// Runs clients against one replica. Each operation takes effect at a random moment between its
+/// request and its answer. Some are never answered, and some of those never take effect.
 private func simulate(seed: UInt64, operations: Int, stale: Bool) -> Story {
     struct Open {
         var operation: Int

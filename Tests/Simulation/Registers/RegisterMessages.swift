@@ -1,7 +1,7 @@
 import Protocols
 import SimNet
 
-// Short forms of messages about registers.
+// Shorthand for register messages.
 
 extension ServerMessage {
     static func registerValue(key: String, _ value: RegisterValue) -> ServerMessage {

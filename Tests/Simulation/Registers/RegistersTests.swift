@@ -13,7 +13,7 @@ struct RegistersTests {
         return answer
     }
 
-    @Test("many registers in blocks are what a plain map would be", arguments: 1...6)
+    @Test("registers stored in blocks behave like a dictionary", arguments: 1...6)
     func model(seed: UInt64) throws {
         var prng = Prng(seed: seed)
         var registers = Registers()
