@@ -5,7 +5,7 @@ struct Module {
     let name: String
     let directory: String
     let isPure: Bool
-    /// Without C modules.
+    /// Excludes C modules.
     let dependencies: [String]
 
     static let all: [Module] = TidyPackage.content(of: "Package.swift").split(separator: "\n")
@@ -23,7 +23,7 @@ struct Module {
 
     static func named(_ name: String) -> Module? { all.first { $0.name == name } }
 
-    /// Everything that is compiled before this module.
+    /// The transitive dependencies.
     var closure: Set<String> {
         dependencies.reduce(Set(dependencies)) { $0.union(Module.named($1)?.closure ?? []) }
     }

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// The planted bugs must fit the sources, or the kill matrix would test nothing.
+/// The planted bugs must apply to the current sources, or the kill matrix would test nothing.
 @Suite("Planted bugs")
 struct PlantedTests {
     private struct Edit {
@@ -61,7 +61,7 @@ struct PlantedTests {
         return bug
     }
 
-    @Test("every planted bug's text stands exactly once in the sources")
+    @Test("the text that a planted bug replaces occurs exactly once in its file")
     func textsAreFound() throws {
         var sources: [String: String] = [:]
         for bug in try Self.bugs() {
@@ -90,7 +90,7 @@ struct PlantedTests {
         }
     }
 
-    @Test("each planted bug has the number of its file and is switched by it")
+    @Test("a planted bug's number matches its file name and the number that enables it")
     func numbersAreTheirOwn() throws {
         for bug in try Self.bugs() {
             #expect(Int(bug.name.prefix { $0 != "-" }) == bug.number, "\(bug.name)")
@@ -99,7 +99,7 @@ struct PlantedTests {
         }
     }
 
-    @Test("all bugs that must be caught by now are planted, once each")
+    @Test("every required bug is planted exactly once")
     func requiredBugsAreThere() throws {
         let required =
             Array(1...37) + Array(39...56) + Array(60...63) + [70] + Array(80...95)
@@ -108,7 +108,7 @@ struct PlantedTests {
         #expect(try Self.bugs().map(\.number).sorted() == required)
     }
 
-    @Test("the sources know nothing of planted bugs")
+    @Test("the sources do not refer to planted bugs")
     func sourcesReadClean() throws {
         for folder in ["Sources/Protocols", "Sources/SimNet", "Sources/LiveNet"] {
             let path = Self.root.appendingPathComponent(folder).path

@@ -7,10 +7,10 @@ import Testing
 @testable import SimWorld
 
 extension ScenarioRun {
-    /// The story as it is stored: only with the times that the scenario names, and with one line
-    /// for each series of commits.
+    /// The story in its stored form: only the times that the scenario names are shown, and
+    /// consecutive commits are collapsed into one line.
     ///
-    /// So a change that shifts random numbers or messages changes many times, but few stories.
+    /// A change that shifts random numbers or messages therefore alters few stored stories.
     var outline: [String] {
         var result: [String] = []
         for (position, line) in lines.enumerated() {
@@ -28,11 +28,11 @@ extension ScenarioRun {
     private static let commits = "committed to "
 }
 
-/// Each written scenario ends as expected, and tells the story that is stored beside it.
+/// Each scenario meets its expectations and reproduces the `.story` file stored next to it.
 ///
-/// `REWRITE=1 swift test --filter ScenarioTests` stores the present stories.
+/// `REWRITE=1 swift test --filter ScenarioTests` regenerates the stories.
 @Suite struct ScenarioTests {
-    /// All scenarios. `TidyTests` finds a file that is missing here.
+    /// All scenarios. `TidyTests` reports a file that is missing from this list.
     static let names = [
         "chat-message-survives-leader", "chat-reader-behind-snapshot", "chat-reader-comes-back",
         "chat-retry-says-it-once", "commit-stops-at-match", "compacted-previous-is-no-conflict",
@@ -67,7 +67,7 @@ extension ScenarioRun {
         try Scenario.parse(String(contentsOf: file(name, "scenario"), encoding: .utf8))
     }
 
-    @Test("a scenario comes out as expected and tells the kept story", arguments: names)
+    @Test("a scenario meets its expectations and matches its stored story", arguments: names)
     func storyIsKept(name: String) throws {
         var run = ScenarioRun(try Self.scenario(name), codecs: chatCodecs)
         _ = run.run()
@@ -92,7 +92,7 @@ extension ScenarioRun {
             + "\n  told: \(place < told.count ? String(told[place]) : end)"
     }
 
-    @Test("a scenario goes the same way twice, and from its printed text", arguments: names)
+    @Test("a scenario and its printed form produce the same run", arguments: names)
     func runsRepeat(name: String) throws {
         let scenario = try Self.scenario(name)
         var first = ScenarioRun(scenario, codecs: chatCodecs)
@@ -107,7 +107,7 @@ extension ScenarioRun {
         #expect(comments.contains { $0.hasPrefix("source: ") })
     }
 
-    @Test("every planted bug that a scenario says to catch is there")
+    @Test("every planted bug that a scenario claims to catch exists")
     func catchesArePlanted() throws {
         let planted = Self.folder.deletingLastPathComponent().deletingLastPathComponent()
             .appendingPathComponent("Planted")
@@ -123,7 +123,7 @@ extension ScenarioRun {
     }
 
     @Test(
-        "what does not come out as expected is said",
+        "unmet expectations are reported",
         arguments: [
             ("expect leader node2 by 2s", "expected leader node2 by 2s"),
             ("expect no leader at 2s", "expected no leader at 2s"),
@@ -173,7 +173,7 @@ extension ScenarioRun {
         #expect(run.disappointments == [said])
     }
 
-    @Test("a client does what it was ordered, one thing after the other")
+    @Test("a scripted client executes its orders in sequence")
     func ordersAreObeyed() throws {
         let text = """
             for 20s
@@ -202,7 +202,7 @@ extension ScenarioRun {
     }
 
     @Test(
-        "the scenario of a seed is the seed's run", arguments: 0..<40 as Range<UInt64>)
+        "a seed's scenario reproduces its run", arguments: 0..<40 as Range<UInt64>)
     func seedsCanBeWritten(seed: UInt64) throws {
         var world = World(seed: seed, duration: .seconds(20), codecs: chatCodecs)
         let scenario = Scenario(seed: seed, duration: .seconds(20))

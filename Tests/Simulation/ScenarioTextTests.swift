@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-/// The form of scenarios: a printed scenario can be read again, and errors name their line.
+/// The scenario syntax: printing and parsing round-trip, and errors name their line.
 @Suite struct ScenarioTextTests {
     private static let strikes = [
         "partition nobody | rest", "partition node1 node3 | rest noticed for 1.5s",
@@ -27,7 +27,7 @@ import Testing
         "jump node1 by -20s", "jump node1 by 300ms", "wipe node1", "wipe node1 for 1s", "reseed 7",
     ]
 
-    @Test("every strike is printed as it was read", arguments: strikes)
+    @Test("every planned fault round-trips", arguments: strikes)
     func strikesRoundTrip(strike: String) throws {
         for line in ["2.100 \(strike)", "12.345678 \(strike) #17"] {
             let scenario = try Scenario.parse(line)
@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test("every kind of message, of step and of last effects can be named")
+    @Test("every MessageKind, StepKind and LastEffects can be named")
     func namesRoundTrip() throws {
         var lines = MessageKind.allCases.map { "drop \($0) node1->node2" }
         for kind in StepKind.allCases {
@@ -51,7 +51,7 @@ import Testing
     }
 
     @Test(
-        "other ways of writing come out the same",
+        "alternative spellings are printed in canonical form",
         arguments: [
             ("2 heal", "2.000 heal"), ("2.5s heal", "2.500 heal"),
             ("  2.000   heal  # over", "2.000 heal"),
@@ -66,7 +66,7 @@ import Testing
         #expect(try Scenario.parse(written).lines.contains(printed))
     }
 
-    @Test("every setting is printed as it was read, and left out when it is as always")
+    @Test("every setting round-trips, and is omitted when it has its default value")
     func settingsRoundTrip() throws {
         let plain = Scenario().lines
         for field in OptionField.all {
@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(
-        "what is no strike and no setting is printed as it was read",
+        "comments, headers and expectations round-trip",
         arguments: [
             ["# a name", "#", "# source: a paper"], ["nodes 5"], ["seed 18446744073709551615"],
             ["for 1.5s"], ["scripted 3"], ["clients all"], ["clients 0 2"],
@@ -101,7 +101,7 @@ import Testing
         #expect(try Scenario.parse(scenario.text) == scenario)
     }
 
-    @Test("the run of a seed is printed and read again", arguments: Mix.allCases)
+    @Test("the scenario of a seed round-trips", arguments: Mix.allCases)
     func seedsRoundTrip(mix: Mix) throws {
         for seed in UInt64(0)..<100 {
             let scenario = Scenario(seed: seed, mix: mix)
@@ -110,7 +110,7 @@ import Testing
     }
 
     @Test(
-        "what is wrong is said with its line and what would be right",
+        "an error names its line and suggests a fix",
         arguments: [
             ("nodes 0", "line 1: nodes 0: write a number from 1 to 15"),
             ("nodes", "line 1: the line ends: a number is missing"),
@@ -207,7 +207,7 @@ import Testing
         }
     }
 
-    @Test("garbage is refused or read, and what is read is printed and read again")
+    @Test("mutated input is either rejected or round-trips")
     func garbage() throws {
         let words =
             Self.strikes.flatMap { $0.split(separator: " ").map(String.init) }

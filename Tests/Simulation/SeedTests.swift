@@ -3,7 +3,7 @@ import SimCodecs
 import SimNet
 import Testing
 
-/// Runs every seed of a range, one after the other.
+/// Runs the seeds of a range sequentially.
 func run(
     seeds: Range<UInt64>, mix: Mix = .swarm, duration: Interval = .seconds(60),
     codecs: ByteCodecs? = nil
@@ -16,10 +16,10 @@ func run(
     return result
 }
 
-/// Seeded runs of the whole cluster. Each one holds, and gives the same result every time.
+/// Seeded runs of the whole cluster pass all checkers and are deterministic.
 @Suite struct SeedTests {
     @Test(
-        "2,000 seeds of 60 simulated seconds hold",
+        "2,000 seeds of 60 simulated seconds pass",
         arguments: stride(from: UInt64(0), to: 2_000, by: 125).map { $0..<$0 + 125 })
     func seedsHold(seeds: Range<UInt64>) {
         let result = run(seeds: seeds, codecs: chatCodecs)
@@ -30,7 +30,7 @@ func run(
         #expect(result.seeds == seeds.count)
     }
 
-    @Test("every mix holds", arguments: Mix.allCases)
+    @Test("every mix passes", arguments: Mix.allCases)
     func mixesHold(mix: Mix) {
         let result = run(seeds: 0..<25, mix: mix, codecs: chatCodecs)
         for failure in result.failures {
@@ -47,12 +47,12 @@ func run(
         #expect(first.run() == second.run())
     }
 
-    @Test("two seeds give two runs")
+    @Test("different seeds give different runs")
     func seedsDiffer() {
         #expect(run(seeds: 1..<2).digest != run(seeds: 2..<3).digest)
     }
 
-    @Test("a copy of a world in the middle of a run goes the same way")
+    @Test("a world copied in the middle of a run continues identically")
     func copiesAreBranches() {
         var world = World(seed: 4)
         while world.now < 20_000_000_000, world.advance() {}
@@ -60,7 +60,7 @@ func run(
         #expect(world.run() == copy.run())
     }
 
-    @Test("a trace does not change the run")
+    @Test("tracing does not change the run")
     func tracingIsSilent() {
         var plain = World(seed: 6, duration: .seconds(20))
         var traced = World(seed: 6, duration: .seconds(20))
@@ -86,7 +86,7 @@ func run(
         }
     }
 
-    @Test("a calm cluster elects once and loses nothing")
+    @Test("a fault-free cluster keeps its first leader")
     func calmIsCalm() {
         let result = run(seeds: 0..<10, mix: .calm)
         #expect(result.failures.isEmpty)

@@ -3,9 +3,9 @@ import Protocols
 import SimNet
 import Testing
 
-/// Runs that are written step by step.
+/// Runs that are scripted step by step.
 @Suite struct StepsTests {
-    /// A search with a disk that forgets votes in a crash.
+    /// Searches with a disk that loses votes in a crash.
     private func forgetful(without: [ExploreChecker]) throws -> ExploreResult {
         var configuration = try #require(
             ExploreConfiguration.named.first { $0.name == "raft-election-3" })
@@ -16,9 +16,9 @@ import Testing
         return search.run()
     }
 
-    // MARK: From a search
+    // MARK: Counterexamples
 
-    @Test("a counterexample, written and read again, shows the same violation")
+    @Test("a counterexample that is printed and parsed reproduces its violation")
     func counterexampleRepeats() throws {
         let result = try forgetful(without: [])
         let steps = try #require(result.steps)
@@ -32,7 +32,7 @@ import Testing
         #expect(read.count == result.length)
     }
 
-    @Test("without the fault, the same steps hold, and what cannot happen is passed over")
+    @Test("without the flaw, the same steps pass and impossible steps are skipped")
     func mendedWorldHolds() throws {
         var steps = try #require(try forgetful(without: [.termAndVote, .durableClaims]).steps)
         #expect(steps.expectation == .violation("election-safety"))
@@ -43,11 +43,11 @@ import Testing
         #expect(run.passedOver > 0)
     }
 
-    // MARK: Kept runs
+    // MARK: Stored runs
 
-    /// A search found each of these with the planted bug that it names.
+    /// Each of these was found by a search with the planted bug that it names.
     @Test(
-        "what planted bugs broke holds without them",
+        "the counterexamples for planted bugs pass without the bugs",
         arguments: ["copied-vote", "figure-8", "stale-append"])
     func keptRunsHold(name: String) throws {
         let steps = try Steps.parse(StepsTests.text(of: name))
@@ -58,7 +58,7 @@ import Testing
         #expect(run.story.count == steps.count)
     }
 
-    @Test("a disk that forgets a vote elects two leaders, step by step")
+    @Test("a disk that loses a vote leads to two leaders")
     func forgottenVote() throws {
         let steps = try Steps.parse(StepsTests.text(of: "forgotten-vote"))
         let run = StepsRun(steps)
@@ -76,9 +76,9 @@ import Testing
         return try String(contentsOf: file, encoding: .utf8)
     }
 
-    // MARK: The form
+    // MARK: Syntax
 
-    @Test("every kind of line is read as it is printed")
+    @Test("every kind of line round-trips")
     func linesAgree() throws {
         let text = """
             # a name
@@ -115,7 +115,7 @@ import Testing
     }
 
     @Test(
-        "what makes no sense is refused with the line and what would be right",
+        "an error names its line and suggests a fix",
         arguments: [
             ("nodes 3", "line 1: the first word is 'steps'"),
             ("steps", "line 1: the line ends: the search in whose world it happens is missing"),
@@ -145,7 +145,7 @@ import Testing
         #expect(error?.description == expected)
     }
 
-    @Test("steps that cannot happen are passed over, each with a reason")
+    @Test("impossible steps are skipped, each with a reason")
     func obstaclesAreTold() throws {
         let steps = try Steps.parse(
             """

@@ -1,14 +1,14 @@
 /// A violation of a rule.
 struct TidyFinding: Equatable, CustomStringConvertible {
     var path: String
-    /// From 1; 0 for the whole file.
+    /// 1-based; 0 means the whole file.
     var line: Int
     var text: String
 
     var description: String { line > 0 ? "\(path):\(line): \(text)" : "\(path): \(text)" }
 }
 
-/// The rules for sources. Each returns the violations in one source.
+/// Style rules for source files. Each rule returns its violations in one file.
 enum TidyRules {
     // MARK: The pure modules
 
@@ -54,7 +54,7 @@ enum TidyRules {
         }
     }
 
-    /// `.now` after a type is a clock. After a value, such as in `context.now`, it is not.
+    /// `.now` on a type reads a clock. On a value, as in `context.now`, it does not.
     private static func isClock(_ word: TidyWord) -> Bool {
         guard word.before == "." else { return false }
         guard let owner = word.owner else { return true }
@@ -67,9 +67,9 @@ enum TidyRules {
         "prefix", "dropFirst", "mapValues", "compactMapValues",
     ]
 
-    /// No loop over a Dictionary or Set, because their order differs between processes.
+    /// Forbids iterating over a Dictionary or Set, because their order differs between processes.
     ///
-    /// The rule only knows variables with a declared type in the same file.
+    /// The rule only sees variables whose type is declared in the same file.
     static func iteration(_ source: TidySource) -> [TidyFinding] {
         var names: Set<String> = []
         for line in source.code { names.formUnion(hashedNames(in: line)) }
@@ -124,7 +124,7 @@ enum TidyRules {
         for name in ["Set<", "Dictionary<", "Set("] where text.starts(with: name.utf8) {
             return true
         }
-        // `[Key: Value]` with types. In a literal, the key is a value.
+        // Match the type `[Key: Value]`, but not a dictionary literal, whose key is a value.
         guard text.count > 1, text[0] == UInt8(ascii: "["), beginsType(text[1]) else {
             return false
         }
@@ -154,17 +154,16 @@ enum TidyRules {
 
     // MARK: All sources
 
-    /// The most lines of a file. The aim is 500.
+    /// The hard limit on lines per file. The target is 500.
     static let longestFile = 650
 
-    /// A file must not be much too long.
     static func length(_ source: TidySource) -> [TidyFinding] {
         let count = source.lines.count - (source.lines.last?.isEmpty == true ? 1 : 0)
         guard count > longestFile else { return [] }
         return [TidyFinding(path: source.path, line: 0, text: "has \(count) lines")]
     }
 
-    // In two parts, so that the rule does not find this line.
+    // Split so that the rule does not match this line.
     private static let reminders = ["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"]
 
     /// A reminder needs a reason: a colon and at least three words.
@@ -232,12 +231,13 @@ enum TidyRules {
         return rest
     }
 
-    // MARK: Lines of the log
+    // MARK: Log lines
 
     /// A log line that the documentation names.
     struct LogLine {
         var name: String
-        /// The beginnings of the literals in the line. The last one is in the call itself.
+        /// Prefixes of the string literals that make up the line. The last one must appear in the
+        /// logging call itself.
         var pieces: [String]
     }
 
@@ -255,16 +255,16 @@ enum TidyRules {
         }
     }
 
-    /// True if a call of the log begins on this line or up to eight lines before it.
+    /// True if a logging call starts on this line or up to eight lines above it.
     private static func isLogged(at line: Int, _ source: TidySource) -> Bool {
         (max(0, line - 8)..<line).contains { number in
             source.words(number).contains { $0.owner == "log" }
         }
     }
 
-    // MARK: Files that tests read
+    // MARK: Test data
 
-    /// The places of a planted bug that are not in the sources any more: missing files or texts.
+    /// The edits of a planted bug that no longer apply, because the file or the text is missing.
     static func misfits(
         _ bug: String, path: String, sources: (String) -> String?
     ) -> [TidyFinding] {
@@ -293,7 +293,7 @@ enum TidyRules {
         return result
     }
 
-    /// The files that no source, script or list names.
+    /// The files that no source, script or list mentions.
     static func unused(_ files: [String], mentionedIn texts: [String]) -> [String] {
         files.filter { path in
             let name = path.split(separator: "/").last.map(String.init) ?? path

@@ -1,20 +1,19 @@
 import Glibc
 
-/// A source file as the rules for sources see it: its lines, its code without comments and
-/// literals, and its string literals.
+/// A source file as `TidyRules` sees it: its lines, its code without comments and literals, and its
+/// string literals.
 struct TidySource {
-    /// A piece of a string literal, between interpolations.
+    /// A segment of a string literal between interpolations.
     struct Text: Equatable {
-        /// The line where it begins, from 1.
+        /// The 1-based line on which it starts.
         var line: Int
         var text: String
     }
 
-    /// The path in the package.
+    /// Relative to the package root.
     let path: String
-    /// The lines.
     let lines: [Substring]
-    /// The same lines with a space for each character of a comment or string literal.
+    /// The same lines with comments and string literals replaced by spaces.
     let code: [Substring]
     /// The string literals, in order.
     let texts: [Text]
@@ -29,17 +28,16 @@ struct TidySource {
         texts = scanner.texts
     }
 
-    /// The words of a line of code.
     func words(_ line: Int) -> [TidyWord] { TidyWord.all(in: code[line]) }
 }
 
-/// A name or keyword in a line of code, with its neighbours.
+/// An identifier or keyword in a line of code, with its neighbors.
 struct TidyWord: Equatable {
     let text: String
-    /// The nearest characters besides spaces.
+    /// The nearest characters other than spaces.
     let before: Character?
     let after: Character?
-    /// What is before the dot: a word, or `an expression`; nil without a dot.
+    /// What precedes the dot: a word, or `an expression`. Nil if there is no dot.
     let owner: String?
 
     static func all(in line: Substring) -> [TidyWord] {
@@ -135,7 +133,7 @@ struct TidyScanner {
         } while at < bytes.count && depth > 0
     }
 
-    /// Reads a string literal; false if none begins here.
+    /// Scans a string literal. Returns false if none starts here.
     private mutating func scanText() -> Bool {
         var hashes = 0
         while at + hashes < bytes.count, bytes[at + hashes] == 0x23 { hashes += 1 }
@@ -186,9 +184,9 @@ struct TidyScanner {
     }
 }
 
-/// The package's files.
+/// Access to the files of this package.
 enum TidyPackage {
-    /// The package's directory, with a slash at the end.
+    /// The package directory, with a trailing slash.
     static let root: String = {
         let parts = #filePath.split(separator: "/", omittingEmptySubsequences: false)
         return parts.dropLast(3).joined(separator: "/") + "/"
@@ -214,7 +212,7 @@ enum TidyPackage {
         return result.sorted()
     }
 
-    /// A file's content.
+    /// Returns an empty string if the file cannot be opened.
     static func content(of path: String) -> String {
         guard let file = fopen(root + path, "r") else { return "" }
         defer { fclose(file) }

@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-/// Checks the rules for sources. A made-up piece of code shows that each rule can fail.
+/// Applies `TidyRules` to the repository. A code sample shows that each rule can fail.
 @Suite struct TidyTests {
     private static let pure: [(directory: String, imports: [String])] =
         Module.all.filter(\.isPure).map { ($0.directory, $0.dependencies) }
@@ -29,7 +29,7 @@ import Testing
         }
     }
 
-    @Test("an import in a pure module is found, in a comment or a text it is none")
+    @Test("a forbidden import is reported, except in a comment or a string")
     func importsAreFound() {
         let piece = """
             import Protocols
@@ -42,7 +42,7 @@ import Testing
                 == ["3 imports Foundation"])
     }
 
-    @Test("the pure modules have no clock, chance, thread, floating point, output or random hash")
+    @Test("pure modules use no clocks, randomness, threads, floats, output or hashing")
     func purity() {
         for (directory, _) in Self.pure {
             #expect(sources(directory).flatMap(TidyRules.purity) == [])
@@ -50,7 +50,7 @@ import Testing
     }
 
     @Test(
-        "what a pure module must not use is found",
+        "banned names in a pure module are reported",
         arguments: [
             ("func f() async {}", "async"), ("let t = Date()", "Date"),
             ("let t = ContinuousClock.now", "ContinuousClock"), ("let t: Instant = .now", "now"),
@@ -63,7 +63,7 @@ import Testing
         #expect(lines(TidyRules.purity, of: piece).first == "1 uses \(word)")
     }
 
-    @Test("words that only look like a clock, chance or output are let pass")
+    @Test("words that only resemble banned names are allowed")
     func lookalikesPass() {
         let piece = """
             let a = context.now
@@ -75,14 +75,14 @@ import Testing
         #expect(lines(TidyRules.purity, of: piece) == [])
     }
 
-    @Test("the pure modules never go through a Dictionary or a Set")
+    @Test("pure modules never iterate over a Dictionary or a Set")
     func iteration() {
         for (directory, _) in Self.pure {
             #expect(sources(directory).flatMap(TidyRules.iteration) == [])
         }
     }
 
-    @Test("going through a Dictionary or a Set is found, looking up is not")
+    @Test("iterating over a Dictionary or a Set is reported, but a lookup is not")
     func iterationIsFound() {
         let piece = """
             private var table: [NodeID: Int] = [:]
@@ -106,19 +106,19 @@ import Testing
 
     // MARK: All sources
 
-    @Test("no file is far over its length")
+    @Test("no file exceeds the length limit")
     func lengths() {
         #expect(sources("Sources", "Tests").flatMap(TidyRules.length) == [])
     }
 
-    @Test("a file that is far over its length is found")
+    @Test("a file that exceeds the length limit is reported")
     func lengthIsFound() {
         let longest = String(repeating: "\n", count: TidyRules.longestFile)
         #expect(lines(TidyRules.length, of: longest) == [])
         #expect(lines(TidyRules.length, of: longest + "\n") == ["0 has 651 lines"])
     }
 
-    @Test("every reminder says why it is there")
+    @Test("every reminder comment gives a reason")
     func reasons() {
         var all = sources("Sources", "Tests")
         all += TidyPackage.files(below: "scripts").map {
@@ -127,7 +127,7 @@ import Testing
         #expect(all.flatMap(TidyRules.reasons) == [])
     }
 
-    @Test("a reminder without a reason is found")
+    @Test("a reminder without a reason is reported")
     func missingReasonIsFound() {
         let word = "TO" + "DO"
         let piece = """
@@ -146,7 +146,7 @@ import Testing
         #expect(sources("Sources").flatMap(TidyRules.documentation) == [])
     }
 
-    @Test("a public type without documentation is found")
+    @Test("a public type without documentation is reported")
     func missingDocumentationIsFound() {
         let piece = """
             public struct A {
@@ -167,9 +167,9 @@ import Testing
             ])
     }
 
-    // MARK: What people look for
+    // MARK: Log lines, test data and marks
 
-    /// Log lines that the users' guides name.
+    /// Log lines that the user guides quote.
     private static let logLines: [TidyRules.LogLine] = [
         .init(name: "LEADER", pieces: ["LEADER"]),
         .init(name: "WebSocket server started", pieces: ["WebSocket", " server started"]),
@@ -178,12 +178,12 @@ import Testing
         .init(name: "room_id", pieces: ["room_id"]),
     ]
 
-    @Test("the lines of the log that the guides speak of are written")
+    @Test("the sources write the log lines that the guides quote")
     func logLines() {
         #expect(TidyRules.missing(Self.logLines, in: sources("Sources/LiveNet")) == [])
     }
 
-    @Test("a line of the log that nobody writes is found")
+    @Test("a log line that no source writes is reported")
     func missingLogLineIsFound() {
         let piece = """
             let key = "connected"
@@ -209,7 +209,7 @@ import Testing
             ])
     }
 
-    @Test("every file beside the tests is used by one")
+    @Test("every data file under Tests is used")
     func testFilesAreUsed() {
         let swift = sources("Sources", "Tests")
         let files = TidyPackage.files(below: "Tests").filter {
@@ -221,7 +221,7 @@ import Testing
         #expect(TidyRules.unused(files, mentionedIn: texts) == [])
     }
 
-    @Test("a file that nobody speaks of is found")
+    @Test("an unused data file is reported")
     func unusedFileIsFound() {
         let files = ["Tests/Scenarios/torn-tail.scenario", "Tests/Scenarios/forgotten.scenario"]
         #expect(
@@ -252,7 +252,7 @@ import Testing
         #expect(Mark.allCases.map { "\($0)" }.filter { !used.contains($0) } == [])
     }
 
-    @Test("every planted bug still has its place in the sources")
+    @Test("every planted bug still applies to the sources")
     func plantedBugsFit() {
         let bugs = TidyPackage.files(below: "Tests/Planted").filter { $0.hasSuffix(".bug") }
         let found = bugs.flatMap { bug in
@@ -264,7 +264,7 @@ import Testing
         #expect(found == [])
     }
 
-    @Test("a planted bug whose place is gone is found")
+    @Test("a planted bug that no longer applies is reported")
     func misfitIsFound() {
         let bug = """
             number: 1

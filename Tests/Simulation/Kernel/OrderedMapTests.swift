@@ -4,7 +4,7 @@ import Testing
 @Suite("OrderedMap")
 struct OrderedMapTests {
     @Test(
-        "an ordered map does what a sorted list of pairs does",
+        "an ordered map behaves like a sorted list of pairs",
         arguments: [(1, 40), (2, 1_000), (3, 60_000), (4, 2)])
     func model(seed: Int, keySpace: UInt64) {
         var prng = Prng(seed: UInt64(seed))
@@ -12,7 +12,7 @@ struct OrderedMapTests {
         var model: [UInt64: UInt64] = [:]
         var held: [(OrderedMap<UInt64, UInt64>, [UInt64: UInt64])] = []
         for round in 0..<12_000 {
-            // Growth and shrinkage take turns, so that blocks split and merge.
+            // Alternate between growing and shrinking, so that blocks split and merge.
             let growing = (round / 3_000) % 2 == 0
             let key = prng.below(keySpace)
             switch prng.below(10) {
@@ -67,7 +67,7 @@ struct OrderedMapTests {
         }
     }
 
-    @Test("ascending and descending keys are kept in order at a hundred thousand")
+    @Test("100,000 keys stay sorted, whether inserted in ascending or descending order")
     func large() {
         var ascending = OrderedMap<Int, Int>()
         var descending = OrderedMap<Int, Int>()

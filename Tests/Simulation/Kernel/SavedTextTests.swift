@@ -1,11 +1,11 @@
 import Protocols
 import Testing
 
-@Suite("Text as people save it")
+@Suite("Text files")
 struct SavedTextTests {
     private let text = "name: Müller\n\nrooms = 3\n"
 
-    /// The text in all forms in which editors, Windows and spreadsheets save it.
+    /// The text in the encodings and line endings that editors, Windows and spreadsheets produce.
     private var files: [(how: String, bytes: [UInt8])] {
         let windows = text.utf8.flatMap { $0 == 0x0A ? [0x0D, 0x0A] : [$0] }
         let units = Array(text.utf16)
@@ -21,12 +21,12 @@ struct SavedTextTests {
         ]
     }
 
-    @Test("a file has the same text however it was saved")
+    @Test("a file decodes to the same text however it was saved")
     func same() throws {
         for file in files { #expect(try SavedText.read(file.bytes) == text, "\(file.how)") }
     }
 
-    @Test("what is no text is refused, and the line is named")
+    @Test("binary data and invalid encodings are rejected, with the line number")
     func refused() {
         let cases: [([UInt8], SavedText.Fault)] = [
             (Array("a\r\nM".utf8) + [0xFC] + Array("ller".utf8), .notUTF8(line: 2)),
@@ -38,7 +38,7 @@ struct SavedTextTests {
         }
     }
 
-    @Test("lines end with LF, CR LF or CR, and keep all else")
+    @Test("lines are split at LF, CR LF or CR, and are not trimmed")
     func lines() {
         let parts = SavedText.lines(of: Array("a \r\n\r\rb\n\n c".utf8))
         #expect(parts.map { String(decoding: $0, as: UTF8.self) } == ["a ", "", "", "b", "", " c"])

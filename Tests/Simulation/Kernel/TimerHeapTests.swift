@@ -6,7 +6,7 @@ import Testing
 @Suite("TimerHeap")
 struct TimerHeapTests {
     @Test(
-        "deadlines come out as from a sorted list, moved and cancelled ones included",
+        "deadlines pop in sorted order, also after rescheduling and canceling",
         arguments: 1...5)
     func model(seed: UInt64) {
         var prng = Prng(seed: seed)
@@ -45,7 +45,7 @@ struct TimerHeapTests {
         #expect(fresh == heap)
     }
 
-    @Test("a copy that is changed shares all but a few blocks with the original")
+    @Test("a modified copy shares all but a few blocks with the original")
     func copies() {
         var heap = TimerHeap<Int, Int>()
         for id in 0..<10_000 { heap.schedule(id, at: id) }
@@ -62,7 +62,7 @@ struct TimerHeapTests {
         #expect(original.next == 0 && heap.next == 1)
     }
 
-    @Test("a deadline that is moved for ever does not grow the heap")
+    @Test("rescheduling a deadline repeatedly does not grow the heap")
     func moving() {
         var heap = TimerHeap<Int, Int>()
         for time in 0..<100_000 { heap.schedule(time % 3, at: time) }

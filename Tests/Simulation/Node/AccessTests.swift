@@ -20,7 +20,7 @@ private func lock(_ name: String) -> ClientRequest {
 @Suite("What a token allows")
 struct AccessTests {
     @Test(
-        "an entry covers one name, all names that begin with it, or everything",
+        "a scope covers one name, a prefix, or everything",
         arguments: [
             ("lock:a", "a", true), ("lock:a", "ab", false), ("lock*:a", "ab", true),
             ("lock*:", "ab", true), ("lock*:b", "ab", false), ("*", "ab", true),
@@ -34,7 +34,7 @@ struct AccessTests {
         #expect(token(read: [entry]).allows(Need("lock", name, isWrite: false)) == isAllowed)
     }
 
-    @Test("a list needs all of its kind, and a backup needs everything")
+    @Test("listing needs access to all names of a kind, and a backup needs access to everything")
     func lists() {
         let list = Need("lock", nil, isWrite: false)
         #expect(token(read: ["lock*:"]).allows(list))
@@ -44,10 +44,10 @@ struct AccessTests {
         #expect(!token(write: ["node*:", "lock*:"]).allows(everything))
     }
 
-    @Test("an entry without a colon gives no right", arguments: ["lock", "", ":a", "**", "*:a"])
+    @Test("a malformed scope grants nothing", arguments: ["lock", "", ":a", "**", "*:a"])
     func unreadable(_ entry: String) { #expect(Scope(entry) == nil) }
 
-    @Test("a token speaks for its user, and for others only if it says so")
+    @Test("a token acts as its own user, and as others only with a user scope")
     func users() {
         #expect(token("ann").allows(Need(Need.user, "ann", isWrite: true)))
         #expect(!token("ann").allows(Need(Need.user, "ben", isWrite: true)))
@@ -55,14 +55,14 @@ struct AccessTests {
         #expect(!token().allows(Need(Need.user, "ann", isWrite: true)))
     }
 
-    @Test("a token can be read from its bytes again")
+    @Test("a token round-trips through its encoding")
     func bytes() throws {
         let access = token("ann", write: ["room:tea", "image*:"], read: ["*"])
         #expect(try Access(decoding: access.encoded()) == access)
     }
 }
 
-/// A closed cluster of one node.
+/// A single-node cluster that requires tokens.
 private struct Guarded {
     private var node: Node
     private var out = Outbox<NodeEffect>()
@@ -84,7 +84,7 @@ private struct Guarded {
         _ = step(.connected(client))
     }
 
-    /// What the client hears of an event.
+    /// Steps the node until it is idle, and returns the effects addressed to clients.
     mutating func step(_ event: NodeEvent) -> [NodeEffect] {
         var heard: [NodeEffect] = []
         var events = [event]
@@ -126,9 +126,9 @@ private struct Guarded {
     }
 }
 
-@Suite("A node that wants tokens")
+@Suite("A node that requires tokens")
 struct GuardedNodeTests {
-    @Test("what a token does not allow is not done")
+    @Test("a request that the token does not allow is refused")
     func requests() throws {
         var node = try Guarded()
         #expect(node.error(lock("ab"), with: nil) == .unauthenticated)
@@ -150,7 +150,7 @@ struct GuardedNodeTests {
         #expect(node.error(request, with: token(write: ["cache:a", "cache:b"])) == nil)
     }
 
-    @Test("where a list begins is no name")
+    @Test("a list's start key is not authorized as a resource name")
     func lists() throws {
         let node = try Guarded()
         let list = ServiceMessage.locks(.list, "a")
@@ -158,7 +158,7 @@ struct GuardedNodeTests {
         #expect(node.refusal(of: list, token(read: ["lock*:"])) == nil)
     }
 
-    @Test("nobody speaks as another user")
+    @Test("a caller cannot act as another user")
     func users() throws {
         var node = try Guarded()
         let create = ClientRequest.chat(.createRoom(name: "tea", creator: "ben", description: ""))
@@ -168,7 +168,7 @@ struct GuardedNodeTests {
         #expect(node.marks.contains(.accessRefused))
     }
 
-    @Test("whether a room may be read is judged when the node surely knows the room")
+    @Test("access to an unknown room is checked again once the node is up to date")
     func unknownRooms() throws {
         var node = try Guarded()
         let join = ClientRequest.chat(
@@ -183,7 +183,7 @@ struct GuardedNodeTests {
         #expect(node.marks.contains(.accessJudgedAgain))
     }
 
-    @Test("revoked tokens do not count, and their connections end")
+    @Test("revoked tokens are refused, and their connections are closed")
     func revocations() throws {
         var node = try Guarded()
         let operatorAccess = token(write: ["node*:"])
@@ -196,7 +196,7 @@ struct GuardedNodeTests {
             request: nil)
         #expect(node.error(revoke, with: token(write: ["lock*:"])) == .forbidden)
         #expect(node.ask(revoke, with: operatorAccess).contains(.close(other, .noAccess)))
-        // A driver may have accepted the token before it heard of that.
+        // A driver may have accepted the token before it learned of the revocation.
         let late = ConnectionID(slot: 3, generation: 1)
         _ = node.step(.connected(late))
         #expect(node.step(.access(late, ann, lasts: true)) == [.close(late, .noAccess)])
@@ -204,7 +204,7 @@ struct GuardedNodeTests {
         #expect(node.error(lock("a"), with: token("ben", write: ["*"])) == nil)
     }
 
-    @Test("a connection that lasts ends with its token, and soon if it shows none")
+    @Test("a persistent connection closes when its token expires, or if none arrives in time")
     func ends() throws {
         var node = try Guarded()
         _ = node.step(.access(node.client, token("ann", life: 5_000), lasts: true))
@@ -217,7 +217,7 @@ struct GuardedNodeTests {
         #expect(node.pass(.seconds(2)) == [.close(node.client, .noAccess)])
     }
 
-    @Test("a newer token takes the place of the old one if it allows as much")
+    @Test("a newer token replaces the old one only if it allows at least as much")
     func renewal() throws {
         var node = try Guarded()
         _ = node.step(.access(node.client, token("ann", write: ["room*:"]), lasts: true))
@@ -228,7 +228,7 @@ struct GuardedNodeTests {
                 == [.close(node.client, .noAccess)])
     }
 
-    @Test("a caller that has most of what waits does not keep the others out")
+    @Test("a caller with most of the waiting requests does not lock others out")
     func crowds() throws {
         var node = try Guarded(pendingBytes: 4_000)
         let (ann, ben) = (token("ann", write: ["*"]), token("ben", write: ["*"]))
@@ -248,7 +248,7 @@ struct GuardedNodeTests {
         #expect(node.error(lock("b"), with: ben) == nil)
     }
 
-    @Test("nobody uses the session of another caller")
+    @Test("a caller cannot use another caller's session")
     func otherCallers() throws {
         var node = try Guarded()
         let numbering = RequestNumbering(
@@ -258,7 +258,7 @@ struct GuardedNodeTests {
         #expect(node.error(numbered, with: token(write: ["lock*:"])) == .forbidden)
     }
 
-    @Test("a token over HTTP says nothing about the WebSocket that follows it")
+    @Test("the token of an HTTP request does not carry over to a following WebSocket")
     func upgrade() throws {
         var node = try Guarded()
         _ = node.step(.access(node.client, token("ann", write: ["*"]), lasts: false))
@@ -266,14 +266,14 @@ struct GuardedNodeTests {
         #expect(node.step(.access(node.client, token("ben"), lasts: true)) == [])
     }
 
-    @Test("names that only look alike are different users")
+    @Test("canonically equivalent Unicode names are different users")
     func spellings() {
         let access = token("jos\u{E9}")
         #expect(access.allows(Need(Need.user, "jos\u{E9}", isWrite: true)))
         #expect(!access.allows(Need(Need.user, "jose\u{301}", isWrite: true)))
     }
 
-    @Test("a node that only watches refuses nothing")
+    @Test("a node in watch mode refuses nothing")
     func watch() throws {
         var node = try Guarded(.watch)
         #expect(node.error(lock("a"), with: nil) == nil)

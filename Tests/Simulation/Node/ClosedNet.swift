@@ -1,7 +1,7 @@
 import Protocols
 
 extension NodeNet {
-    /// A cluster of the newest version that needs tokens.
+    /// A cluster of the newest version that requires tokens.
     static func closed(
         _ count: UInt32 = 3, configure: @escaping (inout NodeConfiguration) -> Void = { _ in }
     ) -> NodeNet {
@@ -11,7 +11,7 @@ extension NodeNet {
         }
     }
 
-    /// Connects a client with a token of the issuer `web`.
+    /// Connects a client with a token from the issuer `web`.
     mutating func connectUser(
         _ user: String, at id: UInt32 = 1, write: [String] = [], read: [String] = []
     ) -> ConnectionID {
@@ -23,7 +23,7 @@ extension NodeNet {
         return connection
     }
 
-    /// Asks a service, and returns its answer or the error.
+    /// Sends a request to a service, and returns its answer or the error.
     mutating func result(
         of message: ServiceMessage, _ connection: ConnectionID, at id: UInt32 = 1
     ) -> Result<ServiceMessage, RequestError> {
@@ -34,7 +34,7 @@ extension NodeNet {
         }
     }
 
-    /// Asks a service, and returns the error if there is one.
+    /// Sends a request to a service, and returns the error, if any.
     mutating func error(
         of message: ServiceMessage, _ connection: ConnectionID, at id: UInt32 = 1
     ) -> RequestError? {

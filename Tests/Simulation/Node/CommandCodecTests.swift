@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Command codec")
 struct CommandCodecTests {
-    @Test("every command is read back as it was written")
+    @Test("every command round-trips")
     func roundTrip() throws {
         var prng = Prng(seed: 4)
         for _ in 0..<3_000 {
@@ -16,7 +16,7 @@ struct CommandCodecTests {
         }
     }
 
-    @Test("the form of a command to a service is the documented one")
+    @Test("a service command has the documented encoding")
     func golden() {
         let command = Command(
             session: SessionID(300), sequence: 5, acknowledgedBelow: 4,
@@ -26,7 +26,7 @@ struct CommandCodecTests {
         #expect(command.encoded() == header + [4, 1, 0, 1, 107, 3, 0, 1, 9])
     }
 
-    @Test("a cut, longer or changed encoding is refused or means something else, never a trap")
+    @Test("truncated, padded or mutated bytes are rejected or decode canonically")
     func garbage() throws {
         var prng = Prng(seed: 5)
         for _ in 0..<2_000 {
@@ -47,7 +47,7 @@ struct CommandCodecTests {
         }
     }
 
-    @Test("the payloads of other entries are read back, and refused when out of order")
+    @Test("other entry payloads round-trip, and unsorted or empty memberships are rejected")
     func payloads() throws {
         let members = [1, 2, 9].map {
             Member(id: NodeID($0), incarnation: Incarnation(UInt64.max - UInt64($0)))

@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-@Suite("Node: stopping")
+@Suite("Node: draining")
 struct DrainTests {
     /// When each of these clients was disconnected, in milliseconds after the drain began.
     private static func closings(
@@ -22,7 +22,7 @@ struct DrainTests {
         return clients.compactMap { closed[$0] }
     }
 
-    @Test("a leader that is drained hands over, closes its clients with 1012 and halts")
+    @Test("a draining leader transfers leadership, closes its clients with 1012 and halts")
     func drain() {
         var net = NodeNet.ready()
         let old = net.leader
@@ -52,7 +52,7 @@ struct DrainTests {
         #expect(net.heard(id, client).last == .closed(.serviceRestart))
     }
 
-    @Test("clients are closed over a span that grows with their number, in no order")
+    @Test("clients are closed in random order over a period that grows with their number")
     func jitter() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -60,7 +60,7 @@ struct DrainTests {
         let times = Self.closings(&net, id, clients, within: 2_000)
         #expect(times.count == 200)
         #expect(times.max() ?? 0 > 300 && times.max() ?? 0 <= 401)
-        // Some clients are disconnected in each tenth of the span, and not too many.
+        // The disconnects are spread roughly evenly over the tenths of the period.
         for tenth in 0..<10 {
             let count = times.filter { $0 / 40 == tenth }.count
             #expect((5...45).contains(count), "\(count) in tenth \(tenth)")
@@ -69,7 +69,7 @@ struct DrainTests {
         #expect(net[id].halted == .drained && !net.hasSpun)
     }
 
-    @Test("the span has a bound, and the whole drain with it")
+    @Test("the period over which clients are closed is bounded")
     func bounded() {
         var net = NodeNet.ready { $0.limits.drainSpan = .milliseconds(100) }
         let id = net.followers[0]
@@ -78,7 +78,7 @@ struct DrainTests {
         #expect(times.count == 200 && times.max() ?? 0 <= 101)
     }
 
-    @Test("a client is served until its time comes, then refused, and closed when it is answered")
+    @Test("a client is served until its turn, then refused, and closed after its last answer")
     func served() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -87,7 +87,7 @@ struct DrainTests {
         _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
         for _ in 0..<40 { _ = net.connectClient(id) }
         let before = net.heard(id, client).count
-        // Its message does not reach the leader within the span.
+        // The message does not reach the leader before the client is due to be closed.
         net.cuts.append((id, net.leader))
         net.step(id, .request(client, .chat(say(room, "ann", "last words", key: "k"))))
         net.step(id, .drain)
@@ -109,7 +109,7 @@ struct DrainTests {
         #expect(net[id].halted == .drained)
     }
 
-    @Test("who connects to a node that is stopping is sent on at once")
+    @Test("a client that connects to a draining node is closed immediately")
     func lateComer() {
         var net = NodeNet.ready()
         let id = net.followers[0]

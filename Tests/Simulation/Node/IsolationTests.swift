@@ -4,7 +4,7 @@ import Testing
 @testable import ParleyCore
 @testable import ParleyServiceKit
 
-/// A closed cluster of three, with one connection for each request.
+/// A closed three-node cluster that uses a new connection for each request.
 private struct ClosedNet {
     var net: NodeNet
 
@@ -31,7 +31,7 @@ private struct ClosedNet {
         return (node, connection)
     }
 
-    /// Sends a request at node 1, and lets no time pass.
+    /// Sends a request to node 1 without advancing time.
     mutating func begin(_ request: ClientRequest, as user: String) -> (
         node: UInt32, connection: ConnectionID
     ) {
@@ -58,7 +58,7 @@ private struct ClosedNet {
         return error
     }
 
-    /// Sends a command that does not wait; returns its answer, or throws why there is none.
+    /// Sends a command that does not wait. Returns its answer or throws its error.
     @discardableResult
     mutating func run(
         _ command: ServiceMessage, as user: String, at node: UInt32 = 1
@@ -68,7 +68,8 @@ private struct ClosedNet {
         return answer
     }
 
-    /// Sends messages through all nodes until the caller is refused; returns how many were taken.
+    /// Sends messages through all nodes until the caller is refused. Returns how many were
+    /// accepted.
     mutating func fill(_ queue: String, as user: String, size: Int = 10_000) -> Int {
         (0..<1_000).prefix {
             (try? run(job(queue, size: size), as: user, at: UInt32($0 % 3 + 1))) != nil
@@ -105,7 +106,7 @@ private func revoke(_ caller: String) -> ServiceMessage {
     ServiceMessage(Revocations.self, caller, command: RevocationCommand.revoke)
 }
 
-@Suite("Callers do not harm each other")
+@Suite("Isolation between callers")
 struct IsolationTests {
     @Test(
         "an idempotency key belongs to its caller",
@@ -129,7 +130,7 @@ struct IsolationTests {
     }
 
     @Test(
-        "waits end with their token, and the others get what was waited for",
+        "a wait ends when its token expires or is revoked, and other waiters are served",
         arguments: [true, false])
     func waits(isRevoked: Bool) throws {
         var cluster = ClosedNet()
@@ -153,7 +154,7 @@ struct IsolationTests {
         #expect(cluster.answer(other) != nil)
     }
 
-    @Test("a job that is granted just after the revocation goes back with all its attempts")
+    @Test("a job granted just after a revocation is requeued without losing an attempt")
     func grantAfterRevocation() throws {
         var cluster = ClosedNet()
         let wait = cluster.send(waitForJob("q"), as: "ann", at: 2)
@@ -163,7 +164,7 @@ struct IsolationTests {
         #expect(try cluster.takeJob("q")?.count == 1)
     }
 
-    @Test("the caller who fills the state is refused and named, and others go on")
+    @Test("the caller that fills the state is refused and identified, and others continue")
     func reserve() throws {
         var cluster = ClosedNet(stateBytes: 1 << 20)
         #expect((85...91).contains(cluster.fill("hoard", as: "ann")))
@@ -171,25 +172,26 @@ struct IsolationTests {
         #expect(cluster.state.isNearlyExhausted && cluster.state.caller == "web/ann")
         _ = cluster.fill("hoard", as: "ann", size: 1)
         #expect(throws: RequestError.stateFull) { try cluster.run(acquire("a"), as: "ann") }
-        // Far more than a share passes through, and the worker's progress is credited to the sender.
+        // Far more than one caller's share passes through, because each job that the worker takes
+        // is credited to its sender.
         for _ in 0..<30 {
             try cluster.run(job("jobs", size: 2_000), as: "ben")
             #expect(try cluster.takeJob("jobs") != nil)
         }
         #expect(cluster.fill("hoard", as: "ann", size: 1) == 0)
-        // Greedy callers who come later get less and less.
+        // Greedy callers that come later get less and less.
         for user in ["cem", "dan", "eve"] {
             #expect(cluster.fill(user, as: user, size: 1_000) < 10)
         }
         try cluster.run(acquire("b"), as: "ben")
-        // The greedy caller can clean up, also with an idempotency key.
+        // The greedy caller can clean up, even with an idempotency key.
         try cluster.run(ServiceMessage(Batch([.queue("hoard", .purge)], key: "1")), as: "ann")
         try cluster.run(job("hoard", size: 100_000), as: "ann")
         #expect(!cluster.state.isNearlyExhausted && cluster.net[2].core.ledger.isEmpty)
     }
 
     @Test(
-        "requests that are under way together do not overrun the reserve",
+        "concurrent requests do not overrun the reserve",
         arguments: [10_000, 300_000, 400_000])
     func burst(size: Int) throws {
         var cluster = ClosedNet(stateBytes: 1 << 20)
@@ -209,7 +211,7 @@ struct IsolationTests {
         try cluster.run(acquire("b"), as: "ben")
     }
 
-    @Test("a state beyond its limit refuses nothing that relieves it")
+    @Test("a state over its limit still accepts commands that do not grow it")
     func recovery() throws {
         var cluster = ClosedNet()
         cluster.net = NodeNet.newest {
@@ -228,7 +230,7 @@ struct IsolationTests {
         try cluster.run(acquire("l"), as: "ben")
     }
 
-    @Test("many waits that end at once keep nobody out")
+    @Test("many waits that are canceled at once do not lock others out")
     func endingWaits() throws {
         var cluster = ClosedNet(pendingRequests: 8)
         let waits = (0..<20).map { _ in cluster.send(waitForJob("q"), as: "ann") }
@@ -238,13 +240,14 @@ struct IsolationTests {
         #expect(cluster.net[1].core.requests.endingWaits == 0)
     }
 
-    @Test("requests for lists of rooms count toward their caller's share")
+    @Test("room list requests count toward their caller's share")
     func roomLists() throws {
         var cluster = ClosedNet(pendingRequests: 16)
         for limit in UInt64(1)...40 {
             _ = cluster.begin(
                 .chat(.findRooms(RoomQuery(isGlobal: false, limit: limit))), as: "ann")
-            // The first two come together, so that one waits for the next round, and so do all later ones.
+            // The first two arrive together, so the second waits for the next read round, as do all
+            // later ones.
             guard limit > 1 else { continue }
             cluster.net.tickDue()
             cluster.net.deliver()
@@ -255,7 +258,7 @@ struct IsolationTests {
         #expect(cluster.net[1].core.clients.listLoads == CallerLoads())
     }
 
-    @Test("answers to waits take little of the state, however many there are")
+    @Test("the stored answers to waits stay small, however many there are")
     func lateAnswers() throws {
         var cluster = ClosedNet()
         var options = QueueWish()
@@ -270,7 +273,7 @@ struct IsolationTests {
     }
 
     @Test(
-        "a key that begins like a slot must be one",
+        "a key with the slot prefix must be a well-formed slot",
         arguments: ["parley-slot/s/a1", "parley-slot/s/01", "x:parley-slot/s/1/2"])
     func malformedSlots(_ key: String) {
         var cluster = ClosedNet()
@@ -289,7 +292,7 @@ struct IsolationTests {
         #expect((1_048_576..<1_060_000).contains(net[1].state.byteCount))
     }
 
-    @Test("nothing is granted to the waiters of a node that is gone", arguments: [true, false])
+    @Test("nothing is granted to the waiters of an unreachable node", arguments: [true, false])
     func deadNode(isLeader: Bool) throws {
         var cluster = ClosedNet()
         let dead = isLeader ? cluster.net.leader : cluster.net.followers[0]
@@ -305,20 +308,20 @@ struct IsolationTests {
             return
         }
         #expect(jobs.map(\.count) == [1])
-        // The node was only cut off: its client is told to ask again.
+        // The node was only partitioned, so its client is told to retry.
         cluster.net.heal()
         cluster.net.run(1_500)
         #expect(cluster.error(lost) == .unavailable && cluster.net.marks.contains(.waitWithdrawn))
     }
 }
 
-@Suite("The ledger of the state")
+@Suite("StateLedger")
 struct StateLedgerTests {
     private func change(_ key: String?, _ bytes: Int) -> StateChange {
         StateChange(service: 4, keys: key.map { [TextKey($0)] } ?? [], bytes: bytes)
     }
 
-    @Test("under a shared key, data that comes and goes does not relieve data that stays")
+    @Test("under a shared key, transient data does not reduce the charge for data that stays")
     func sharedKey() {
         var ledger = StateLedger()
         ledger.record(change("q", 5_000), by: TextKey("ann"))
@@ -331,7 +334,7 @@ struct StateLedgerTests {
         #expect(ledger.holdings(of: TextKey("ann")).bytes == 5_000)
     }
 
-    @Test("what is freed is credited to all who were charged for it")
+    @Test("freed bytes are credited to all callers that were charged for them")
     func manyHolders() {
         var ledger = StateLedger()
         for number in 0..<100 { ledger.record(change("q", 10 + number), by: TextKey("u\(number)")) }

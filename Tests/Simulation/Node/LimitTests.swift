@@ -4,11 +4,11 @@ import Testing
 @testable import ParleyChatAgent
 @testable import ParleyCore
 
-@Suite("Node: limits of what clients may do")
+@Suite("Node: limits on clients")
 struct LimitTests {
     // MARK: Rate
 
-    @Test("a burst is taken, what goes beyond is refused, and a second later there is room again")
+    @Test("a burst is accepted, the excess is refused, and the bucket refills")
     func rate() {
         var net = NodeNet.ready {
             $0.limits.rateLimit = 10
@@ -34,7 +34,7 @@ struct LimitTests {
         #expect(net.heard(1, client).filter { $0 == refused }.count == before + 2)
     }
 
-    @Test("over a long time exactly the rate is taken")
+    @Test("over a long period, exactly the configured rate is accepted")
     func longRun() {
         var clients = Clients()
         let client = ConnectionID(slot: 1, generation: 0)
@@ -47,7 +47,7 @@ struct LimitTests {
         #expect(taken == 519, "20 at once, then one each 20 ms")
     }
 
-    @Test("a request that makes much work counts for many")
+    @Test("an expensive request counts as several")
     func cost() {
         var clients = Clients()
         let client = ConnectionID(slot: 1, generation: 0)
@@ -58,7 +58,7 @@ struct LimitTests {
         #expect(taken == [true, false, true])
     }
 
-    @Test("a list of rooms is not longer than a client can take")
+    @Test("a room list is truncated to a size that clients accept")
     func longList() {
         let room = RoomSummary(
             id: UniqueID(high: 1, low: 1), name: "tea",
@@ -80,7 +80,7 @@ struct LimitTests {
         #expect((100...130).contains(far.count))
     }
 
-    @Test("a client waits for a few lists of rooms at a time, and more are refused")
+    @Test("a client can have only a few room list requests pending")
     func lists() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -94,7 +94,7 @@ struct LimitTests {
         }
     }
 
-    @Test("all who ask for the rooms at about the same time are given one list")
+    @Test("concurrent room list requests share one list")
     func sharedList() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -117,7 +117,7 @@ struct LimitTests {
 
     // MARK: Rooms and members
 
-    @Test("a cluster that has its rooms takes no more, but says of a taken name that it is taken")
+    @Test("at the room limit, creation fails, but a taken name is still reported as taken")
     func rooms() {
         var net = NodeNet.ready { $0.limits.roomLimit = 2 }
         let client = net.connectClient(1)
@@ -130,7 +130,7 @@ struct LimitTests {
         #expect(create("tea") == [.message(.createFailed(.nameTaken, room: tea))])
     }
 
-    @Test("a full room takes nobody new, but who is in may join again")
+    @Test("a full room refuses new users, but its members can rejoin")
     func members() {
         var net = NodeNet.ready { $0.limits.memberLimit = 2 }
         let client = net.connectClient(1)
@@ -152,7 +152,7 @@ struct LimitTests {
         }
     }
 
-    @Test("long answers come in steps, so that who does not take them is seen in between")
+    @Test("large answers are spread over steps, so that a slow reader is detected in between")
     func longAnswers() {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
@@ -163,7 +163,7 @@ struct LimitTests {
         #expect(net.mostEffects < 100)
     }
 
-    @Test("clients that do not read keep nobody from joining")
+    @Test("slow readers do not prevent others from joining")
     func unread() {
         var net = NodeNet.ready()
         let client = net.connectClient(1)
@@ -177,10 +177,10 @@ struct LimitTests {
         }
     }
 
-    // MARK: Texts
+    // MARK: Text validation
 
     @Test(
-        "names have no control characters and no white space at their ends",
+        "names have no control characters and no leading or trailing white space",
         arguments: [
             ("ann", true), ("Ann Lee", true), ("\u{1F600}", true), ("\u{E9}", true),
             ("a\u{301}", true), (" ann", false), ("ann ", false), ("ann\n", false),
@@ -197,7 +197,7 @@ struct LimitTests {
         #expect((answer == .message(.createFailed(.invalidRequest))) == !isTaken)
     }
 
-    @Test("descriptions have no control characters but tabs and line ends")
+    @Test("descriptions have no control characters except tabs and line breaks")
     func descriptions() {
         for text in ["", " ", "two\nlines\r\n\tand more", "\u{1F600}"] {
             #expect(TextRules.isDescription(text))
@@ -209,7 +209,7 @@ struct LimitTests {
     }
 
     @Test(
-        "contents are not blank and have no control characters but tabs and line ends",
+        "messages are not blank and have no control characters except tabs and line breaks",
         arguments: [
             ("x", true), (" x ", true), ("two\nlines\r\n\tand more", true), ("\u{1F600}", true),
             ("\u{A0}x", true), ("", false), (" ", false), ("\n\t \r", false), ("\u{3000}", false),
@@ -220,7 +220,7 @@ struct LimitTests {
         #expect(TextRules.isContent(content) == isTaken)
     }
 
-    @Test("what is wrong with a request is said even while the room is not joined")
+    @Test("an invalid request is reported as such even if the room was not joined")
     func refusals() {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)

@@ -3,8 +3,8 @@ import SimNet
 
 @testable import SimWorld
 
-/// Nodes 1...n on one clock, with instant disks, links that the test can cut, and clients whose
-/// messages are recorded.
+/// Nodes 1...n on one clock, with instant disks and links that the test can cut. Everything that
+/// clients receive is recorded.
 struct NodeNet {
     struct Letter {
         var from: UInt32
@@ -14,9 +14,8 @@ struct NodeNet {
 
     /// What a client received.
     enum Heard: Equatable {
-        /// From chat.
         case message(ChatReply)
-        /// From other services.
+        /// Any message other than a chat reply.
         case told(ServerMessage)
         case closed(CloseReason)
 
@@ -36,11 +35,11 @@ struct NodeNet {
     /// Directed pairs of nodes whose link is cut.
     var cuts: [(UInt32, UInt32)] = []
     var notes: [[Note]]
-    /// Effects for other clusters, each with its node.
+    /// Effects addressed to other clusters, each with the node that emitted it.
     var outside: [(node: UInt32, effect: NodeEffect)] = []
-    /// A node's deadline did not move into the future after many ticks.
+    /// True if a node's deadline was still due after many ticks.
     var hasSpun = false
-    /// A node had effects after it had halted.
+    /// True if a node emitted an effect after `.halt`.
     var hasSpokenAfterHalt = false
     /// The marks of all nodes.
     private(set) var marks = MarkSet()
@@ -49,20 +48,19 @@ struct NodeNet {
     /// The image files of each node.
     var images: [ImageFiles]
     private var unfinished: [NodeEvent] = []
-    /// How many ticks there were.
     var ticks = 0
-    /// The most effects of a node in one step.
+    /// The largest number of effects that a node emitted in one step.
     var mostEffects = 0
     private var heard: [(node: UInt32, connection: ConnectionID, what: Heard)] = []
     private var connections: UInt32 = 0
     private var boots: [UInt64]
-    /// The ids of the nodes. A node with a new disk has a new one.
+    /// A node gets a new ID when its disk is replaced.
     private(set) var names: [NodeID]
     private let configure: (inout NodeConfiguration) -> Void
 
     static let wallStart: Int64 = 1_000_000
 
-    /// Makes blank nodes without links.
+    /// Creates nodes with empty disks and no links.
     init(_ count: UInt32, configure: @escaping (inout NodeConfiguration) -> Void = { _ in }) {
         self.configure = configure
         let ids = Array(1...count)
@@ -86,7 +84,7 @@ struct NodeNet {
         return net
     }
 
-    /// The same with nodes that know all services.
+    /// Like `ready`, with nodes that support the newest cluster version and thus all services.
     static func newest(
         _ count: UInt32 = 3, configure: @escaping (inout NodeConfiguration) -> Void = { _ in }
     ) -> NodeNet {
@@ -101,7 +99,8 @@ struct NodeNet {
             id: names[Int(id) - 1], members: names,
             incarnation: Incarnation(incarnation ?? UInt64(id) * 11),
             boot: Boot(boots[Int(id) - 1]), seed: UInt64(id) * 100 + boots[Int(id) - 1])
-        // The nodes write no further entries of their own. Tests that want them use `newest`.
+        // At the oldest version, nodes append no extra entries of their own. Tests that need a
+        // later version use `newest`.
         let oldest = NodeConfiguration.oldestVersion
         configuration.versions = oldest...oldest
         configure(&configuration)
@@ -120,12 +119,12 @@ struct NodeNet {
             \.configuration.id.rawValue)
     }
 
-    /// The leader. If an old one is cut off, the one with the latest term.
+    /// The leader with the highest term. A partitioned old leader may exist as well.
     var leader: UInt32 {
         leaders.max { self[$0].raft.term < self[$1].raft.term } ?? 1
     }
 
-    /// Nodes that do not lead, ascending.
+    /// All nodes except `leader`, in ascending order.
     var followers: [UInt32] {
         nodes.map(\.configuration.id.rawValue).filter { $0 != leader }
     }
@@ -196,7 +195,8 @@ struct NodeNet {
         for completion in completions { step(id, completion) }
     }
 
-    /// Completes the writes on the slow disk. With `last`, that many stay incomplete, and the disk stays slow.
+    /// Completes the writes on the slow disk. If `last` is positive, that many writes stay pending
+    /// and the disk stays slow.
     mutating func finishWrites(but last: Int = 0) {
         guard let id = slowDisk else { return }
         if last == 0 { slowDisk = nil }
@@ -205,7 +205,7 @@ struct NodeNet {
         for event in events { step(id, event) }
     }
 
-    /// Delivers only messages between the agents of images; all others stay under way.
+    /// Delivers only the messages between image agents. All others stay in flight.
     mutating func deliverImages() {
         while let place = letters.firstIndex(where: {
             if case .images = $0.message { true } else { false }
@@ -215,7 +215,7 @@ struct NodeNet {
         }
     }
 
-    /// Another cluster calls, over its own connection.
+    /// Delivers a call from another cluster on a new connection.
     mutating func call(
         _ id: UInt32, _ caller: ConnectionID, _ call: FederationCall,
         _ context: CallContext = CallContext()
@@ -229,7 +229,7 @@ struct NodeNet {
         while !letters.isEmpty, limit > 0 {
             limit -= 1
             let letter = letters.removeFirst()
-            // Through the codec, as on a real link.
+            // Pass it through the codec, as a real link would.
             guard let message = try? PeerMessage(decoding: letter.message.encoded()) else {
                 preconditionFailure("a member sent what cannot be read: \(letter.message)")
             }
@@ -264,7 +264,7 @@ struct NodeNet {
 
     // MARK: Nodes
 
-    /// Crashes a node, starts it from its disk and opens its links again.
+    /// Crashes a node, restarts it from its disk and reconnects its links.
     mutating func restart(
         _ id: UInt32, incarnation: UInt64? = nil, isBlank: Bool = false, name: NodeID? = nil
     ) {
@@ -286,7 +286,7 @@ struct NodeNet {
         deliver()
     }
 
-    /// Founds a cluster of one node anew from an old state.
+    /// Restores a single-node cluster from a backup of its state.
     mutating func restore(_ old: ReplicatedState) {
         let new = old.refounded(by: [names[0]], images: [])
         disks[0] = DurableState(
@@ -304,7 +304,8 @@ struct NodeNet {
         return connection
     }
 
-    /// Sends a request, lets the cluster work for a while, and returns what the client received.
+    /// Sends a request, runs the cluster for `wait` milliseconds, and returns what the client
+    /// received.
     mutating func ask(
         _ id: UInt32, _ connection: ConnectionID, _ request: ClientRequest, for wait: Int64 = 50
     ) -> [Heard] {
@@ -315,7 +316,6 @@ struct NodeNet {
             .map(\.what)
     }
 
-    /// The same for a request to chat.
     mutating func ask(
         _ id: UInt32, _ connection: ConnectionID, _ request: ChatRequest, for wait: Int64 = 50
     ) -> [Heard] {
@@ -331,14 +331,13 @@ struct NodeNet {
         heard.filter { $0.node == id && $0.connection == connection }.map(\.what)
     }
 
-    /// The numbers of the room messages that a client received, in order.
+    /// The sequence numbers of the room messages that a client received, in order.
     func sequences(_ id: UInt32, _ connection: ConnectionID) -> [UInt64] {
         heard(id, connection).compactMap {
             if case .message(.newMessage(_, let message)) = $0 { message.sequence } else { nil }
         }
     }
 
-    /// Creates a room and returns its id.
     mutating func createRoom(_ id: UInt32, _ connection: ConnectionID, _ name: String) -> UniqueID {
         let answers = ask(
             id, connection, .createRoom(name: name, creator: "ann", description: ""))
@@ -370,7 +369,7 @@ func write(
 }
 
 extension NodeConfiguration {
-    /// The node knows the services of all versions.
+    /// Enables all cluster versions, and thus all services.
     mutating func speakNewest() {
         versions = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
     }

@@ -3,9 +3,9 @@ import Testing
 
 @Suite("Node: requests and their outcomes")
 struct NodeRequestTests {
-    // MARK: Time-outs
+    // MARK: Timeouts
 
-    @Test("a request that was never proposed is unavailable, one that was is of unknown outcome")
+    @Test("a timeout is reported as unavailable, or as outcome unknown if it was proposed")
     func timeouts() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -18,7 +18,7 @@ struct NodeRequestTests {
         net.step(id, .request(client, .chat(.discoverRooms)))
         #expect(net[id].pendingCount == 3)
         net.run(5_000)
-        // Without a leader, the node lists the rooms that it knows.
+        // Without a leader, the node lists the rooms from its local state.
         var known = Reach()
         known.isOld = true
         #expect(
@@ -31,7 +31,7 @@ struct NodeRequestTests {
         #expect(net.marks.contains(.requestTimedOut))
     }
 
-    @Test("a proposal whose forward was lost is proposed again and happens once")
+    @Test("a proposal lost in forwarding is retried and applied once")
     func retried() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -46,7 +46,7 @@ struct NodeRequestTests {
         #expect(net.marks.contains(.proposalRetried))
     }
 
-    @Test("a request that a snapshot may have decided is not called unavailable")
+    @Test("a request that a snapshot may include is not reported as unavailable")
     func forgottenProposal() throws {
         var net = NodeNet.ready {
             $0.raft.trailingBytes = 0
@@ -54,7 +54,8 @@ struct NodeRequestTests {
         }
         let (id, leader) = (net.followers[0], net.leader)
         let (client, other) = (net.connectClient(id), net.connectClient(leader))
-        // The leader receives the proposal, but the node receives nothing from the leader any more.
+        // The leader receives the proposal, but the node no longer receives anything from the
+        // leader.
         net.cuts.append((leader, id))
         net.step(id, .request(client, write("k", [1], as: nil)))
         net.deliver()
@@ -68,7 +69,8 @@ struct NodeRequestTests {
             _ = net.ask(leader, other, write("o", [value], as: nil), for: 10)
         }
         net.heal()
-        // The link is back only for the snapshot, and breaks again before the node repeats its requests.
+        // The link recovers only for the snapshot, and breaks again before the node retries its
+        // requests.
         var limit = 2_000
         while net[id].state.register("k").version == 0, limit > 0 {
             limit -= 1
@@ -90,7 +92,7 @@ struct NodeRequestTests {
                 || answers == [.told(.registerFailed(key: "k", .outcomeUnknown))])
     }
 
-    @Test("more unfinished requests than the limit are refused, by number and by bytes")
+    @Test("pending requests are limited by count and by bytes")
     func overload() {
         var net = NodeNet.ready {
             $0.limits.pendingRequests = 2
@@ -112,7 +114,7 @@ struct NodeRequestTests {
         #expect(net.marks.contains(.overloadRefused))
     }
 
-    @Test("a state over its budget takes nothing that adds to it, and still answers reads")
+    @Test("a state over its budget refuses writes that grow it, and still answers reads")
     func stateFull() {
         var net = NodeNet.ready { $0.limits.stateBytes = 1 }
         let id = net.followers[0]
@@ -128,7 +130,7 @@ struct NodeRequestTests {
         #expect(net.marks.contains(.stateLimitHit))
     }
 
-    @Test("while the state is full, members come back, and what was done is only told again")
+    @Test("while the state is full, users can rejoin and retries get their original answer")
     func stateFullLater() {
         var net = NodeNet.newest(1) { $0.limits.stateBytes = 200_000 }
         let client = net.connectClient(1)
@@ -155,7 +157,7 @@ struct NodeRequestTests {
 
     // MARK: Reads
 
-    @Test("a client that leaves a room and asks for a list at once gets the list last")
+    @Test("a room list requested right after a leave is answered after the leave")
     func listAfterLeave() {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
@@ -179,7 +181,7 @@ struct NodeRequestTests {
         #expect(left < heard.endIndex - 1 && rooms.map(\.memberCount) == [0])
     }
 
-    @Test("a list on any node holds what was acknowledged on another before (linearizable)")
+    @Test("a list on any node includes what another node acknowledged earlier (linearizable)")
     func lists() {
         var net = NodeNet.ready()
         let clients = (UInt32(1)...3).map { net.connectClient($0) }
@@ -201,7 +203,7 @@ struct NodeRequestTests {
         }
     }
 
-    @Test("a leader that was replaced without knowing it does not answer reads (planted 31)")
+    @Test("a deposed leader does not answer reads (planted 31)")
     func staleLeader() {
         var net = NodeNet.ready()
         let old = net.leader
@@ -225,7 +227,7 @@ struct NodeRequestTests {
             ])
     }
 
-    @Test("a node knows how old its copy may be, and has none until it has caught up")
+    @Test("a node bounds the age of its state, and reports no age until it has caught up")
     func copyAge() throws {
         var net = NodeNet.ready()
         let (id, leader) = (net.followers[0], net.leader)
@@ -256,7 +258,7 @@ struct NodeRequestTests {
 
     // MARK: Exactly once
 
-    @Test("a write that the client numbers happens once, however often and wherever it is asked")
+    @Test("a write that the client numbers is applied once, whichever node gets the retries")
     func exactlyOnce() {
         var net = NodeNet.ready()
         let (a, b) = (net.followers[0], net.leader)
@@ -277,7 +279,7 @@ struct NodeRequestTests {
         #expect(net.ask(b, second, cas) == [.told(.registerFailed(key: "k", .outcomeUnknown))])
     }
 
-    @Test("a number of a session that is over is refused, never executed")
+    @Test("a request in an expired session is refused and never executed")
     func expiredSession() {
         var net = NodeNet.ready { $0.state.clientSessionLife = .seconds(1) }
         let id = net.followers[0]
@@ -292,7 +294,7 @@ struct NodeRequestTests {
         #expect(net[id].state.register("k").version == 0)
     }
 
-    @Test("a client cannot number requests in a node's own session")
+    @Test("a client cannot use a node's own session")
     func foreignSession() throws {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -315,7 +317,7 @@ struct NodeRequestTests {
         }
     }
 
-    @Test("a request in a session that nobody opened holds no other request back")
+    @Test("a request in an unknown session does not block other requests")
     func unknownSession() {
         var net = NodeNet.ready { $0.state.outcomesPerSession = 4 }
         let id = net.followers[0]
@@ -331,7 +333,7 @@ struct NodeRequestTests {
         }
     }
 
-    // MARK: Sessions of nodes
+    // MARK: Node sessions
 
     @Test("a node whose clients number their own requests keeps its own session")
     func numberedTraffic() {
@@ -351,7 +353,7 @@ struct NodeRequestTests {
         #expect(net[id].core.session == own)
     }
 
-    @Test("a quiet node keeps its session; one that is away loses it, with its clients")
+    @Test("an idle node keeps its session; a partitioned node loses it and its clients")
     func nodeSession() {
         var net = NodeNet.ready()
         let (id, leader) = (net.followers[0], net.leader)
@@ -375,7 +377,7 @@ struct NodeRequestTests {
         #expect(net[id].core.session != session && net[id].isReady)
     }
 
-    @Test("a client that goes while there is no leader does not stay a member")
+    @Test("a client that disconnects while there is no leader is removed from its rooms")
     func disconnectedWithoutLeader() {
         var net = NodeNet.ready()
         let (id, leader) = (net.followers[0], net.leader)
@@ -392,7 +394,7 @@ struct NodeRequestTests {
         #expect(!net.hasSpun)
     }
 
-    @Test("a join that is decided after its client left ends at once")
+    @Test("a join that commits after its client disconnected is undone")
     func lateJoin() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -405,9 +407,9 @@ struct NodeRequestTests {
         #expect(net[id].pendingCount == 0)
     }
 
-    // MARK: Handing over
+    // MARK: Leadership transfer
 
-    @Test("an order to hand over asks the named member to campaign, and means nothing elsewhere")
+    @Test("a transfer request makes the leader send timeoutNow, and is ignored by followers")
     func transferOrder() {
         let net = NodeNet.ready()
         let (old, other) = (net.leader, net.followers[1])
@@ -428,7 +430,7 @@ struct NodeRequestTests {
         #expect(effects(other, nil) == [])
     }
 
-    @Test("leadership goes to the named member, and no client of the old leader notices")
+    @Test("leadership moves to the named node without affecting the old leader's clients")
     func transfer() {
         var net = NodeNet.ready()
         let (old, new) = (net.leader, net.followers[1])
@@ -442,7 +444,7 @@ struct NodeRequestTests {
         #expect(net[old].halted == nil && net[old].isReady)
     }
 
-    @Test("a member that cannot take over leaves the leader in office, and writes go on (35)")
+    @Test("after a failed transfer the leader stays and accepts writes again (planted 35)")
     func failedTransfer() {
         var net = NodeNet.ready()
         let (old, target) = (net.leader, net.followers[0])

@@ -4,9 +4,9 @@ import Testing
 @testable import ParleyCore
 @testable import ParleyNode
 
-@Suite("Node: how a cluster begins")
+@Suite("Node: starting a cluster")
 struct NodeStartTests {
-    @Test("a cluster begins when every node has heard every other, with one first entry")
+    @Test("a cluster bootstraps once all nodes are connected, with the same first entry")
     func bootstrap() {
         var net = NodeNet(3)
         net.connect(1, 2)
@@ -31,7 +31,7 @@ struct NodeStartTests {
         #expect(net.marks.contains(.bootstrapped))
     }
 
-    @Test("a node alone is a cluster")
+    @Test("a single node forms a cluster")
     func alone() {
         var net = NodeNet(1)
         net.run(2_000)
@@ -43,7 +43,7 @@ struct NodeStartTests {
             ])
     }
 
-    @Test("a node with images begins no cluster, for it would remove them", arguments: [1, 3])
+    @Test("a node with images does not bootstrap, which would delete them", arguments: [1, 3])
     func images(count: UInt32) {
         var net = NodeNet(count) { $0.hasImages = $0.id == node(1) }
         net.connectAll()
@@ -52,7 +52,7 @@ struct NodeStartTests {
         #expect(!net.hasSpokenAfterHalt)
     }
 
-    @Test("every node opens a session of its own once there is a leader")
+    @Test("every node opens its own session once there is a leader")
     func sessions() {
         let net = NodeNet.ready()
         for id in UInt32(1)...3 {
@@ -61,7 +61,7 @@ struct NodeStartTests {
         }
     }
 
-    @Test("a wiped node halts, and nobody listens to it (planted 32)")
+    @Test("a wiped node halts, and its peers refuse it (planted 32)")
     func wiped() throws {
         var net = NodeNet.ready()
         let cluster = try #require(net[1].cluster)
@@ -84,7 +84,7 @@ struct NodeStartTests {
         #expect(net.marks.contains(.foreignPeerRefused))
     }
 
-    @Test("a founder that crashed before its first write finds itself and joins")
+    @Test("a founder that crashed before its first write recognizes itself and joins")
     func founderRejoins() {
         var net = NodeNet(3)
         net.cuts = [(1, 3), (2, 3)]
@@ -98,7 +98,7 @@ struct NodeStartTests {
         #expect(net[3].state.rollingDigest == net[1].state.rollingDigest)
     }
 
-    @Test("a restarted node applies its log again and says nothing")
+    @Test("a restarted node replays its log without sending anything to clients")
     func restart() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -112,12 +112,12 @@ struct NodeStartTests {
         net.run(3_000)
         #expect(net.heard(id, client).count == before)
         #expect(net[id].state.rollingDigest == net[net.leader].state.rollingDigest)
-        // The session of the new boot ended the old one, and with it the memberships.
+        // The session of the new boot ended the old session and its memberships.
         #expect(net[id].core.session != session && net[id].isReady)
         #expect(net[id].state.members(of: room) == [])
     }
 
-    @Test("a new cluster speaks the newest version that every member knows")
+    @Test("a new cluster uses the newest version that every member supports")
     func clusterVersion() {
         let old = NodeConfiguration.oldestVersion
         var net = NodeNet.ready { $0.versions = old...old + 1 }
@@ -130,7 +130,7 @@ struct NodeStartTests {
         #expect(net.nodes.map(\.state.clusterVersion) == [old, old, old])
     }
 
-    @Test("a running cluster speaks a new version when all members have known it for a while")
+    @Test("a running cluster upgrades once all members have supported the version for a while")
     func update() {
         let old = NodeConfiguration.oldestVersion
         var net = NodeNet.ready {
@@ -145,7 +145,7 @@ struct NodeStartTests {
         #expect(net.nodes.map(\.state.clusterVersion) == [old + 1, old + 1, old + 1])
     }
 
-    @Test("a program that is older than its cluster's version stops and says so")
+    @Test("a node that is older than its cluster's version halts with that reason")
     func outdated() {
         let old = NodeConfiguration.oldestVersion
         var net = NodeNet.ready { $0.versions = old...($0.boot == Boot(1) ? old + 1 : old) }
@@ -156,7 +156,7 @@ struct NodeStartTests {
     }
 
     @Test(
-        "a member whose disk is slower than the others' takes its snapshots: one that stands still for a while, and one that is always a little behind",
+        "a member with a stalled or lagging disk still takes snapshots",
         arguments: [false, true])
     func slowDisk(works: Bool) {
         var net = NodeNet.ready { $0.limits.snapshotLogBytes = 2_000 }
@@ -174,7 +174,7 @@ struct NodeStartTests {
         #expect(net[slow].raft.snapshot?.point.index ?? .zero > before)
     }
 
-    @Test("a directory of other members or of another node does not start")
+    @Test("a node refuses a directory of another incarnation, but not another member list")
     func refusals() {
         let net = NodeNet.ready()
         func refusal(_ configuration: NodeConfiguration) -> StartRefusal? {
@@ -197,7 +197,7 @@ struct NodeStartTests {
         #expect(refusal(configuration([node(1), node(2)], 11)) == nil)
     }
 
-    @Test("a replica whose state is not the leader's halts, and says nothing after that")
+    @Test("a replica that diverged from the leader halts and emits nothing further")
     func diverged() {
         var net = NodeNet.ready { $0.limits.checkpointEntries = 4 }
         let id = net.followers[0]
@@ -221,7 +221,7 @@ struct NodeStartTests {
 
 @Suite("Node: chat")
 struct NodeChatTests {
-    @Test("create, join, send, history, leave: the whole conversation as two clients see it")
+    @Test("create, join, send, history and leave, as two clients see them")
     func conversation() {
         var net = NodeNet.ready()
         let (a, b) = (net.followers[0], net.leader)
@@ -285,7 +285,7 @@ struct NodeChatTests {
         #expect(net.sequences(b, bob) == [1, 2] && net.sequences(a, ann) == [1])
     }
 
-    @Test("a resend with the client's own message id is answered as the first was, once delivered")
+    @Test("a resend with the same client message ID gets the same answer and is not redelivered")
     func resend() {
         var net = NodeNet.ready()
         let (a, b) = (net.followers[0], net.followers[1])
@@ -299,7 +299,7 @@ struct NodeChatTests {
         #expect(net.sequences(a, ann) == [1] && net.sequences(b, again) == [])
     }
 
-    @Test("what a client asks wrongly is refused before anything is done")
+    @Test("invalid requests are refused and have no effect")
     func refusals() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -356,7 +356,7 @@ struct NodeChatTests {
         #expect(net.marks.contains(.slowReaderDropped))
     }
 
-    @Test("a long history goes out in bounded batches, without waiting for anything but time")
+    @Test("a long history is sent in bounded batches, driven only by ticks")
     func longHistory() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -371,7 +371,7 @@ struct NodeChatTests {
         #expect(!net.hasSpun)
     }
 
-    @Test("a client with a backlog waits for its history and costs no ticks meanwhile")
+    @Test("a client with a backlog waits for its history without causing extra ticks")
     func backlogHoldsHistory() {
         var net = NodeNet.ready()
         let id = net.followers[0]
@@ -393,7 +393,7 @@ struct NodeChatTests {
         #expect(net.marks.contains(.rejoinSince))
     }
 
-    @Test("after a restore a client that knows lost messages hears all that there are")
+    @Test("after a restore, a client that saw lost messages receives the whole history")
     func restored() {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
@@ -414,12 +414,12 @@ struct NodeChatTests {
         #expect(reply.historyComplete)
         _ = net.ask(1, back, say(room, "ann", "new"))
         #expect(net.sequences(1, back) == [1 << 40 + 1, 1 << 40 + 2, 1 << 40 + 3])
-        // Clients that do not know epochs mean the present one.
+        // A client that is unaware of epochs refers to the current one.
         let guide = net.connectClient(1)
         let two = History.sequence(of: 2, in: History.presentEpoch)
         _ = net.ask(1, guide, .joinRoom(room: room, user: "bob", since: two))
         #expect(net.sequences(1, guide) == [1 << 40 + 3])
-        // Retries of old messages are still recognised.
+        // Retries of old messages are still recognized.
         _ = net.ask(1, back, say(room, "ann", "two", key: "two"))
         #expect(net[1].state.lastSequence(in: room) == 1 << 40 + 3)
     }
@@ -445,7 +445,7 @@ struct NodeChatTests {
         return (net, away, ann, room)
     }
 
-    @Test("clients of a follower that installs a snapshot get what it skipped (planted 51)")
+    @Test("clients of a follower that installs a snapshot get the skipped messages (planted 51)")
     func snapshotCatchUp() {
         var (net, away, ann, room) = afterSnapshot(historyCount: 10_000)
         #expect(
@@ -459,7 +459,7 @@ struct NodeChatTests {
         #expect(net.marks.contains(.fanOutCaughtUp))
     }
 
-    @Test("clients whose missing messages are gone are closed with 1012, never left with a gap")
+    @Test("clients whose missed messages were trimmed are closed with 1012, never given a gap")
     func snapshotGap() {
         let (net, away, ann, _) = afterSnapshot(historyCount: 10)
         #expect(net.sequences(away, ann) == [1])
@@ -468,7 +468,7 @@ struct NodeChatTests {
         #expect(net.marks.contains(.fanOutGapClosed))
     }
 
-    @Test("a node serves while it takes a snapshot in parts, and while it restores one")
+    @Test("a node keeps serving while it encodes or restores a snapshot incrementally")
     func snapshotInParts() throws {
         var net = NodeNet.ready {
             $0.raft.trailingBytes = 0
@@ -502,7 +502,7 @@ struct NodeChatTests {
         #expect(net[away].state == net[leader].state)
     }
 
-    @Test("a leader's snapshot ends the taking of an older one")
+    @Test("a snapshot from the leader cancels the encoding of an older one")
     func abandonedSnapshot() {
         var net = NodeNet.ready {
             $0.limits.snapshotLogBytes = 4_000
@@ -532,7 +532,7 @@ struct NodeChatTests {
         #expect(net[away].raft.snapshot?.point == state.applied)
     }
 
-    @Test("a snapshot is labelled with the entry up to which its state was applied (planted 22)")
+    @Test("a snapshot is labeled with the last entry applied to its state (planted 22)")
     func snapshotLabel() throws {
         let (net, away, _, _) = afterSnapshot(historyCount: 10_000)
         for id in UInt32(1)...3 {

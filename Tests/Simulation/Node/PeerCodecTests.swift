@@ -9,7 +9,7 @@ private func decode(_ bytes: [UInt8]) -> Result<PeerMessage, DecodeError> {
     }
 }
 
-@Suite("Peer codec: what members say to each other, as bytes")
+@Suite("Peer codec")
 struct PeerCodecTests {
     static let read = ReadID(boot: Boot(300), sequence: 70_000)
     static let hello = PeerHello(
@@ -63,26 +63,26 @@ struct PeerCodecTests {
         ]
     }
 
-    @Test("every message comes back as it was written")
+    @Test("every message round-trips")
     func roundTrip() {
         for message in PeerCodecTests.messages {
             #expect(decode(message.encoded()) == .success(message))
         }
     }
 
-    @Test("a message cut short anywhere is an error")
+    @Test("a message truncated at any point is an error")
     func truncated() {
         for message in PeerCodecTests.messages {
             let bytes = message.encoded()
             for length in Swift.stride(from: 0, to: bytes.count, by: max(1, bytes.count / 200)) {
                 let read = decode(Array(bytes[..<length]))
-                // A count that the rest cannot hold is found before the end is.
+                // A count that exceeds the remaining bytes is detected before the end is reached.
                 #expect(read == .failure(.truncated) || read == .failure(.tooLarge))
             }
         }
     }
 
-    @Test("bytes behind a message are an error")
+    @Test("trailing bytes are an error")
     func trailing() {
         for message in PeerCodecTests.messages {
             #expect(decode(message.encoded() + [0]) == .failure(.trailingBytes))
@@ -98,7 +98,7 @@ struct PeerCodecTests {
         #expect(decode([1, 255, 0, 0]) == .failure(.malformed))
     }
 
-    @Test("random and damaged bytes never trap, and what is read is written back the same")
+    @Test("random and damaged bytes never trap, and whatever decodes is canonical")
     func garbage() {
         var prng = Prng(seed: 42)
         var good = 0
@@ -122,7 +122,7 @@ struct PeerCodecTests {
         #expect(good > 500)
     }
 
-    @Test("a snapshot's part has bounds: its bytes, its number, the number of parts")
+    @Test("a snapshot chunk's size, number and count are bounded")
     func chunkBounds() throws {
         func encoded(number: Int, count: Int, bytes: Int) -> [UInt8] {
             PeerMessage.raft(
@@ -139,14 +139,14 @@ struct PeerCodecTests {
                 == .failure(.tooLarge))
         #expect(decode(encoded(number: 1, count: 1, bytes: 0)) == .failure(.malformed))
         #expect(decode(encoded(number: 0, count: 0, bytes: 0)) == .failure(.malformed))
-        // Each large register is a part of its own.
+        // The limit is high because each large register is a chunk of its own.
         let most = SnapshotChunk.maximumCount
         #expect(
             try decode(encoded(number: 99_999, count: most, bytes: 0)).get().encoded().count > 9)
         #expect(decode(encoded(number: 0, count: most + 1, bytes: 0)) == .failure(.tooLarge))
     }
 
-    @Test("a count of entries that the bytes cannot hold makes no room")
+    @Test("an entry count that exceeds the remaining bytes is rejected before allocating")
     func entryCount() {
         var writer = ByteWriter()
         for byte in [1, 5] as [UInt8] { writer.write(byte: byte) }
@@ -154,13 +154,13 @@ struct PeerCodecTests {
         #expect(decode(writer.bytes) == .failure(.tooLarge))
     }
 
-    @Test("terms of entries must not go back")
+    @Test("entry terms must not decrease")
     func entryTerms() {
         let backwards = append(after: point(4, 3), commit: 0, [entry(5, 2)])
         #expect(decode(PeerMessage.raft(message(3, backwards)).encoded()) == .failure(.malformed))
     }
 
-    @Test("an index or a term so large that counting on would overflow is malformed")
+    @Test("an index or term that could overflow when incremented is malformed")
     func overflow() {
         let large: [RaftMessage] = [
             message(1, matched(1 << 62)), message(1, heartbeat(commit: .max)),
@@ -175,7 +175,7 @@ struct PeerCodecTests {
         }
     }
 
-    @Test("a hello has bounds, and its versions are in order")
+    @Test("a hello's member list is bounded, and its version range must be ordered")
     func helloBounds() {
         var hello = PeerCodecTests.hello
         hello.configured = (0..<1_025).map { node($0) }

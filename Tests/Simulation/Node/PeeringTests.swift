@@ -3,7 +3,7 @@ import Testing
 
 @testable import ParleyCore
 
-@Suite("Peering: with whom a node speaks, and when a cluster begins")
+@Suite("Peering: accepting peers and bootstrapping")
 struct PeeringTests {
     func configuration(_ id: UInt32, incarnation: UInt64? = nil) -> NodeConfiguration {
         NodeConfiguration(
@@ -17,13 +17,13 @@ struct PeeringTests {
 
     var founders: [Member] { [member(1), member(2), member(3)] }
 
-    /// A state that knows only the founders.
+    /// An empty state, so that only the founders count as members.
     let state = ReplicatedState()
 
     func blank(_ id: UInt32) -> Peering { Peering(configuration(id), founders: []) }
     func begun(_ id: UInt32) -> Peering { Peering(configuration(id), founders: founders) }
 
-    @Test("a blank node waits until it has heard every configured member")
+    @Test("a blank node waits for a hello from every configured member")
     func waits() {
         var peering = blank(1)
         #expect(peering.missing == [node(2), node(3)])
@@ -32,7 +32,7 @@ struct PeeringTests {
         #expect(peering.hear(blank(3).hello, from: node(3), state) == .founded(founders))
     }
 
-    @Test("a hello of a link that is gone does not count")
+    @Test("a hello is forgotten when its link goes down")
     func forgotten() {
         var peering = blank(1)
         _ = peering.hear(blank(2).hello, from: node(2), state)
@@ -41,7 +41,7 @@ struct PeeringTests {
         #expect(peering.missing == [node(2)])
     }
 
-    @Test("when the cluster begins, the members heard so far are listened to")
+    @Test("bootstrapping accepts the members whose hellos have arrived")
     func begins() {
         var peering = blank(1)
         _ = peering.hear(blank(2).hello, from: node(2), state)
@@ -52,7 +52,7 @@ struct PeeringTests {
         #expect(peering.hello.founders == founders)
     }
 
-    @Test("who was refused before the cluster began is heard when both have joined it")
+    @Test("a peer refused before bootstrap is accepted once both have joined the cluster")
     func refusedBefore() {
         var (mine, other) = (configuration(2, incarnation: 99), configuration(3, incarnation: 98))
         mine.members = [node(1), node(2)]
@@ -70,14 +70,14 @@ struct PeeringTests {
         #expect(peering.hear(begun(1).hello, from: node(1), state) == .founded(founders))
     }
 
-    @Test("a blank node whose name belongs to another directory waits for a new one (planted 32)")
+    @Test("a blank node whose ID belongs to another directory waits for a new ID (planted 32)")
     func nameless() {
         var peering = Peering(configuration(3, incarnation: 99), founders: [])
         #expect(peering.hear(begun(1).hello, from: node(1), state) == .waiting)
         #expect(!peering.accepts(node(1)))
     }
 
-    @Test("two blank nodes begin no cluster when the third belongs to one")
+    @Test("two blank nodes do not bootstrap when the third belongs to a cluster")
     func noSecondCluster() {
         var peering = Peering(configuration(2, incarnation: 99), founders: [])
         #expect(peering.hear(begun(1).hello, from: node(1), state) == .waiting)
@@ -85,7 +85,7 @@ struct PeeringTests {
         #expect(peering.hear(other.hello, from: node(3), state) == .waiting)
     }
 
-    @Test("in a cluster that is too old for new members, it is wiped")
+    @Test("a blank node counts as wiped if its version cannot add members")
     func wiped() {
         var old = configuration(3, incarnation: 99)
         old.versions = 2...4
@@ -96,7 +96,7 @@ struct PeeringTests {
         #expect(!peering.accepts(node(1)))
     }
 
-    @Test("the members do not listen to a wiped node (planted 32)")
+    @Test("members do not accept a wiped node (planted 32)")
     func wipedIsRefused() {
         var peering = begun(1)
         #expect(peering.hear(begun(3).hello, from: node(3), state) == .accepted)
@@ -105,13 +105,13 @@ struct PeeringTests {
         #expect(!peering.accepts(node(3)))
     }
 
-    @Test("a member that has not heard yet that the cluster began is listened to")
+    @Test("a member that does not know of the bootstrap yet is accepted")
     func late() {
         var peering = begun(1)
         #expect(peering.hear(blank(2).hello, from: node(2), state) == .accepted)
     }
 
-    @Test("strangers, itself, other clusters, other members and other versions are refused")
+    @Test("non-members, the node itself, and other clusters, members or versions are refused")
     func refused() {
         var peering = blank(1)
         #expect(peering.hear(blank(2).hello, from: node(9), state) == .refused(.notMember))
@@ -131,7 +131,7 @@ struct PeeringTests {
         #expect(peering.accepted == [])
     }
 
-    @Test("the common version is the newest one that all speak, once all were heard")
+    @Test("the common version is the newest that all support, once all hellos have arrived")
     func commonVersion() {
         var configured = configuration(1)
         configured.versions = 1...4
@@ -146,7 +146,7 @@ struct PeeringTests {
         #expect(peering.commonVersion(of: founders) == 3)
     }
 
-    @Test("a member whose disk is dead speaks the version of the node that comes in its place")
+    @Test("a member with a lost disk counts with the version of its replacement")
     func versionOfSuccessor() {
         var peering = begun(1)
         _ = peering.hear(begun(2).hello, from: node(2), state)
@@ -167,31 +167,31 @@ struct PeeringTests {
         #expect(peering.commonVersion(of: founders) == 5)
     }
 
-    @Test("who is alone in a second cluster, and belongs to the peer's, is wiped")
+    @Test("a node that founded a second cluster alone counts as wiped by its original one")
     func secondCluster() {
         let cluster = Peering(configuration(2), founders: [member(1)])
         var second = Peering(configuration(1, incarnation: 99), founders: [member(1, 99)])
         let known = ClusterID(founders: [member(1)])
         #expect(second.hear(cluster.hello, from: node(2), state) == .wiped(known))
-        // Others count on it in its own cluster.
+        // It is not wiped if its own cluster has other members.
         let named = [member(1, 99), member(4)]
         #expect(
             second.hear(cluster.hello, from: node(2), state, named: named)
                 == .refused(.foreignCluster(known)))
-        // It was restored from a backup.
+        // Nor if it was restored from a backup.
         var restored = state
         restored.epoch = 1
         #expect(
             second.hear(cluster.hello, from: node(2), restored)
                 == .refused(.foreignCluster(known)))
-        // The other node continues.
+        // The peer only refuses it, and keeps running.
         var other = cluster
         #expect(
             other.hear(second.hello, from: node(1), state)
                 == .refused(.foreignCluster(ClusterID(founders: [member(1, 99)]))))
     }
 
-    @Test("a cluster's identity follows from its founders alone")
+    @Test("a cluster's ID depends only on its founders")
     func identity() {
         #expect(ClusterID(founders: founders) == ClusterID(founders: founders))
         #expect(

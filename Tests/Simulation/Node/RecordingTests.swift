@@ -13,7 +13,7 @@ struct RecordedNet {
 
     var nodes: [Node] = []
     var writers: [RecordingWriter] = []
-    /// The sealed blocks of each node's present recording.
+    /// The completed blocks of each node's current recording.
     var blocks: [[[UInt8]]] = []
     var disks: [DurableState]
     var boots: [UInt64]
@@ -116,7 +116,8 @@ struct RecordedNet {
         }
     }
 
-    /// The node's recording in one part, with its last check but without an end.
+    /// The node's recording as a single part, with a final check. It has an end record only if
+    /// `end` is given.
     func recording(_ place: Int, end: RecordingEnd? = nil) -> [UInt8] {
         var writer = writers[place]
         writer.checkWhole(nodes[place])
@@ -133,7 +134,7 @@ struct RecordedNet {
         }
     }
 
-    /// A cluster with chat and a restart of each node. Node 1 was killed with unfinished work.
+    /// A cluster after four rounds of chat and a restart of each node.
     static let played: RecordedNet = {
         var net = RecordedNet()
         net.run(3_000)
@@ -202,7 +203,7 @@ private func decode(_ bytes: [UInt8]) -> Result<NodeEvent, DecodeError> {
     }
 }
 
-@Suite("Recordings: what a node was told, written down and done again")
+@Suite("Recording and replaying a node")
 struct RecordingTests {
     static let room = UniqueID(high: .max, low: 1)
     static let numbering = RequestNumbering(
@@ -296,7 +297,7 @@ struct RecordingTests {
             + PeerCodecTests.messages.map { .peer(node(2), $0) }
     }
 
-    @Test("every event comes back as it was written, alone and in a row")
+    @Test("every event round-trips, alone and in a sequence")
     func roundTrip() throws {
         var writer = ByteWriter()
         for event in RecordingTests.events {
@@ -308,11 +309,11 @@ struct RecordingTests {
         #expect(reader.isAtEnd)
     }
 
-    @Test("an event that is cut, has bytes behind it or another version is an error")
+    @Test("an event that is truncated, has trailing bytes or has another version is an error")
     func strict() {
         for event in RecordingTests.events {
             let bytes = event.encoded()
-            // Long messages are only cut near their beginning and their end.
+            // Long messages are truncated only near their start and end.
             for length in 0..<bytes.count where length < 300 || length > bytes.count - 20 {
                 guard case .failure = decode(Array(bytes[..<length])) else {
                     Issue.record("\(event), cut to \(length)")
@@ -326,7 +327,7 @@ struct RecordingTests {
         #expect(decode([1, 200]) == .failure(.malformed))
     }
 
-    @Test("bytes of any kind are an event or an error, never the end of the process")
+    @Test("mutated bytes decode to an event or an error, and never trap")
     func garbage() {
         var prng = Prng(seed: 8)
         let valid = RecordingTests.events.map { $0.encoded() }.filter { $0.count < 2_000 }
@@ -356,7 +357,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a configuration comes back with every field")
+    @Test("every field of a configuration round-trips")
     func configuration() throws {
         var configuration = NodeConfiguration(
             id: node(2), members: [node(1), node(2), node(.max)], incarnation: Incarnation(.max),
@@ -377,7 +378,7 @@ struct RecordingTests {
         var reader = ByteReader(writer.bytes)
         #expect(try NodeConfiguration(from: &reader) == configuration)
         #expect(reader.isAtEnd)
-        // A new field must be added to the recording's form and to this test.
+        // A new field must be added to the recording format and to this test.
         #expect(Mirror(reflecting: configuration).children.count == 13)
         #expect(
             Mirror(reflecting: configuration.raft).children.count == RaftConfiguration.fields.count)
@@ -458,7 +459,7 @@ struct RecordingTests {
         #expect(Set(values).count == effects.count)
     }
 
-    @Test("a replay arrives at the same node, from an empty disk and from a snapshot and a log")
+    @Test("a replay reproduces the node, from an empty disk or from a snapshot and a log")
     func replays() throws {
         let net = RecordedNet.played
         #expect(net.nodes.contains { $0.raft.snapshot != nil })
@@ -473,7 +474,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("the start of a recording holds snapshot and log")
+    @Test("a recording starts with the snapshot and the log")
     func startFromSnapshot() throws {
         var net = RecordedNet.played
         net.restart(0)
@@ -483,7 +484,7 @@ struct RecordingTests {
         #expect(try replay(net.recording(0)).replay.node == net.nodes[0])
     }
 
-    @Test("a recording in several parts is read in their order only")
+    @Test("the parts of a recording must be complete and in order")
     func parts() throws {
         let net = RecordedNet.played
         var writer = net.writers[1]
@@ -513,7 +514,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a recording that a crash cut anywhere is replayed up to there")
+    @Test("a recording truncated by a crash replays up to that point")
     func tornTail() throws {
         let net = RecordedNet.played
         let whole = net.recording(0)
@@ -527,7 +528,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a flipped bit anywhere is found")
+    @Test("a flipped bit anywhere is detected")
     func damage() throws {
         let whole = RecordedNet.played.recording(0)
         var prng = Prng(seed: 3)
@@ -535,7 +536,7 @@ struct RecordingTests {
             var bytes = whole
             let place = prng.int(in: 0..<bytes.count)
             bytes[place] ^= 1 << UInt8(prng.below(8))
-            // A length that is too long looks like a torn tail, and then the recording is short.
+            // An oversized length looks like a torn tail, in which case the replay ends early.
             let isFound: Bool
             do {
                 let (result, reader) = try replay(bytes)
@@ -545,7 +546,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("an event that was changed and checksummed again is found by what follows from it")
+    @Test("a modified event with a valid checksum is detected by its effects")
     func divergence() throws {
         let net = RecordedNet.played
         let text = Array("content 3 4".utf8)
@@ -564,7 +565,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("records in no order of a life are an error")
+    @Test("records in an impossible order are an error")
     func order() {
         let net = RecordedNet.played
         var out = Replay()
@@ -587,7 +588,7 @@ struct RecordingTests {
         }
     }
 
-    @Test("a full recording ends in place of its next block")
+    @Test("a full recording has an end record instead of its next block")
     func full() throws {
         let net = RecordedNet.played
         let blocks = Array(net.blocks[2][..<(net.blocks[2].count / 2)])

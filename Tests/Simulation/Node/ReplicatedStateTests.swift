@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Replicated state")
 struct ReplicatedStateTests {
-    @Test("replicas that apply the same entries are equal; no payload is a trap", arguments: 1...20)
+    @Test("replicas that apply the same entries are equal; no payload traps", arguments: 1...20)
     func determinism(seed: UInt64) {
         var log = RandomLog(seed: seed)
         var one = ReplicatedState(limits: tightLimits(), checkpointEntries: 16)
@@ -26,7 +26,7 @@ struct ReplicatedStateTests {
             marks.formUnion(report.marks)
         }
         #expect(one == two)
-        // The memberships by room are the same as those by connection.
+        // The indexes of memberships by room and by connection agree.
         let seats = one.rooms.seats.map(\.key)
         #expect(one.rooms.table.flatMap { one.rooms.seats(in: $0.key) }.sorted() == seats)
         #expect(one.rooms.membershipCount == one.rooms.seats.reduce(0) { $0 + $1.value.count })
@@ -60,7 +60,7 @@ struct ReplicatedStateTests {
         #expect(driver.state.founders == [])
     }
 
-    @Test("an unknown operation of a known session is refused as malformed, once and for all")
+    @Test("an unknown operation in a known session is refused as malformed, also on retry")
     func malformed() {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -72,7 +72,7 @@ struct ReplicatedStateTests {
         #expect(driver.apply(.command, Array(header.prefix(3))) == [])
     }
 
-    @Test("a service that the cluster does not speak of yet is refused by every member alike")
+    @Test("a service newer than the cluster version is refused by old and new members alike")
     func unknownService() {
         let wish = LockWish(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
         let lock = Operation.service(ServiceMessage(Locks.self, "a", command: .acquire(wish)))
@@ -90,7 +90,7 @@ struct ReplicatedStateTests {
         #expect(driver.state.services.state(of: Locks.self)!.byteCount > 0)
     }
 
-    @Test("after a restore no session gets the number of one that was opened after the backup")
+    @Test("a restored cluster does not reuse the IDs of sessions opened after the backup")
     func sessionsAfterRestore() {
         var lost = StateDriver()
         let node = lost.openNode()
@@ -107,7 +107,7 @@ struct ReplicatedStateTests {
         #expect(restored.outcome(old, 1, .keepAlive) == .refused(.sessionExpired))
     }
 
-    @Test("programs of two versions make different members of a backup")
+    @Test("two program versions restore a backup under different incarnations")
     func restoredByTwo() {
         let newest = NodeConfiguration.newestVersion
         let directories = [newest - 1, newest].map {
@@ -116,7 +116,7 @@ struct ReplicatedStateTests {
         #expect(directories[0] != directories[1])
     }
 
-    @Test("the first membership names the cluster; its version only rises")
+    @Test("the first membership defines the founders, and the cluster version only rises")
     func membership() {
         var driver = StateDriver()
         let founders = [1, 2, 3].map { Member(id: NodeID($0), incarnation: Incarnation(5)) }
@@ -135,7 +135,7 @@ struct ReplicatedStateTests {
         #expect(driver.state.clusterVersion == 4)
     }
 
-    @Test("replicas that differ in one entry differ from then on, and a checkpoint tells")
+    @Test("replicas that differ in one entry keep different digests, and a checkpoint detects it")
     func divergence() {
         var one = StateDriver(checkpointEntries: 8)
         let session = one.openNode()
@@ -164,7 +164,7 @@ struct ReplicatedStateTests {
         #expect(one.state.checkpoints.count == ReplicatedState.checkpointLimit)
     }
 
-    @Test("registers are written by version")
+    @Test("compare-and-set writes a register only at the expected version")
     func registers() {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -183,7 +183,7 @@ struct ReplicatedStateTests {
         #expect(driver.state.register("j") == RegisterValue())
     }
 
-    @Test("what is gone is not counted any more")
+    @Test("the byte count returns to its old value when memberships end")
     func accounting() {
         var driver = StateDriver()
         let session = driver.openNode()

@@ -39,7 +39,7 @@ struct RevocationTests {
         #expect(!log.service.has(token("https://a.org.uk/", issued: 1)))
     }
 
-    @Test("a full state accepts all commands, and only the new one waits for version 11")
+    @Test("a full state accepts all revocation commands, and only revokeIssued needs version 11")
     func traits() {
         let commands: [RevocationCommand] = [.revoke, .allow, .revokeIssued(before: time(1))]
         let facts = commands.map {
@@ -49,7 +49,7 @@ struct RevocationTests {
         #expect(facts.map(\.since) == [9, 9, 11])
     }
 
-    @Test("without a time of issue, snapshots and recordings have the form of version 10")
+    @Test("without an issue time, snapshots and recordings keep the format of version 10")
     func forms() throws {
         let at = ClusterTime(nanoseconds: 7)
         #expect(Revocation(at: at).encoded() == at.encoded())

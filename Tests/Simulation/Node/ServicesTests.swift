@@ -4,13 +4,13 @@ import Testing
 @testable import ParleyCore
 @testable import ParleyNode
 
-/// A service only for these tests: names that clients hold for a while, one after the other.
+/// A minimal test service: clients hold a name for a limited time, one after another.
 private struct Holds: Service {
     static let number: UInt8 = 200
     static let name = "hold"
     static let since: UInt32 = 7
 
-    /// For each name, until when it is held and which commands wait for it.
+    /// For each name, when the hold expires and which commands are waiting.
     private(set) var held: [String: (end: ClusterTime, waiting: [Ticket])] = [:]
 
     init() {}
@@ -18,7 +18,7 @@ private struct Holds: Service {
     var byteCount: Int { held.count }
     var nextExpiry: ClusterTime? { held.values.map(\.end).min() }
 
-    /// The value says for how many seconds the name is held. The answer says when that begins.
+    /// The command is the duration of the hold in seconds. The answer is its start time.
     mutating func apply(
         _ seconds: UInt64, to key: String, _ entry: inout Applied
     ) throws(Refusal) -> Reply<ClusterTime> {
@@ -83,7 +83,7 @@ struct ServicesTests {
         RegisterAnswer.written(version: version).encoded()
     }
 
-    @Test("a call goes to the service whose number it bears, and changes nothing else")
+    @Test("a message is dispatched by its service number, and changes no other service")
     func calls() throws {
         var services = both
         var entry = applied(seconds: 1)
@@ -95,7 +95,7 @@ struct ServicesTests {
         #expect(services.answer(query, at: .zero) == (.zero + .seconds(6) as ClusterTime).encoded())
     }
 
-    @Test("what no service knows is refused, and never reaches the log")
+    @Test("a message for an unknown service, or with an invalid body, is refused")
     func unknown() {
         var services = Services.empty
         var entry = applied()
@@ -112,7 +112,7 @@ struct ServicesTests {
         #expect(!both.traits(of: garbled).isSound)
     }
 
-    @Test("what ends by itself ends in its time, and who has waited is answered then")
+    @Test("a hold expires on time, and the next waiter is answered")
     func waiting() throws {
         var services = both
         #expect(services.nextExpiry == nil)
@@ -144,7 +144,7 @@ struct ServicesTests {
         #expect(services.state(of: Locks.self) == nil)
     }
 
-    @Test("a batch is done as a whole or not at all, and nothing in it waits")
+    @Test("a batch is atomic, and none of its commands may wait")
     func batches() throws {
         var services = both
         var entry = applied()
@@ -169,7 +169,7 @@ struct ServicesTests {
                 && services.state(of: Holds.self)?.held["a"]?.waiting == [])
     }
 
-    @Test("a request is judged once, by all of its commands")
+    @Test("a request's validity and traits are derived from all of its commands")
     func facts() {
         func facts(_ commands: [ServiceMessage], key: String? = nil) -> RequestFacts {
             RequestFacts(ServiceMessage(Batch(commands, key: key)))
@@ -193,7 +193,7 @@ struct ServicesTests {
         #expect(facts(many).fault == nil && facts(many + [wish(wait: 0)]).fault != nil)
     }
 
-    @Test("numbers of a later epoch are above all that an earlier one gave")
+    @Test("the numbers of a later epoch exceed all numbers of earlier ones")
     func epochs() {
         #expect(applied().number(after: 0) == 1 && applied().number(after: 7) == 8)
         let later = applied(3, epoch: 1)
@@ -202,7 +202,7 @@ struct ServicesTests {
         #expect(later.fence > applied(1 << 39).fence)
     }
 
-    @Test("a snapshot has the services that the cluster's version knows, one after the other")
+    @Test("a snapshot contains the services of the cluster version, in order")
     func snapshot() throws {
         var services = both
         var entry = applied()
@@ -231,7 +231,7 @@ struct ServicesTests {
         }
     }
 
-    @Test("a message says what it means")
+    @Test("a service message has a readable description")
     func texts() {
         #expect("\(Self.write)" == "register k: set(value: [1])")
         #expect(Holds.describe(Self.hold("a", seconds: 5)) == "hold a: 5")

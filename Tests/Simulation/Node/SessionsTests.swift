@@ -15,7 +15,7 @@ struct SessionsTests {
         #expect(driver.state.register("k") == RegisterValue(value: [1], version: 1))
     }
 
-    @Test("requests of one session are executed in whatever order they come")
+    @Test("the requests of a session are executed in arrival order, whatever their numbers")
     func outOfOrder() {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -28,7 +28,7 @@ struct SessionsTests {
         #expect(retried == .written(version: 2))
     }
 
-    @Test("what is acknowledged is forgotten and never executed again")
+    @Test("an acknowledged request is forgotten and never executed again")
     func acknowledged() {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -43,7 +43,7 @@ struct SessionsTests {
         #expect(driver.state.register("k").version == 2)
     }
 
-    @Test("over its bound a session refuses old numbers instead of executing them")
+    @Test("a session over its outcome limit refuses old numbers instead of executing them")
     func bound() {
         var limits = StateLimits()
         limits.outcomesPerSession = 3
@@ -62,7 +62,7 @@ struct SessionsTests {
         #expect(driver.outcome(session, .max, write) == .written(version: 6))
     }
 
-    @Test("an unknown session refuses and executes nothing")
+    @Test("a request in an unknown session is refused and not executed")
     func unknown() {
         var driver = StateDriver()
         let write = Operation.register(key: "k", .set(value: [1]))
@@ -71,7 +71,7 @@ struct SessionsTests {
         #expect(driver.state.register("k") == RegisterValue())
     }
 
-    @Test("a node's start opens one session however often it asks")
+    @Test("opening a node's session is idempotent within one boot")
     func idempotentOpen() {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -83,7 +83,7 @@ struct SessionsTests {
         #expect(driver.state.sessions.table.count == 1)
     }
 
-    @Test("a later start ends the earlier session with its memberships; an earlier one is refused")
+    @Test("a later boot ends the old session and its memberships; an earlier boot is refused")
     func superseded() {
         var driver = StateDriver()
         let old = driver.openNode()
@@ -115,7 +115,7 @@ struct SessionsTests {
         #expect(driver.state.nodeSession(of: NodeID(1)) == session)
     }
 
-    @Test("a node with another directory than the membership names gets no session")
+    @Test("a node whose incarnation is not in the membership gets no session")
     func foreign() {
         var driver = StateDriver()
         driver.apply(
@@ -137,7 +137,7 @@ struct SessionsTests {
         }
     }
 
-    @Test("sessions end by the entry's stamp alone, those in use do not")
+    @Test("sessions expire by the entry's stamp alone, and active sessions do not expire")
     func expiry() {
         var driver = StateDriver()
         let first = driver.openNode(1)
@@ -167,7 +167,7 @@ struct SessionsTests {
         #expect(driver.state.nextExpiry == .zero + .seconds(30))
         // The same boot may open another session.
         #expect(driver.openNode(2) > second)
-        // A stamp that goes back counts as the latest one; expiry needs no session of its own.
+        // A stamp that goes backward counts as the latest one. Expiring needs no session.
         driver.now = .zero
         #expect(
             driver.outcome(SessionID(0), 1, .expireSessions(at: wall(5))) == .done)
@@ -178,7 +178,7 @@ struct SessionsTests {
         #expect(driver.state.nextExpiry == nil)
     }
 
-    @Test("who waits longer than sessions last keeps the session", arguments: [4, 5])
+    @Test("a session with a waiting command does not expire", arguments: [4, 5])
     func waiting(version: UInt32) {
         var driver = StateDriver()
         let node = driver.openNode()
@@ -206,7 +206,7 @@ struct SessionsTests {
         driver.now = .zero + .seconds(60)
         _ = driver.run(SessionID(0), 1, .expireSessions(at: wall(5)))
         #expect((driver.state.session(client) != nil) == (version == 5))
-        // The wait ends, and nothing keeps the session any more.
+        // Once the wait has timed out, nothing keeps the session alive.
         for seconds: Int64 in [150, 210] {
             driver.now = .zero + .seconds(seconds)
             _ = driver.run(SessionID(0), 1, .expireSessions(at: wall(5)))
@@ -214,7 +214,7 @@ struct SessionsTests {
         #expect(driver.state.session(client) == nil)
     }
 
-    @Test("one client session too many ends the one idle longest")
+    @Test("exceeding the limit on client sessions evicts the one that was idle longest")
     func clientBound() {
         var limits = StateLimits()
         limits.clientSessions = 2

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("State snapshots")
 struct StateSnapshotTests {
-    @Test("a restored state is equal and stays equal", arguments: 1...20)
+    @Test("a restored state equals the original, also after further entries", arguments: 1...20)
     func midway(seed: UInt64) throws {
         var log = RandomLog(seed: seed)
         let limits = tightLimits()
@@ -33,7 +33,8 @@ struct StateSnapshotTests {
         }
     }
 
-    /// A state in which everything takes more than one chunk, and which shares blocks with copies.
+    /// A state in which both histories and registers span several chunks, and which shares blocks
+    /// with its copies.
     private func large() -> StateDriver {
         var driver = StateDriver()
         let session = driver.openNode()
@@ -57,7 +58,7 @@ struct StateSnapshotTests {
         return driver
     }
 
-    @Test("a large state is cut into chunks, with its history blocks as they are")
+    @Test("a large state is split into bounded chunks and round-trips")
     func chunks() throws {
         let state = large().state
         let chunks = state.snapshotChunks()
@@ -67,7 +68,7 @@ struct StateSnapshotTests {
         #expect(state.snapshotChunks() == chunks)
     }
 
-    @Test("a snapshot that was taken earlier does not change with the state")
+    @Test("a snapshot is not affected by later changes to the state")
     func held() throws {
         var driver = large()
         let before = driver.state
@@ -82,7 +83,7 @@ struct StateSnapshotTests {
         #expect(driver.state != before)
     }
 
-    @Test("a snapshot that is taken in parts is of one moment, whatever is written meanwhile")
+    @Test("an incremental snapshot is consistent despite concurrent writes")
     func parts() throws {
         var driver = large()
         let before = driver.state
@@ -118,7 +119,7 @@ struct StateSnapshotTests {
         #expect(decoder.state.byteCount == before.byteCount)
     }
 
-    @Test("chunks that are missing, cut, longer or in another order are refused")
+    @Test("missing, truncated, padded or extra chunks are rejected")
     func structure() {
         let chunks = large().state.snapshotChunks()
         func expectRefused(_ chunks: [[UInt8]], _ name: Comment) {
@@ -141,7 +142,7 @@ struct StateSnapshotTests {
         }
     }
 
-    @Test("changed bytes are refused or mean a state of their own, never a trap", arguments: 1...4)
+    @Test("mutated chunks are rejected or decode canonically, and never trap", arguments: 1...4)
     func fuzz(seed: UInt64) {
         var log = RandomLog(seed: seed)
         let limits = tightLimits()
@@ -167,7 +168,7 @@ struct StateSnapshotTests {
                 continue
             }
             #expect(other.snapshotChunks() == changed)
-            // The restored state also works.
+            // The restored state must also be usable.
             var rest = RandomLog(seed: seed)
             rest.index = other.applied.index.rawValue
             var effects: [StateEffect] = []

@@ -13,7 +13,6 @@ struct StateDriver {
         state = ReplicatedState(limits: limits, checkpointEntries: checkpointEntries)
     }
 
-    /// Applies an entry and returns its effects.
     @discardableResult
     mutating func apply(_ kind: EntryKind, _ payload: [UInt8], term: UInt64 = 1) -> [StateEffect] {
         effects.removeAll()
@@ -56,7 +55,6 @@ struct StateDriver {
         apply(.clusterVersion, ClusterVersionPayload(clusterVersion: version).encoded())
     }
 
-    /// Opens a node's session.
     mutating func openNode(_ node: UInt32 = 1, boot: UInt64 = 1) -> SessionID {
         run(
             SessionID(0), 1,
@@ -70,7 +68,7 @@ struct StateDriver {
     }
 }
 
-/// An entry that a service applies without a log.
+/// The context for applying a command to a service directly, without a log.
 func applied(_ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0) -> Applied {
     Applied(
         index: LogIndex(index), stamp: .zero + .seconds(seconds), epoch: epoch,
@@ -79,15 +77,15 @@ func applied(_ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0) -> Appl
         firstEffect: 0)
 }
 
-/// A service with a log that applies one command after the other.
+/// Applies commands to one service in sequence, as a log would.
 struct ServiceLog<S: Service> {
     var service = S()
     var index: UInt64 = 0
     var now: Int64 = 0
-    /// Late answers, by the number of their command.
+    /// Answers to commands that had to wait, by sequence number.
     var late: [UInt64: S.Answer] = [:]
 
-    /// Applies a command and returns its answer; nil if it has to wait or is refused.
+    /// Returns nil if the command has to wait or is refused.
     mutating func apply(_ command: S.Command, to key: String = "a") -> S.Answer? {
         var reply: Reply<S.Answer>?
         log { service, entry in reply = try? service.apply(command, to: key, &entry) }
@@ -116,7 +114,7 @@ struct ServiceLog<S: Service> {
 }
 
 extension Service {
-    /// The state restored from a snapshot. Damaged snapshots are also tried, and must not crash.
+    /// Round-trips the state through a snapshot. Also decodes damaged copies, which must not trap.
     func restored() throws -> Self {
         var parts = makeParts()
         var writer = SnapshotWriter()
@@ -144,7 +142,7 @@ extension Service {
 }
 
 extension Outcome {
-    /// The answer of chat, if it is one.
+    /// The outcome decoded as a chat answer, if it is one.
     var chat: ChatAnswer? {
         guard case .answered(let bytes) = self else { return nil }
         return try? ChatAnswer(decoding: bytes)
@@ -191,7 +189,7 @@ func text(_ prng: inout Prng, upTo limit: Int = 20) -> String {
         .joined()
 }
 
-/// A random operation with few different names, so that operations affect each other.
+/// A random operation. It draws from only a few names, so that operations interact.
 func randomOperation(_ prng: inout Prng) -> Operation {
     let room = prng.below(3)
     let user = ["alice", "bob", "e\u{301}ve"][prng.int(in: 0..<3)]

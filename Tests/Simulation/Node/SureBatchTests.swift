@@ -3,9 +3,9 @@ import Testing
 
 @testable import ParleyCore
 
-@Suite("batches that need no way back")
+@Suite("Batches that need no rollback")
 struct SureBatchTests {
-    /// Commands about few keys, with numbers that are often the right ones.
+    /// A random command on one of a few keys, with numbers that are often valid.
     private func command(_ prng: inout Prng, _ numbers: [UInt64]) -> ServiceMessage {
         let key = ["a", "b", "c"][prng.int(in: 0..<3)]
         func number() -> UInt64 { numbers[prng.int(in: 0..<numbers.count)] }
@@ -29,7 +29,7 @@ struct SureBatchTests {
         return all[prng.int(in: 0..<all.count)]
     }
 
-    @Test("a command that is called sure is done, whatever came before it in the batch")
+    @Test("a command classified as infallible succeeds, whatever precedes it in the batch")
     func sureCommandsAreDone() {
         var sure = 0
         for seed in 1...3_000 as ClosedRange<UInt64> {

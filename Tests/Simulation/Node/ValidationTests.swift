@@ -23,7 +23,7 @@ private func receive(from queue: String = "jobs", wait: Interval = .zero) -> Ser
     return .queue(queue, .receive(wish))
 }
 
-@Suite("Validation of requests to services")
+@Suite("Validation of service requests")
 struct ValidationTests {
     private let reader = JSONReader()
 
@@ -71,7 +71,7 @@ struct ValidationTests {
         #expect(reader.bytes("data") == body)
     }
 
-    @Test("the service's check of JSON agrees with the parser of HTTP on mutated documents")
+    @Test("the service's JSON check agrees with the HTTP layer's parser on mutated documents")
     func jsonSyntax() {
         let sample = Array(
             #" {"a":[-0.5e+3,10,true,false,null,{}],"\u00e9\n":"é\ud83d\ude00\/","b":[[]]} "#.utf8)
@@ -138,7 +138,7 @@ struct ValidationTests {
         #expect(try route(.post, "/lock/a", "ttl=5", fields: form).message == acquire("a"))
     }
 
-    @Test("nack takes refund in the query and in a batch")
+    @Test("nack accepts refund in the query and in a batch")
     func refundRoute() throws {
         let receipt = QueueReceipt(message: 8, delivery: 9)
         let refund = ServiceMessage.queue("a", .refund(receipt, delay: .zero))
@@ -152,7 +152,7 @@ struct ValidationTests {
     }
 
     @Test(
-        "a refund keeps the last attempt; an older cluster takes it as a plain nack",
+        "a refund restores the last attempt; an older cluster treats it as a plain nack",
         arguments: [10, 11] as [UInt32], [false, true])
     func refund(_ version: UInt32, _ isBatch: Bool) throws {
         var net = NodeNet.ready(1) { $0.versions = NodeConfiguration.oldestVersion...version }

@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-@Suite("Node: clients that wait for a change")
+@Suite("Node: watches")
 struct WatchTests {
     private let lock = ServiceMessage.locks(.state, "a")
 
@@ -10,7 +10,7 @@ struct WatchTests {
         return .service(.lock("a", .acquire(wish)), request: nil)
     }
 
-    /// The owners of the lock, by the answers.
+    /// The lock's owners according to each answer.
     private func owners(_ heard: [NodeNet.Heard]) -> [[String]] {
         heard.compactMap { heard in
             guard case .told(.answered(let answer)) = heard,
@@ -20,7 +20,7 @@ struct WatchTests {
         }
     }
 
-    @Test("the answer comes when it is another one, by a command or by the end of a lease")
+    @Test("a watch fires when a command or an expiring lease changes the answer")
     func changes() {
         var net = NodeNet.newest()
         let (watcher, other) = (net.connectClient(2), net.connectClient(3))
@@ -32,7 +32,7 @@ struct WatchTests {
             net.ask(2, watcher, .watch(lock, known: known(), wait: .seconds(60)), for: 5_000) == [])
         _ = net.ask(3, other, acquire("ann", lease: 4))
         #expect(owners(net.heard(2, watcher)) == [[], ["ann"]])
-        // Neither time alone nor another lock is a change.
+        // Neither the passing of time nor another lock counts as a change.
         #expect(
             net.ask(2, watcher, .watch(lock, known: known(), wait: .seconds(60)), for: 2_000) == [])
         _ = net.ask(3, other, .service(.lock("b", .release(fence: nil)), request: nil))
@@ -42,7 +42,7 @@ struct WatchTests {
         #expect(!net.hasSpun && net[2].core.watches.count == 0)
     }
 
-    @Test("where nobody writes, the time that is left of a lease runs on all the same")
+    @Test("the remaining time of a lease decreases even when nobody writes")
     func timeLeft() {
         var net = NodeNet.newest()
         _ = net.ask(3, net.connectClient(3), acquire("ann", lease: 30))
@@ -60,7 +60,7 @@ struct WatchTests {
         }
     }
 
-    @Test("when as many wait as may, more are refused, and all else is done")
+    @Test("watches beyond the limit are refused, and other requests are still served")
     func crowd() {
         var net = NodeNet.newest()
         let known = net[1].state.fingerprint(of: lock)
@@ -79,7 +79,7 @@ struct WatchTests {
         }
     }
 
-    @Test("the bytes of commands that wait keep only more of them away")
+    @Test("the byte limit on waiting commands blocks only further waiting commands")
     func bytes() {
         var net = NodeNet.newest {
             $0.limits.pendingBytes = 1_000
@@ -103,7 +103,7 @@ struct WatchTests {
     }
 
     @Test(
-        "after its time, when the client has gone, and when the node stops, nobody waits any more")
+        "a watch ends on timeout, on disconnect and on drain")
     func ends() {
         var net = NodeNet.newest()
         let known = net[1].state.fingerprint(of: lock)
@@ -124,7 +124,7 @@ struct WatchTests {
         #expect(net.heard(1, last).last == .closed(.serviceRestart))
     }
 
-    @Test("who waits at a node that stays without a leader is sent to another one, once")
+    @Test("waiters on a node that stays without a leader are closed once, so that they fail over")
     func leaderless() {
         var net = NodeNet.newest { $0.state.nodeSessionLife = .seconds(10) }
         let cut = net.followers[0]

@@ -21,7 +21,7 @@ struct LogDamageTests {
         LogWrite(entries: write.entries.map { logEntry($0.index.rawValue, term: 12) })
     }
 
-    @Test("a flipped bit below the recorded synced offset is refused; one above it cuts the tail")
+    @Test("a flipped bit below the synced offset is refused; one above it truncates the tail")
     func flips() throws {
         let (disk, writer, _) = try filled()
         let whole = try disk.recover(segmentLimit: 900)
@@ -50,7 +50,7 @@ struct LogDamageTests {
     }
 
     @Test(
-        "a cut above the synced offset loses unsynced batches only; old segments stay whole"
+        "a truncated tail loses only unsynced batches; a truncated old segment is refused"
     )
     func cuts() throws {
         let (disk, writer, synced) = try filled()
@@ -64,7 +64,7 @@ struct LogDamageTests {
             let kept = recovered.durable.entries.count
             #expect(recovered.durable.hardState == synced.hardState)
             #expect(kept >= 12 && recovered.durable.entries[...] == whole.durable.entries[..<kept])
-            // The tail is removed for good, so the next start has nothing to cut.
+            // The tail is removed permanently, so the next start has nothing to truncate.
             #expect(try cut.recover().tornTail == false)
         }
         let first = disk.read(DataFile.logName(1))!
@@ -75,7 +75,7 @@ struct LogDamageTests {
         }
     }
 
-    @Test("a good batch behind a bad unsynced one is cut with it, and never comes back")
+    @Test("a valid batch after a damaged unsynced one is truncated too, and never reappears")
     func goodAfterBad() throws {
         var (disk, writer, synced) = try filled()
         disk.perform(writer.append([LogWrite(entries: [logEntry(15, term: 12)])]))
@@ -86,9 +86,9 @@ struct LogDamageTests {
         var recovered = try disk.start(segmentLimit: 1 << 20)
         #expect(recovered.tornTail)
         #expect(recovered.durable == synced)
-        // The first batch of this start and the next one are as long as the two that were cut.
-        // After them, the third old batch is still on the disk, complete, in its place and with the
-        // number that comes next.
+        // The first two batches of this boot are exactly as long as the two that were truncated.
+        // The third old batch is thus still on disk: complete, at the right offset, and with the
+        // next batch number.
         let next = logEntry(13, term: 20, bytes: 74)
         disk.perform(recovered.writer.append([LogWrite(entries: [next])]))
         let stale = bytes[disk.read(last)!.count...]
@@ -98,13 +98,13 @@ struct LogDamageTests {
         #expect(again.tornTail)
     }
 
-    @Test("a record written over another one, and a batch moved elsewhere, never verify")
+    @Test("misdirected records and batches never pass verification")
     func misdirected() throws {
         let (disk, writer, _) = try filled()
         let guarded = writer.durable.offset
         let names = [DataFile.logName(1), DataFile.logName(2)]
         let contents = names.map { disk.read($0)! }
-        // All batches of this log have the same length, so a batch fits into the place of any other.
+        // All batches of this log have the same length, so any batch can overwrite another exactly.
         let batch = (guarded - logHeaderSize) / 3
         var prng = Prng(seed: 5)
         for _ in 0..<300 {
@@ -124,7 +124,7 @@ struct LogDamageTests {
         }
     }
 
-    @Test("two records of one batch that changed places are refused")
+    @Test("two swapped records within a batch are refused")
     func swapped() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -142,13 +142,14 @@ struct LogDamageTests {
         ) { try disk.recover() }
     }
 
-    @Test("a segment stays while a replaced entry in it is past the snapshot, also after a restart")
+    @Test("a segment is kept while a replaced entry in it is past the snapshot, also on restart")
     func replacedEntries() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(segmentLimit: 600).writer
         disk.commit(&writer, LogWrite(entries: (1...10).map { logEntry($0) }))
         let old = disk
-        // This batch goes into segment 2 and is lost in a crash. The snapshot and the compaction are not.
+        // This batch goes into segment 2 and is lost in a crash. The snapshot and the compaction
+        // survive.
         let replaced = LogWrite(entries: (5...7).map { logEntry($0, term: 2) })
         let operations = writer.append([replaced])
         disk.perform(Array(operations.dropLast()))
@@ -166,7 +167,7 @@ struct LogDamageTests {
         #expect(again.compact(through: LogIndex(10)).first == .delete(DataFile.logName(1)))
     }
 
-    @Test("a segment that was begun and never used is removed; one with a synced batch is not")
+    @Test("a partly created segment is removed, but one with a synced batch is not")
     func halfBegun() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(segmentLimit: 200).writer
@@ -195,7 +196,7 @@ struct LogDamageTests {
         ) { try disk.recover() }
     }
 
-    @Test("a seal makes damage to the last synced batch certain")
+    @Test("after a seal, damage to the last synced batch is always detected")
     func seal() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -217,7 +218,7 @@ struct LogDamageTests {
         }
     }
 
-    @Test("garbage in every file gives an error or a cut, never a trap")
+    @Test("garbage in any file causes an error or a truncation, never a trap")
     func garbage() throws {
         let (disk, _, _) = try filled()
         for seed in 0..<2_000 as Range<UInt64> {

@@ -23,7 +23,7 @@ struct LogFormatTests {
         #expect(CRC32C.checksum([]) == 0)
     }
 
-    @Test("a checksum in parts equals the checksum of the whole, at every cut")
+    @Test("an incremental checksum equals the checksum of the whole, wherever it is split")
     func checksumInParts() {
         let bytes = (0..<67).map { UInt8(truncatingIfNeeded: $0 &* 37) }
         let whole = CRC32C.checksum(bytes)
@@ -35,7 +35,7 @@ struct LogFormatTests {
 
     // MARK: Long batches
 
-    @Test("writes too long for one batch take several, and the log is the same")
+    @Test("writes that exceed the batch limit are split, and recover to the same log")
     func longBatch() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -60,7 +60,7 @@ struct LogFormatTests {
 
     // MARK: Names and identity
 
-    @Test("each file name means one thing, and foreign names mean nothing")
+    @Test("file names are parsed strictly, and unknown names are classified as other")
     func names() {
         #expect(DataFile(name: "identity") == .identity)
         #expect(DataFile(name: "identity.tmp") == .temporary)
@@ -116,7 +116,7 @@ struct LogFormatTests {
     }
 
     @Test(
-        "a directory of another incarnation, of another member or without its identity is refused")
+        "a directory of another incarnation or member, or without an identity file, is refused")
     func foreign() throws {
         var disk = LogTestDisk.formatted()
         _ = try disk.start()
@@ -163,7 +163,7 @@ struct LogFormatTests {
         }
     }
 
-    @Test("a newer format version is named, not taken for damage")
+    @Test("a newer format version is reported as unsupported, not as damage")
     func version() throws {
         var disk = LogTestDisk.formatted()
         _ = try disk.start()
@@ -182,7 +182,7 @@ struct LogFormatTests {
 
     // MARK: Round trips
 
-    @Test("what was written comes back: hard state, entries of all kinds, replaced entries")
+    @Test("hard state, entries of all kinds and replaced entries are recovered")
     func roundTrip() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -214,7 +214,7 @@ struct LogFormatTests {
         #expect(recovered.writer.boot == Boot(2))
     }
 
-    @Test("segments rotate at their limit, and only after the one before is synced")
+    @Test("segments rotate at their limit, and only after the previous one is synced")
     func rotation() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(segmentLimit: 1_000).writer
@@ -236,7 +236,7 @@ struct LogFormatTests {
         #expect(recovered.writer.end.segment == 11)
     }
 
-    @Test("term going back across records is refused, and so is a hole in the entries")
+    @Test("a term that decreases across records is refused")
     func termBack() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -251,7 +251,7 @@ struct LogFormatTests {
 
     // MARK: Snapshots
 
-    @Test("log and snapshot join: same term keeps the suffix, another term or a short log drops it")
+    @Test("recovery keeps the entries after a snapshot only if the log matches the snapshot")
     func join() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -277,7 +277,7 @@ struct LogFormatTests {
         }
     }
 
-    @Test("an installed snapshot starts the log anew")
+    @Test("an installed snapshot resets the log")
     func startAfter() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(segmentLimit: 300).writer
@@ -295,7 +295,7 @@ struct LogFormatTests {
         let expected = DurableState(
             hardState: state, snapshot: snapshot, entries: [logEntry(51, term: 4)])
         #expect(try disk.recover(segmentLimit: 300).durable == expected)
-        // The vote's batch filled its segment, and the empty batch after it began the next one.
+        // The vote's batch filled its segment, and the empty batch after it started the next one.
         #expect(disk.names.filter { $0.hasPrefix("log-") }.count == 2)
 
         disk.remove("snapshot-0000000000000032")
@@ -331,7 +331,7 @@ struct LogFormatTests {
     }
 
     @Test(
-        "a snapshot comes back whole; any flipped byte and any cut is refused, never 'no snapshot'")
+        "a snapshot round-trips; a damaged or truncated one is refused, never treated as absent")
     func snapshotDamage() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
@@ -358,7 +358,7 @@ struct LogFormatTests {
         #expect(throws: RecoveryError.self) { try disk.recover() }
     }
 
-    @Test("a number so large that counting on from it would overflow is damage, not a trap")
+    @Test("a number that could overflow when incremented is treated as damage, and does not trap")
     func overflow() throws {
         let least = LogFormat.numberLimit
         let identity = DirectoryIdentity(

@@ -1,10 +1,11 @@
 import Protocols
 import Testing
 
-/// Recovery of a log with a damaged end. The mark beside the log says how much was synced.
-@Suite("Write-ahead log: damage in what was synced last")
+/// Recovery of a log with a damaged tail. The sync mark next to the log records how much was
+/// synced.
+@Suite("Write-ahead log: damage to the last synced batch")
 struct LogTailTests {
-    /// A log whose last, synced batch has entry 3. The machine is in its 7th boot.
+    /// A log whose last batch is synced and contains entry 3. The machine is in its 7th boot.
     private func filled() throws -> (disk: LogTestDisk, last: Range<Int>) {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(machine: 7).writer
@@ -23,11 +24,12 @@ struct LogTailTests {
         return damaged
     }
 
-    @Test("a flipped bit in the last synced batch is cut, and known to be missing")
+    @Test("a flipped bit in the last synced batch truncates it and flags the tail as lost")
     func flipped() throws {
         let (disk, last) = try filled()
         for place in last {
-            // The mark shows that the batch was synced, whether or not the machine was booted again.
+            // The sync mark shows that the batch was synced, whether or not the machine has
+            // rebooted.
             for machine in [7, 8] as [UInt64] {
                 let found = try damaged(disk, at: place).recover(
                     machine: machine, lostTail: .askMembers)
@@ -37,7 +39,7 @@ struct LogTailTests {
         }
     }
 
-    @Test("a cluster of one refuses to start without what it acknowledged, unless told to")
+    @Test("a single-node cluster refuses to start without acknowledged entries, unless forced")
     func alone() throws {
         let (disk, last) = try filled()
         let bad = damaged(disk, at: last.lowerBound + 30)
@@ -49,14 +51,14 @@ struct LogTailTests {
     }
 
     @Test(
-        "a torn write behind an exact mark was never acknowledged; behind an old one it may have been"
+        "a torn write past an exact sync mark was never acknowledged; past a stale one it may be"
     )
     func torn() throws {
         var disk = try filled().disk
         disk.perform(.append(DataFile.logName(1), [1, 2, 3]))
         let exact = try disk.recover(machine: 7, lostTail: .askMembers)
         #expect(exact.tornTail && !exact.durable.mayLackTail)
-        // A node may be alone by its settings although its cluster has grown.
+        // A node may be configured as a single node although its cluster has grown.
         #expect(try disk.recover(machine: 8, lostTail: .refuse).durable.mayLackTail)
         let old = try disk.recover(machine: 8, lostTail: .askMembers)
         #expect(old.tornTail && old.durable.mayLackTail)
@@ -64,7 +66,7 @@ struct LogTailTests {
         #expect(old.durable.entries.count == 3)
     }
 
-    @Test("that something may be missing is remembered until the log is whole again")
+    @Test("a possibly lost tail is remembered until the repair ends")
     func remembered() throws {
         let (disk, last) = try filled()
         var bad = damaged(disk, at: last.lowerBound)
@@ -76,7 +78,7 @@ struct LogTailTests {
         #expect(try !bad.recover(machine: 7, lostTail: .askMembers).durable.mayLackTail)
     }
 
-    @Test("a crash between the steps of such a start does not make the log look whole")
+    @Test("a crash during such a recovery does not make the log look complete")
     func interrupted() throws {
         let (disk, last) = try filled()
         let bad = damaged(disk, at: last.lowerBound)
@@ -89,7 +91,7 @@ struct LogTailTests {
         }
     }
 
-    @Test("a log that ends before the place up to which it was synced is refused")
+    @Test("a log that ends before its sync mark is refused")
     func shortened() throws {
         let (disk, last) = try filled()
         var short = disk
@@ -101,7 +103,7 @@ struct LogTailTests {
         ) { try short.recover(machine: 7, lostTail: .askMembers) }
     }
 
-    @Test("damage to a vote is refused, even in what was synced last")
+    @Test("damage to a vote is refused, even in the last synced batch")
     func vote() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(machine: 7).writer

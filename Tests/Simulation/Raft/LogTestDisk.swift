@@ -1,21 +1,21 @@
 import Protocols
 
-/// A disk for tests of the storage format. It knows which data is durable. A crash keeps or loses
-/// the rest sector by sector, or shows older content of the same place.
+/// A disk for testing the storage format. It tracks which data is durable. A crash keeps or loses
+/// the rest sector by sector, or exposes older content at the same offset.
 struct LogTestDisk {
     private struct File {
         var current: [UInt8] = []
         var durable: [UInt8] = []
-        /// All old content of each place, which a sector may show if it was not written.
+        /// The content that each offset once had, which an unwritten sector may expose.
         var stale: [UInt8] = []
     }
 
     private var files: [String: File] = [:]
-    /// The durable names, with the file of each at that time.
+    /// The file names as of the last directory sync.
     private var durableNames: Set<String> = []
-    /// Changes of names since the directory was synced, in order.
+    /// Directory changes since the last directory sync, in order.
     private var nameChanges: [FileOperation] = []
-    /// Files that a rename or removal took away, and that a crash may bring back.
+    /// Files that were deleted or replaced by a rename, and that a crash may bring back.
     private var graveyard: [String: File] = [:]
     static let sector = 512
 
@@ -69,8 +69,9 @@ struct LogTestDisk {
         }
     }
 
-    /// The power fails, and some data that is not durable is lost. Name changes are kept up to some
-    /// point in their order. Any removal may be kept, because not every file system orders them.
+    /// Simulates a power failure, which loses some data that is not durable. A prefix of the
+    /// directory changes survives. Any deletion may survive, because not every file system orders
+    /// them.
     mutating func crash(_ prng: inout Prng) {
         let kept = nameChanges.isEmpty ? 0 : prng.int(in: 0..<nameChanges.count + 1)
         for change in nameChanges[kept...].reversed() {
@@ -113,7 +114,7 @@ struct LogTestDisk {
             }
             start = end
         }
-        // Only content that reached the disk can appear again.
+        // Only content that reached the disk can reappear.
         let stale = lay(file.durable, over: file.stale)
         return File(current: result, durable: result, stale: lay(result, over: stale))
     }
@@ -127,14 +128,13 @@ extension LogTestDisk {
     static let incarnation = Incarnation(0xC0FF_EE00_1234_5678)
     static let node = NodeID(2)
 
-    /// A formatted disk.
     static func formatted() -> LogTestDisk {
         var disk = LogTestDisk()
         disk.perform(DataDirectory.format(incarnation: incarnation, node: node))
         return disk
     }
 
-    /// Recovers the directory and performs the file operations for that.
+    /// Recovers the directory and performs the resulting file operations.
     mutating func start(
         segmentLimit: Int = 1 << 20, machine: UInt64? = nil, lostTail: LostTail = .accept
     ) throws -> Recovered {
@@ -173,7 +173,7 @@ extension LogTestDisk {
 
 /// The size of a segment's header in bytes.
 let logHeaderSize = 108
-/// The size of a batch's own record in bytes.
+/// The size of a batch's header record in bytes.
 let logBatchSize = 41
 
 /// An entry whose content is derived from its index.

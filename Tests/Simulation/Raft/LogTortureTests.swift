@@ -3,7 +3,7 @@ import Testing
 
 @testable import ParleyLog
 
-/// What a log should have after each of its batches, calculated without the storage format.
+/// The expected content of a log, computed independently of the storage format.
 private struct LogModel {
     var hardState = HardState()
     var snapshot: Snapshot?
@@ -43,11 +43,11 @@ struct LogTortureTests {
     private struct Run {
         var prng: Prng
         var disk = LogTestDisk.formatted()
-        /// The model after each batch since the start. The first one is what the start found.
+        /// The model after each batch of this boot. The first element is the recovered state.
         var states: [LogModel] = []
         /// How many batches are known to be durable.
         var syncedCount = 0
-        /// Snapshots that may be the newest on the disk. The first one is surely durable.
+        /// Snapshots that may be the newest on the disk. The first one is known to be durable.
         var snapshots: [Snapshot?] = [nil]
         var term: UInt64 = 1
         var crashes = 0
@@ -57,7 +57,7 @@ struct LogTortureTests {
 
         var model: LogModel { states[states.count - 1] }
 
-        /// A write as Raft makes them: new terms, appended entries, replaced suffixes.
+        /// A write such as Raft makes: a new term, appended entries or a replaced suffix.
         mutating func randomWrite(on model: LogModel) -> LogWrite {
             var write = LogWrite()
             if prng.chance(1, in: 4) {
@@ -79,7 +79,7 @@ struct LogTortureTests {
             return write
         }
 
-        /// Performs the operations; false if the power failed among them.
+        /// Returns false if the power failed before all operations were performed.
         mutating func perform(_ operations: [FileOperation]) -> Bool {
             for operation in operations {
                 if prng.chance(1, in: 400) { return false }
@@ -88,7 +88,7 @@ struct LogTortureTests {
             return true
         }
 
-        /// One batch of one to three writes.
+        /// Appends one batch of one to three writes.
         mutating func append(_ writer: inout LogWriter) -> Bool {
             var model = model
             var writes: [LogWrite] = []
@@ -104,7 +104,8 @@ struct LogTortureTests {
         mutating func sync(_ writer: inout LogWriter) -> Bool {
             let end = writer.end
             let count = states.count
-            // More batches may be written while a sync is under way. They may or may not be durable with it.
+            // More batches may be written while a sync is in progress. The sync may or may not
+            // cover them.
             guard perform(writer.syncOperations) else { return false }
             if prng.chance(1, in: 3), !append(&writer) { return false }
             writer.synced(through: end)
@@ -153,7 +154,8 @@ struct LogTortureTests {
             return perform(writer.compact(through: through))
         }
 
-        /// Starts, works and loses power. False if recovery found something wrong.
+        /// Runs one boot, from recovery until the power fails. Returns false if the recovered state
+        /// matches no expected one.
         mutating func live() throws -> Bool {
             let limit = 400 << prng.int(in: 0..<6)
             let recovered = try disk.recover(segmentLimit: limit)
@@ -193,7 +195,7 @@ struct LogTortureTests {
         }
     }
 
-    @Test("after any crash all synced batches are there, then a prefix of the rest, each whole")
+    @Test("recovery after any crash yields all synced batches, then a prefix of complete others")
     func crashes() throws {
         var totals = (crashes: 0, torn: 0, lost: 0, compactions: 0)
         for seed in 0..<100 as Range<UInt64> {
@@ -210,12 +212,12 @@ struct LogTortureTests {
             totals.lost += run.lostBatches
             totals.compactions += run.compactions
         }
-        // The run must have covered the cases that it is for.
+        // Make sure that the run covered the interesting cases.
         #expect(totals.crashes == 1_200)
         #expect(totals.torn > 100 && totals.lost > 100 && totals.compactions > 100, "\(totals)")
     }
 
-    @Test("rot at a random place is refused below the guarded offset, and never changes content")
+    @Test("random bit rot is refused below the guarded offset, and never alters content")
     func rot() throws {
         var refused = 0
         for seed in 1_000..<1_200 as Range<UInt64> {

@@ -1,7 +1,8 @@
 import Protocols
 import Testing
 
-/// Messages that only a broken member sends have no effect, crash nothing, and are reported to the operator.
+/// Messages that only a faulty member would send are ignored and reported to the operator. They
+/// never cause a trap.
 @Suite("Faulty peers")
 struct PeerFaultTests {
     private func leader() -> Solo {
@@ -10,7 +11,7 @@ struct PeerFaultTests {
         return solo
     }
 
-    @Test("a leader takes no notice of another leader of its own term (Raft 5.2)")
+    @Test("a leader ignores another leader of its own term (Raft 5.2)")
     func secondLeader() {
         var solo = leader()
         let term = solo.raft.term.rawValue
@@ -26,7 +27,7 @@ struct PeerFaultTests {
         #expect(solo.marks.contains(.faultyPeerRefused))
     }
 
-    @Test("a leader of a later term is followed as ever")
+    @Test("a leader of a later term is followed as usual")
     func laterLeader() {
         var solo = leader()
         let next = solo.raft.term.rawValue + 1
@@ -36,7 +37,7 @@ struct PeerFaultTests {
         #expect(!solo.marks.contains(.faultyPeerRefused))
     }
 
-    @Test("a claim to entries that the leader never had is worth nothing")
+    @Test("an acknowledgement beyond the leader's log is ignored")
     func claimBeyondLog() {
         var solo = leader()
         let term = solo.raft.term.rawValue
@@ -51,7 +52,7 @@ struct PeerFaultTests {
     }
 
     @Test(
-        "a leader appends no entry for a member that only a leader decides on",
+        "a leader refuses forwarded entries of kinds that only a leader creates",
         arguments: [EntryKind.noop, .membership, .clusterVersion, .checkpoint])
     func foreignEntry(kind: EntryKind) {
         var solo = leader()
@@ -63,7 +64,7 @@ struct PeerFaultTests {
         #expect(solo.raft == before)
     }
 
-    @Test("a node notes a faulty peer and goes on")
+    @Test("a node reports a faulty peer and keeps running")
     func noted() {
         var net = NodeNet.ready()
         let (leader, peer) = (net.leader, net.followers[0])
@@ -77,7 +78,7 @@ struct PeerFaultTests {
         #expect(net[leader].raft.role == .leader && net[leader].halted == nil)
     }
 
-    @Test("a snapshot's part of a later term than its message's is malformed")
+    @Test("a snapshot chunk with a later term than its message is malformed")
     func laterPart() {
         let forged = message(3, chunk(snapshot(point(9, 4)), 0))
         var failure: DecodeError?
@@ -89,7 +90,7 @@ struct PeerFaultTests {
         #expect(failure == .malformed)
     }
 
-    @Test("a snapshot whose content is the state at another index stops the node, and no trap does")
+    @Test("a mislabeled snapshot halts the node instead of trapping")
     func mislabelledSnapshot() {
         var net = NodeNet.ready()
         let id = net.followers[0]

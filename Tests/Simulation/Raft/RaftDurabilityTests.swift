@@ -3,15 +3,15 @@ import Testing
 
 @testable import ParleyRaft
 
-@Suite("Raft: what is durable")
+@Suite("Raft: durability")
 struct RaftDurabilityTests {
     @Test("an acknowledgement waits for every write before it, in order")
     func inOrder() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 1, append(after: point(1, 1), commit: 1, [entry(2, 1)]))
         _ = solo.receive(2, 1, append(after: point(2, 1), commit: 1, [entry(3, 1)]))
-        // The answer to an append without new entries must wait, because it acknowledges earlier
-        // entries that are still being written.
+        // The response to an empty append must wait, because it acknowledges earlier entries that
+        // are still being written.
         #expect(solo.receive(2, 1, append(after: point(3, 1), commit: 1)) == [])
         #expect(solo.step(.persisted(token(1))) == [sent(2, 1, matched(2))])
         #expect(solo.raft.durableIndex == index(2))
@@ -29,7 +29,7 @@ struct RaftDurabilityTests {
         #expect(solo.step(.persisted(token(2))) == [])
     }
 
-    @Test("a completion of an earlier boot is not one of this boot")
+    @Test("a completion from an earlier boot is ignored")
     func otherBoot() {
         var solo = Solo(term: 1, terms: [1], boot: 2)
         _ = solo.receive(2, 1, append(after: point(1, 1), commit: 1, [entry(2, 1)]))
@@ -38,7 +38,7 @@ struct RaftDurabilityTests {
         #expect(solo.step(.persisted(token(1, boot: 2))) == [sent(2, 1, matched(2))])
     }
 
-    @Test("answers to heartbeats and rejections wait for the term alone")
+    @Test("heartbeat responses wait only for the term to be durable")
     func termBarrier() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 2, append(after: point(1, 1), commit: 1, [entry(2, 2)]))
@@ -54,7 +54,7 @@ struct RaftDurabilityTests {
             ])
     }
 
-    @Test("answers do not gather behind a disk that hangs: one goes when it works again")
+    @Test("responses held back by a hung disk are coalesced")
     func hungDisk() {
         var solo = Solo(term: 1, terms: [1])
         let new = entries(from: 2, terms: [2])
@@ -81,7 +81,7 @@ struct RaftDurabilityTests {
         #expect(solo.step(.persisted(token(2))) == [sent(3, 2, .voteResponse(granted: true))])
     }
 
-    @Test("cutting the log takes back what was durable (planted 18)")
+    @Test("truncating the log lowers the durable index (planted 18)")
     func truncationLowersDurable() {
         var solo = Solo(term: 1, terms: [1, 1, 1, 1])
         #expect(solo.raft.durableIndex == index(4))
@@ -91,7 +91,7 @@ struct RaftDurabilityTests {
         #expect(solo.raft.durableIndex == index(3))
     }
 
-    @Test("the completion of a write of entries that were replaced says nothing (planted 19)")
+    @Test("a completed write of replaced entries does not raise the durable index (planted 19)")
     func lateToken() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(
@@ -104,7 +104,7 @@ struct RaftDurabilityTests {
         #expect(solo.raft.durableIndex == index(3))
     }
 
-    @Test("the completion of a write whose entries were replaced and came back says nothing")
+    @Test("a completed write is ignored if its entries were replaced and then restored")
     func lateTokenComesBack() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 1, append(after: point(1, 1), commit: 1, [entry(2, 1)]))
@@ -117,7 +117,7 @@ struct RaftDurabilityTests {
         #expect(solo.raft.durableIndex == index(2))
     }
 
-    @Test("a candidate whose vote was written slowly waits so much longer for the others' votes")
+    @Test("a candidate extends its election timeout by the time taken to persist its vote")
     func slowVote() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.untilDeadline()
@@ -129,7 +129,7 @@ struct RaftDurabilityTests {
         #expect(solo.raft.electionDeadline == due + .milliseconds(300))
     }
 
-    @Test("a leader whose disk does not complete writes gives up its role")
+    @Test("a leader with a stalled disk steps down")
     func stalledDisk() {
         var solo = Solo(term: 1, terms: [1])
         solo.becomeSettledLeader()
@@ -158,7 +158,7 @@ struct RaftDurabilityTests {
         #expect(solo.marks.contains(.steppedDownOnStalledDisk))
     }
 
-    @Test("what the disk does not take does not gather in memory: the leader sends it again")
+    @Test("a follower with a stalled disk drops appends instead of buffering them")
     func stalledFollower() {
         var solo = Solo(term: 1, terms: [1])
         let first = entries(from: 2, terms: [1])
@@ -174,7 +174,7 @@ struct RaftDurabilityTests {
             solo.receive(2, 1, more) == [persist(2, entries(from: 3, terms: [1]))])
     }
 
-    @Test("a leader that steps down still writes what it had gathered")
+    @Test("a leader that steps down still writes its batched entries")
     func gatheredIsWritten() {
         var solo = Solo(term: 1, terms: [1])
         solo.becomeSettledLeader()
@@ -189,7 +189,7 @@ struct RaftDurabilityTests {
         #expect(solo.raft.log.lastIndex == index(3))
     }
 
-    @Test("what is acknowledged survives the crash of every member (Raft figure 2)")
+    @Test("acknowledged entries survive a crash of all members (Raft figure 2)")
     func crashOfAll() throws {
         var net = RaftNet(3)
         net.run(2_000)

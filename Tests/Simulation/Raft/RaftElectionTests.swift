@@ -12,7 +12,7 @@ struct RaftElectionTests {
 
     // MARK: Starting an election
 
-    @Test("a follower that hears nobody asks for pre-votes and keeps its term (thesis 9.6)")
+    @Test("a follower that times out requests pre-votes and keeps its term (thesis 9.6)")
     func preVote() {
         var solo = follower()
         #expect(solo.raft.deadline == solo.raft.electionDeadline)
@@ -27,7 +27,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.preVoteStarted))
     }
 
-    @Test("the wait for a leader lies within its bounds and differs (Raft 5.2)")
+    @Test("the election timeout is randomized within its bounds (Raft 5.2)")
     func timeouts() {
         var waits: [Int64] = []
         var solo = follower()
@@ -39,7 +39,7 @@ struct RaftElectionTests {
         #expect(waits.min() != waits.max())
     }
 
-    @Test("a candidate's term and own vote are one write, and nothing leaves before it (Raft 5.2)")
+    @Test("a candidate persists term and vote in one write before it requests votes (Raft 5.2)")
     func campaign() {
         var solo = follower()
         _ = solo.untilDeadline()
@@ -53,7 +53,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.campaigned))
     }
 
-    @Test("an elected leader tells everybody and appends an entry of its term (Raft 5.2, 8)")
+    @Test("a new leader sends heartbeats and appends an entry of its term (Raft 5.2, 8)")
     func elected() {
         var solo = follower()
         solo.becomeCandidate()
@@ -72,7 +72,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.electedLeader))
     }
 
-    @Test("a member alone elects itself once its vote is durable, and not before")
+    @Test("a single member elects itself once its vote is durable, and not before")
     func alone() {
         var solo = Solo(of: [1], term: 1, terms: [1])
         #expect(solo.untilDeadline() == [persist(1, hardState: hardState(2, 1))])
@@ -84,7 +84,7 @@ struct RaftElectionTests {
         #expect(solo.raft.commitIndex == index(2))
     }
 
-    @Test("a vote of the candidate for itself does not count before it is durable")
+    @Test("a candidate's own vote does not count before it is durable")
     func ownVoteDurable() {
         var solo = follower()
         _ = solo.untilDeadline()
@@ -95,9 +95,9 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .leader)
     }
 
-    // MARK: Counting
+    // MARK: Counting votes
 
-    @Test("a vote that comes twice counts once (Raft 5.2)")
+    @Test("a duplicate vote counts once (Raft 5.2)")
     func duplicateVote() {
         var solo = Solo(of: [1, 2, 3, 4, 5], term: 1, terms: [1])
         solo.becomeCandidate()
@@ -108,7 +108,7 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .leader)
     }
 
-    @Test("a vote of an earlier term does not count (Raft 5.1)")
+    @Test("a vote from an earlier term does not count (Raft 5.1)")
     func staleVote() {
         var solo = follower()
         solo.becomeCandidate()
@@ -118,7 +118,7 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .candidate)
     }
 
-    @Test("a vote of somebody who is no voter does not count")
+    @Test("a vote from a non-voter does not count")
     func learnersVote() {
         var solo = follower()
         solo.becomeCandidate()
@@ -141,9 +141,9 @@ struct RaftElectionTests {
         #expect(!Quorum([]).isMet { _ in true })
     }
 
-    // MARK: Giving votes
+    // MARK: Granting votes
 
-    @Test("a vote is durable with its term before it is told (Raft figure 2)")
+    @Test("a vote is persisted with its term before it is sent (Raft figure 2)")
     func voteDurable() {
         var solo = follower()
         #expect(
@@ -151,7 +151,7 @@ struct RaftElectionTests {
         #expect(solo.persisted() == [sent(2, 2, .voteResponse(granted: true))])
     }
 
-    @Test("a vote in a term that was known before is written, too (Raft figure 2, planted 1)")
+    @Test("a vote is persisted even if the term does not change (Raft figure 2, planted 1)")
     func voteInKnownTerm() {
         var solo = follower(term: 2)
         #expect(
@@ -159,7 +159,7 @@ struct RaftElectionTests {
         #expect(solo.persisted() == [sent(2, 2, .voteResponse(granted: true))])
     }
 
-    @Test("one vote a term: the first who asks gets it, and gets it again (Raft 5.2)")
+    @Test("a member votes for one candidate per term, and repeats that vote (Raft 5.2)")
     func oneVote() {
         var solo = follower(term: 2, vote: 2)
         #expect(
@@ -168,7 +168,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.voteRefusedAlreadyVoted))
     }
 
-    @Test("term and vote outlive a restart (Raft figure 2)")
+    @Test("term and vote survive a restart (Raft figure 2)")
     func restart() {
         var solo = follower(term: 7, vote: 3)
         #expect(solo.raft.term == Term(7) && solo.raft.vote == node(3))
@@ -178,7 +178,7 @@ struct RaftElectionTests {
             solo.receive(2, 6, voteRequest(last)) == [sent(2, 7, .voteResponse(granted: false))])
     }
 
-    @Test("a log whose last term is past the hard state's raises the term and takes no vote over")
+    @Test("a log whose last term exceeds the hard state's raises the term and clears the vote")
     func termFromLog() {
         let solo = Solo(term: 2, vote: 3, terms: [1, 4])
         #expect(solo.raft.term == Term(4) && solo.raft.vote == nil)
@@ -198,7 +198,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.voteRefusedStaleLog) == !granted)
     }
 
-    @Test("the vote outlives a step down within its term (Raft 5.2)")
+    @Test("the vote survives a step-down within the same term (Raft 5.2)")
     func voteKeptInTerm() {
         var solo = follower()
         solo.becomeCandidate()
@@ -208,7 +208,7 @@ struct RaftElectionTests {
             solo.receive(3, 2, voteRequest(last)) == [sent(3, 2, .voteResponse(granted: false))])
     }
 
-    @Test("no vote in a term that has a leader already")
+    @Test("no vote is granted in a term that already has a leader")
     func noVoteUnderLeader() {
         var solo = follower()
         _ = solo.receive(2, 1, heartbeat())
@@ -217,7 +217,7 @@ struct RaftElectionTests {
         #expect(solo.raft.vote == nil)
     }
 
-    @Test("only a vote that is given delays the own election (Raft 5.2)")
+    @Test("only a granted vote resets the election timer (Raft 5.2)")
     func timerOnVote() {
         var solo = Solo(term: 1, terms: [1, 1, 1])
         let due = solo.raft.electionDeadline
@@ -232,7 +232,7 @@ struct RaftElectionTests {
 
     // MARK: Pre-votes
 
-    @Test("a pre-vote promises nothing: no write, no change (thesis 9.6)")
+    @Test("granting a pre-vote writes nothing and changes nothing (thesis 9.6)")
     func preVoteGranted() {
         var solo = follower()
         solo.wait(500)
@@ -244,7 +244,7 @@ struct RaftElectionTests {
         #expect(solo.raft == before)
     }
 
-    @Test("no pre-vote while a leader is heard, for a stale log, or for a term that is not new")
+    @Test("no pre-vote while the leader is active, for a stale log, or for an old term")
     func preVoteDenied() {
         var solo = follower()
         let denial = sent(2, 1, .preVoteResponse(granted: false))
@@ -275,7 +275,7 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .preCandidate && solo.raft.term == Term(7))
     }
 
-    @Test("a grant for another term than the one asked for does not count")
+    @Test("a pre-vote granted for a different term does not count")
     func preVoteWrongTerm() {
         var solo = follower()
         _ = solo.untilDeadline()
@@ -284,7 +284,7 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .preCandidate && solo.raft.term == Term(1))
     }
 
-    @Test("a member that was cut off does not depose the leader when it comes back (thesis 6.2.3)")
+    @Test("a partitioned member does not depose the leader when it returns (thesis 6.2.3)")
     func cutOffMemberReturns() throws {
         var net = RaftNet(3)
         net.run(2_000)
@@ -299,7 +299,7 @@ struct RaftElectionTests {
         #expect(net.leaders == [leader] && net[leader].term == term)
     }
 
-    @Test("a vote request does not depose a leader that is heard, a transfer's does (thesis 6.2.3)")
+    @Test("a vote request deposes an active leader only in a transfer (thesis 6.2.3)")
     func leaderStickiness() {
         var solo = follower()
         _ = solo.receive(2, 1, heartbeat())
@@ -314,7 +314,7 @@ struct RaftElectionTests {
 
     // MARK: Terms
 
-    @Test("a leader of an earlier term is told of the later one (thesis 6.2.3, planted 34)")
+    @Test("a leader of an earlier term is told the current term (thesis 6.2.3, planted 34)")
     func oldLeaderTold() {
         var solo = follower(term: 5)
         let answer = [sent(2, 5, .heartbeatResponse(round: 0))]
@@ -326,7 +326,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.oldLeaderToldOfHigherTerm))
     }
 
-    @Test("a leader that hears of a later term follows, and its term is durable before it speaks")
+    @Test("a leader that sees a later term steps down, and persists it before sending anything")
     func stepDown() {
         var solo = follower()
         solo.becomeLeader()
@@ -339,7 +339,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.steppedDownOnHigherTerm))
     }
 
-    @Test("a member cut off from the leader alone does not disturb the majority that hears it")
+    @Test("a member that is cut off only from the leader does not disrupt the majority")
     func partialPartition() throws {
         var net = RaftNet(3)
         net.run(2_000)
@@ -354,7 +354,7 @@ struct RaftElectionTests {
         #expect(net.payloads(both) == [[1]])
     }
 
-    @Test("a leader without a majority steps down, and the others elect (thesis 6.2)")
+    @Test("a leader without a quorum steps down, and the others elect a new one (thesis 6.2)")
     func checkQuorum() throws {
         var net = RaftNet(5)
         net.run(2_000)
@@ -374,7 +374,7 @@ struct RaftElectionTests {
         #expect(net[old].term == net[now].term)
     }
 
-    @Test("a member with a later term does not stay outside for ever (planted 33)")
+    @Test("a member with a later term eventually rejoins (planted 33)")
     func laterTermRejoins() throws {
         var net = RaftNet(3)
         net.run(2_000)
@@ -394,9 +394,9 @@ struct RaftElectionTests {
         #expect(net.payloads(other) == [[9]])
     }
 
-    // MARK: Handing over (thesis 3.10)
+    // MARK: Leadership transfer (thesis 3.10)
 
-    @Test("a leader hands over once the target has its whole log")
+    @Test("a leader transfers leadership once the target has its whole log")
     func transfer() {
         var solo = follower()
         solo.becomeSettledLeader()
@@ -407,7 +407,7 @@ struct RaftElectionTests {
         #expect(solo.marks.contains(.transferStarted))
     }
 
-    @Test("proposals are refused while leadership is handed over, and taken when that failed (35)")
+    @Test("proposals are refused during a transfer, and accepted after it fails (planted 35)")
     func failedTransfer() {
         var solo = follower()
         solo.becomeSettledLeader()
@@ -425,7 +425,7 @@ struct RaftElectionTests {
         #expect(solo.raft.log.lastIndex == last.next)
     }
 
-    @Test("who did not take over is not asked again while there is another one")
+    @Test("after a failed transfer, the leader prefers another target")
     func declined() {
         var solo = follower()
         solo.becomeSettledLeader()
@@ -438,17 +438,17 @@ struct RaftElectionTests {
                 _ = solo.tick()
             }
         }
-        // If two members have equal logs, the leader asks the first one.
+        // If two members have equal logs, the leader picks the first.
         #expect(solo.step(.transfer(nil)) == [sent(2, 2, .timeoutNow)])
         stay()
         #expect(solo.step(.transfer(nil)) == [sent(3, 2, .timeoutNow)])
         stay()
         #expect(solo.raft.role == .leader)
-        // Both did not take over, but they may do so now.
+        // Both transfers failed, so either member may be tried again.
         #expect(solo.step(.transfer(nil)).count == 1)
     }
 
-    @Test("the target campaigns at once, past pre-votes and in the name of the leader")
+    @Test("the target campaigns immediately, without pre-votes and with the transfer flag")
     func timeoutNow() {
         var solo = follower()
         _ = solo.receive(2, 1, heartbeat())
@@ -460,7 +460,7 @@ struct RaftElectionTests {
             ])
     }
 
-    @Test("leadership goes to the target without a pause")
+    @Test("a transfer completes without waiting for an election timeout")
     func transferInNet() throws {
         var net = RaftNet(3)
         net.run(2_000)
@@ -471,10 +471,10 @@ struct RaftElectionTests {
         #expect(net.leaders == [target])
     }
 
-    // MARK: Input that no honest member sends
+    // MARK: Unexpected input
 
     @Test(
-        "messages of other groups and from itself change nothing; an unknown member may lead (4.1)")
+        "messages from itself or other groups are ignored; an unknown member may lead (thesis 4.1)")
     func strangers() {
         var solo = follower()
         let before = solo.raft

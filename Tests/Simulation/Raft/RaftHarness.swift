@@ -2,8 +2,8 @@ import Protocols
 
 @testable import ParleyRaft
 
-// Helpers for the tests of consensus: short names, one member whose inputs all come from the test
-// (`Solo`), and a small network of members with instant disks (`RaftNet`).
+// Helpers for the Raft tests: short constructors, a single member whose inputs all come from the
+// test (`Solo`), and a small network of members with instant disks (`RaftNet`).
 
 func node(_ id: UInt32) -> NodeID { NodeID(id) }
 func index(_ value: UInt64) -> LogIndex { LogIndex(value) }
@@ -11,7 +11,7 @@ func point(_ index: UInt64, _ term: UInt64) -> SnapshotPoint {
     SnapshotPoint(index: LogIndex(index), term: Term(term))
 }
 
-/// An entry without a stamp.
+/// An entry with a zero stamp.
 func entry(
     _ index: UInt64, _ term: UInt64, _ kind: EntryKind = .command, _ payload: [UInt8] = []
 ) -> Entry {
@@ -19,7 +19,7 @@ func entry(
         index: LogIndex(index), term: Term(term), stamp: .zero, kind: kind, payload: payload)
 }
 
-/// Entries from `first` on with these terms.
+/// Consecutive entries with these terms, starting at index `first`.
 func entries(from first: UInt64 = 1, terms: [UInt64]) -> [Entry] {
     terms.enumerated().map { entry(first + UInt64($0.offset), $0.element) }
 }
@@ -67,7 +67,7 @@ func chunk(_ of: Snapshot, _ number: Int) -> RaftMessage.Body {
             point: of.point, number: number, count: of.chunks.count, bytes: of.chunks[number]))
 }
 
-/// One member whose disk and peers are played by the test; by default member 1 of 1, 2, 3.
+/// A single member whose disk and peers are played by the test. By default, member 1 of 1, 2, 3.
 struct Solo {
     var raft: Raft
     var now = Instant.zero
@@ -105,16 +105,16 @@ struct Solo {
 
     mutating func wait(_ milliseconds: Int64) { now = now + .milliseconds(milliseconds) }
 
-    /// A tick at the present time.
+    /// Ticks without advancing time.
     mutating func tick() -> [Raft.Effect] { step(.tick) }
 
-    /// A tick at the deadline.
+    /// Advances time to the deadline and ticks.
     mutating func untilDeadline() -> [Raft.Effect] {
         if let deadline = raft.deadline { now = max(now, deadline) }
         return step(.tick)
     }
 
-    /// Everything written so far is durable.
+    /// Completes all writes so far.
     mutating func persisted() -> [Raft.Effect] {
         lastToken.map { step(.persisted($0)) } ?? []
     }
@@ -130,7 +130,7 @@ struct Solo {
         _ = persisted()
     }
 
-    /// Makes the member a leader whose first entry is sent, and durable on its own disk.
+    /// Makes the member a leader that has sent its first entry and persisted it locally.
     mutating func becomeLeader() {
         becomeCandidate()
         let term = raft.term.rawValue
@@ -141,7 +141,7 @@ struct Solo {
         _ = persisted()
     }
 
-    /// Makes the member a leader whose first entry is known to be on all members.
+    /// Makes the member a leader whose first entry all members have acknowledged.
     mutating func becomeSettledLeader() {
         becomeLeader()
         let last = raft.log.lastIndex.rawValue
@@ -248,7 +248,7 @@ struct RaftNet {
         }
     }
 
-    /// Delivers all messages under way and those that they cause, at the present time.
+    /// Delivers all messages in flight, and those that they cause, without advancing time.
     mutating func deliver() {
         var limit = 10_000
         while !letters.isEmpty, limit > 0 {
@@ -283,7 +283,7 @@ struct RaftNet {
         tickDue()
     }
 
-    /// Crashes a member and starts it from its disk.
+    /// Crashes a member and restarts it from its disk.
     mutating func restart(_ id: UInt32) {
         let place = Int(id) - 1
         boots[place] += 1
@@ -302,7 +302,6 @@ struct RaftNet {
 }
 
 extension DurableState {
-    /// The content of the directory after a write.
     mutating func apply(_ write: LogWrite) {
         if let hardState = write.hardState { self.hardState = hardState }
         if write.startAfter != nil { entries = [] }

@@ -3,12 +3,12 @@ import Testing
 
 @testable import ParleyRaft
 
-@Suite("Raft: members that read alone for a while")
+@Suite("Raft: read leases")
 struct RaftLeaseTests {
     let first = ReadID(boot: Boot(1), sequence: 1)
     let theirs = ReadID(boot: Boot(4), sequence: 9)
 
-    /// A leader of term 2 whose own entry, at 2, is committed and known to all members.
+    /// A leader of term 2 whose own entry, at index 2, is committed and on all members.
     private func leader() -> Solo {
         var configuration = RaftConfiguration()
         configuration.readLease = .milliseconds(200)
@@ -17,7 +17,7 @@ struct RaftLeaseTests {
         return solo
     }
 
-    /// Member 3 requests a lease by its own clock, and gets one.
+    /// Member 3 requests a lease, timed by its own clock, and gets it.
     private func lease(_ solo: inout Solo) {
         let asked = Instant.zero + .seconds(70)
         _ = solo.receive(3, 2, .readRequest(theirs, asked: asked))
@@ -30,7 +30,7 @@ struct RaftLeaseTests {
             ])
     }
 
-    @Test("a leader reads alone from the time at which it asked")
+    @Test("a leader's lease is counted from the time of its request")
     func ownLease() {
         var solo = leader()
         #expect(!solo.raft.mayReadAlone(at: index(2), solo.now))
@@ -44,7 +44,7 @@ struct RaftLeaseTests {
         #expect(!solo.raft.mayReadAlone(at: index(2), start + .milliseconds(200)))
     }
 
-    @Test("a leader commits nothing that a member lacks who reads alone", arguments: [true, false])
+    @Test("a leader does not commit an entry that a lease holder lacks", arguments: [true, false])
     func commitWaits(isThere: Bool) {
         var solo = leader()
         lease(&solo)
@@ -58,14 +58,14 @@ struct RaftLeaseTests {
         if isThere {
             _ = solo.receive(3, 2, matched(3))
         } else {
-            // The leader waits for the lease and a quarter more.
+            // The leader waits for the duration of the lease plus a quarter.
             while solo.now < end, solo.raft.commitIndex == index(2) { _ = solo.untilDeadline() }
             #expect(solo.now == end)
         }
         #expect(solo.raft.commitIndex == index(3))
     }
 
-    @Test("a member that lacks what is committed gets no lease")
+    @Test("a member that lacks committed entries gets no lease")
     func lagging() {
         var solo = leader()
         _ = solo.step(.propose(.command, payload: [1]))
@@ -79,7 +79,7 @@ struct RaftLeaseTests {
                 sent(3, 2, .readResponse(theirs, index: index(3)))))
     }
 
-    @Test("a follower with a lease reads what it has, unless more is on its way to it")
+    @Test("a follower with a lease reads locally, unless it has unapplied entries")
     func follower() {
         var configuration = RaftConfiguration()
         configuration.readLease = .milliseconds(200)
@@ -105,7 +105,7 @@ struct RaftLeaseTests {
         #expect(!solo.raft.mayReadAlone(at: index(2), end))
     }
 
-    @Test("who has confirmed a leader votes for no other before its leases are over")
+    @Test("a member that confirmed a leader votes for no other until the leases expire")
     func vote() {
         var configuration = RaftConfiguration()
         configuration.readLease = .milliseconds(200)
@@ -123,7 +123,7 @@ struct RaftLeaseTests {
         #expect(solo.raft.vote == node(3))
     }
 
-    @Test("a leader hands over when nobody reads alone any more, and gives no lease after that")
+    @Test("a transfer waits for all leases to expire, and the leader grants none afterward")
     func handover() {
         var solo = leader()
         lease(&solo)

@@ -1,9 +1,9 @@
 import Protocols
 import Testing
 
-@Suite("The blocks of the log in memory")
+@Suite("Blocks of the in-memory log")
 struct RaftLogBlockTests {
-    @Test("a log of many blocks is what a plain array would be", arguments: 1...8)
+    @Test("a log of many blocks behaves like a plain array", arguments: 1...8)
     func model(seed: UInt64) {
         var prng = Prng(seed: seed)
         var log = RaftLog()

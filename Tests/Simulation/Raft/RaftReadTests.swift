@@ -6,14 +6,14 @@ struct RaftReadTests {
     let first = ReadID(boot: Boot(1), sequence: 1)
     let second = ReadID(boot: Boot(1), sequence: 2)
 
-    /// A leader of term 2 whose own entry, at 2, is committed and known to all members.
+    /// A leader of term 2 whose own entry, at index 2, is committed and on all members.
     func leader(of voters: [UInt32] = [1, 2, 3]) -> Solo {
         var solo = Solo(of: voters, term: 1, terms: [1])
         solo.becomeSettledLeader()
         return solo
     }
 
-    @Test("a read waits for a round of heartbeats that a majority answers (planted 31)")
+    @Test("a read waits for a majority to answer a round of heartbeats (planted 31)")
     func round() {
         var solo = leader()
         #expect(solo.step(.read(first)) == [])
@@ -29,7 +29,7 @@ struct RaftReadTests {
         #expect(solo.marks.contains(.readIndexServed))
     }
 
-    @Test("a majority of five needs two answers beside the leader")
+    @Test("with five members, a read needs responses from two followers")
     func five() {
         var solo = leader(of: [1, 2, 3, 4, 5])
         _ = solo.step(.read(first))
@@ -58,7 +58,7 @@ struct RaftReadTests {
             ])
     }
 
-    @Test("a read that came after a round began waits for the next one (etcd raft 397)")
+    @Test("a read that arrives during a round waits for the next one (etcd raft 397)")
     func laterRead() {
         var solo = leader()
         _ = solo.step(.read(first))
@@ -71,7 +71,7 @@ struct RaftReadTests {
             solo.receive(3, 2, .heartbeatResponse(round: 2)) == [.readReady(second, index(2))])
     }
 
-    @Test("a new leader reads nothing before its own entry is committed (thesis 6.4, planted 30)")
+    @Test("a new leader serves no read before its own entry commits (thesis 6.4, planted 30)")
     func ownTermFirst() {
         var solo = Solo(term: 1, terms: [1, 1])
         solo.becomeLeader()
@@ -89,7 +89,7 @@ struct RaftReadTests {
         #expect(solo.marks.contains(.readIndexDeferred))
     }
 
-    @Test("a leader that steps down fails the reads that wait, in all stages")
+    @Test("a leader that steps down fails all pending reads, at every stage")
     func stepDown() {
         var solo = leader()
         _ = solo.step(.read(first))
@@ -104,7 +104,7 @@ struct RaftReadTests {
         #expect(solo.marks.contains(.readIndexAborted))
     }
 
-    @Test("a follower asks its leader; without one a read fails at once")
+    @Test("a follower forwards a read to its leader, and fails it if there is none")
     func forwarded() {
         var solo = Solo(term: 1, terms: [1])
         #expect(solo.step(.read(first)) == [.readFailed(first)])
@@ -118,7 +118,7 @@ struct RaftReadTests {
         #expect(solo.marks.contains(.readIndexForwarded))
     }
 
-    @Test("an answer to a read of an earlier boot is dropped")
+    @Test("a response to a read from an earlier boot is dropped")
     func otherBoot() {
         var solo = Solo(term: 1, terms: [1], boot: 2)
         _ = solo.receive(2, 1, heartbeat())
@@ -141,7 +141,7 @@ struct RaftReadTests {
             ])
     }
 
-    @Test("a member alone reads without a round")
+    @Test("a single member reads without a heartbeat round")
     func alone() {
         var solo = leader(of: [1])
         #expect(solo.raft.commitIndex == index(2))
@@ -150,7 +150,7 @@ struct RaftReadTests {
     }
 
     @Test(
-        "reads keep no leader in office that a majority does not answer (thesis 6.2)",
+        "reads do not keep a leader without a quorum from stepping down (thesis 6.2)",
         arguments: [[1, 2, 3], [1, 2, 3, 4, 5]] as [[UInt32]])
     func deafLeader(voters: [UInt32]) {
         var solo = leader(of: voters)
@@ -162,7 +162,7 @@ struct RaftReadTests {
             #expect(solo.step(.read(reads.last!)) == [])
             let round = solo.tick()
             #expect(round.count == voters.count - 1)
-            // One of the other four members answers, which is no majority.
+            // One of the other four members answers, which is not a majority.
             if voters.count == 5 { _ = solo.receive(2, 2, .heartbeatResponse(round: sequence)) }
         }
         #expect(solo.raft.deadline == silence)
@@ -171,14 +171,14 @@ struct RaftReadTests {
         #expect(solo.marks.contains(.steppedDownWithoutQuorum))
     }
 
-    @Test("a member alone leads for as long as it runs")
+    @Test("a single member never steps down")
     func aloneForLong() {
         var solo = leader(of: [1])
         for _ in 0..<100 { #expect(solo.untilDeadline() == []) }
         #expect(solo.raft.role == .leader && solo.now > .zero + .seconds(5))
     }
 
-    @Test("a leader that was replaced without knowing it confirms no read (planted 31)")
+    @Test("a deposed leader confirms no read (planted 31)")
     func replaced() throws {
         var net = RaftNet(3)
         net.run(2_000)

@@ -4,17 +4,17 @@ import Testing
 @testable import ParleyRaft
 
 /// A member whose log may lack entries that it acknowledged. `Raft+Repair.swift` has the rules.
-@Suite("Raft: repair after a damaged end of the log")
+@Suite("Raft: repair after a damaged log tail")
 struct RaftRepairTests {
     /// Member 2 of 1, 2, 3 (or more) with entries up to 4 in term 1. Its fifth entry was damaged.
     private func damaged(of voters: [UInt32] = [1, 2, 3]) -> Solo {
         Solo(2, of: voters, term: 1, terms: [1, 1, 1, 1], mayLackTail: true)
     }
 
-    @Test("it votes for nobody before it has heard both others of three")
+    @Test("a member in repair does not vote until it knows the log ends of both peers")
     func votesAfterAll() {
         var solo = damaged()
-        // Member 3 was away and has entries up to 3 only. Member 1 has the fifth.
+        // Member 3 was offline and lacks the fifth entry. Member 1 has it.
         #expect(
             solo.receive(3, 2, voteRequest(point(4, 1))) == [persist(1, hardState: hardState(2))])
         #expect(solo.persisted() == [sent(3, 2, .voteResponse(granted: false))])
@@ -27,7 +27,7 @@ struct RaftRepairTests {
         #expect(solo.persisted() == [sent(3, 4, .voteResponse(granted: false))])
     }
 
-    @Test("a request in a term in which it may have made a promise tells it nothing")
+    @Test("a vote request does not count toward the repair unless its term is new")
     func sameTerm() {
         var solo = damaged()
         #expect(
@@ -37,7 +37,7 @@ struct RaftRepairTests {
         #expect(solo.raft.unheardForRepair == [node(1), node(3)])
     }
 
-    @Test("of five members it must hear three others")
+    @Test("with five members, a member in repair needs the log ends of three peers")
     func five() {
         var solo = damaged(of: [1, 2, 3, 4, 5])
         for (term, sender) in [(2, 1), (3, 3)] as [(UInt64, UInt32)] {
@@ -48,7 +48,7 @@ struct RaftRepairTests {
         #expect(solo.persisted() == [sent(4, 4, .voteResponse(granted: true))])
     }
 
-    @Test("who is in repair itself has nothing to say of what is lost, unless all were heard")
+    @Test("a peer that is also in repair counts only once all peers have reported")
     func heardInRepair() {
         var solo = damaged(of: [1, 2, 3, 4, 5])
         func ask(_ sender: UInt32, _ term: UInt64, _ last: SnapshotPoint, inRepair: Bool) -> Bool {
@@ -64,7 +64,7 @@ struct RaftRepairTests {
         #expect(ask(5, 5, point(5, 1), inRepair: false))
     }
 
-    @Test("its own vote does not count: to lead it needs those of both others of three")
+    @Test("a member in repair does not count its own vote, so it needs those of both peers")
     func leads() {
         var solo = damaged()
         solo.wait(1_000)
@@ -82,26 +82,26 @@ struct RaftRepairTests {
         #expect(solo.raft.role == .leader)
     }
 
-    @Test("it follows and acknowledges, and is whole with an entry that it asked for itself")
+    @Test("a member in repair replicates, and the repair ends with an entry that it proposed")
     func ends() {
         var solo = damaged()
         _ = solo.receive(1, 1, append(after: point(4, 1), commit: 5, [entry(5, 1), entry(6, 1)]))
         #expect(solo.raft.isInRepair)
-        // The entry that it requested is the sixth, which is committed but not durable here yet.
+        // The entry that it proposed is the sixth, which is committed but not yet durable here.
         #expect(solo.step(.rejoined(at: index(6))) == [])
         #expect(
             solo.persisted() == [sent(1, 1, matched(6)), .repaired, persist(2, endsRepair: true)])
         #expect(!solo.raft.isInRepair)
     }
 
-    @Test("it does not take leadership over, whoever hands it over")
+    @Test("a member in repair ignores a leadership transfer")
     func transfer() {
         var solo = damaged()
         _ = solo.receive(1, 1, heartbeat())
         #expect(solo.receive(1, 1, .timeoutNow) == [])
     }
 
-    @Test("a member of a cluster of one has nobody to ask")
+    @Test("the only member of a cluster does not enter repair")
     func alone() {
         #expect(!damaged(of: [2]).raft.isInRepair)
     }

@@ -1,7 +1,7 @@
 import Protocols
 import Testing
 
-@Suite("Raft: replication, the follower's part")
+@Suite("Raft: replication on the follower")
 struct RaftFollowerTests {
     @Test("entries are acknowledged when they are durable, and not before (Raft figure 2)")
     func acknowledged() {
@@ -12,7 +12,7 @@ struct RaftFollowerTests {
         #expect(solo.persisted() == [sent(2, 1, matched(3))])
     }
 
-    @Test("a new term and the entries that come in it are one write")
+    @Test("a new term and its entries are persisted in one write")
     func termAndEntries() {
         var solo = Solo(term: 1, terms: [1])
         let new = entries(from: 2, terms: [4])
@@ -23,7 +23,7 @@ struct RaftFollowerTests {
         #expect(solo.raft.leader == node(2))
     }
 
-    @Test("an append of an earlier term is refused (Raft 5.1)")
+    @Test("an append from an earlier term is refused (Raft 5.1)")
     func staleTerm() {
         var solo = Solo(term: 3, terms: [1])
         let before = solo.raft.log
@@ -48,7 +48,7 @@ struct RaftFollowerTests {
         #expect(solo.marks.contains(.appendRejected))
     }
 
-    @Test("a conflicting entry goes with all after it (Raft 5.3, planted 14)")
+    @Test("a conflicting entry and all later ones are removed (Raft 5.3, planted 14)")
     func conflict() {
         var solo = Solo(term: 2, terms: [1, 1, 2, 2, 2])
         let new = [entry(3, 3)]
@@ -63,7 +63,7 @@ struct RaftFollowerTests {
         #expect(solo.marks.contains(.truncatedConflictingSuffix))
     }
 
-    @Test("a late append that holds less than the log cuts nothing off (Raft 5.3, planted 13)")
+    @Test("a stale append that ends before the log does truncates nothing (Raft 5.3, planted 13)")
     func lateAppend() {
         var solo = Solo(term: 1, terms: [1, 1, 1, 1])
         #expect(
@@ -75,7 +75,7 @@ struct RaftFollowerTests {
         #expect(solo.raft.log.lastIndex == index(4) && solo.raft.durableIndex == index(4))
     }
 
-    @Test("the commit index goes no further than what the append vouches for (Raft figure 2, 12)")
+    @Test("the commit index stops at the append's last entry (Raft figure 2, planted 12)")
     func commitBound() {
         var solo = Solo(term: 2, terms: [1, 1, 1, 1])
         // Entries 3 and 4 may conflict with the leader's. The probe at 2 does not compare them.
@@ -87,7 +87,7 @@ struct RaftFollowerTests {
         #expect(solo.raft.commitIndex == index(3))
     }
 
-    @Test("an append that begins before the commit index undoes nothing (planted 15, 16)")
+    @Test("an append that starts before the commit index changes nothing (planted 15, 16)")
     func committedPrefix() {
         var solo = Solo(term: 1, terms: [1, 1, 1, 1])
         _ = solo.receive(2, 1, append(after: point(4, 1), commit: 3))
@@ -106,9 +106,10 @@ struct RaftFollowerTests {
         #expect(compacted.raft.log.lastIndex == index(12))
     }
 
-    @Test("a heartbeat commits nothing that was not compared with the leader's log")
+    @Test("a heartbeat does not commit entries that were not checked against the leader's log")
     func heartbeatAfterStart() {
-        // The disk went back to an older copy. These entries were not committed, and others are now.
+        // The disk was rolled back to an older copy. These entries were never committed; others
+        // were.
         var solo = Solo(term: 2, terms: [1, 1, 1])
         _ = solo.receive(2, 2, heartbeat(commit: 3))
         #expect(solo.raft.commitIndex == index(1))
@@ -116,7 +117,7 @@ struct RaftFollowerTests {
         #expect(solo.raft.commitIndex == index(3) && solo.raft.log.last == point(3, 2))
     }
 
-    @Test("a heartbeat commits no more than the log has, and is answered with its round")
+    @Test("a heartbeat does not commit beyond the log, and its response carries its round")
     func heartbeats() {
         var solo = Solo(term: 1, terms: [1, 1, 1])
         _ = solo.receive(2, 1, append(after: point(3, 1), commit: 0))
@@ -131,7 +132,7 @@ struct RaftFollowerTests {
         #expect(solo.raft.commitIndex == index(3))
     }
 
-    @Test("a member whose disk lost what it had acknowledged says so once")
+    @Test("a member whose disk lost acknowledged entries reports that once")
     func lostEntries() {
         var solo = Solo(term: 2, terms: [1, 1, 1])
         let answer = sent(2, 2, .heartbeatResponse(round: 0))
@@ -144,11 +145,11 @@ struct RaftFollowerTests {
         #expect(solo.marks.contains(.acknowledgedEntriesLost))
     }
 
-    @Test("a member that knows what is committed stands aside from a leader that lacks it")
+    @Test("a member refuses to follow a leader that lacks committed entries")
     func contradicted() {
         var solo = Solo(term: 5, terms: [1, 1, 3, 3])
         _ = solo.receive(2, 5, append(after: point(4, 3), commit: 4))
-        // The disks of members 2 and 3 went back to their first two entries, and one of them was elected.
+        // The disks of members 2 and 3 were rolled back to two entries, and member 3 was elected.
         let made = [entry(3, 6, .noop)]
         #expect(
             solo.receive(3, 6, append(after: point(2, 1), commit: 2, made)) == [
@@ -182,7 +183,7 @@ struct RaftFollowerTests {
     }
 }
 
-@Suite("Raft: replication, the leader's part")
+@Suite("Raft: replication on the leader")
 struct RaftLeaderTests {
     /// A leader of term 2 with entries 1...3 of term 1 and its own at 4.
     func leader(_ configuration: RaftConfiguration = RaftConfiguration()) -> Solo {
@@ -191,7 +192,7 @@ struct RaftLeaderTests {
         return solo
     }
 
-    @Test("proposals of one moment are one write and one append each (thesis 10.2)")
+    @Test("simultaneous proposals share one write and one append per follower (thesis 10.2)")
     func batch() {
         var solo = leader()
         _ = solo.receive(2, 2, matched(4))
@@ -213,7 +214,7 @@ struct RaftLeaderTests {
         #expect(solo.tick() == [])
     }
 
-    @Test("stamps never go back along the log, across leaders too")
+    @Test("stamps never decrease along the log, even across leaders")
     func stamps() throws {
         var net = RaftNet(3)
         net.run(2_000)
@@ -240,7 +241,7 @@ struct RaftLeaderTests {
         #expect(solo.marks.contains(.earlierTermCommittedIndirectly))
     }
 
-    @Test("the leader's own disk counts only when the write is durable; two others suffice")
+    @Test("the leader counts itself only once its write is durable; two followers suffice")
     func ownDisk() {
         var solo = leader()
         _ = solo.receive(2, 2, matched(4))
@@ -259,7 +260,7 @@ struct RaftLeaderTests {
         #expect(solo.raft.commitIndex == index(6))
     }
 
-    @Test("a majority is needed: one of four others is none (planted 20)")
+    @Test("one acknowledgement is not a majority of four or five members (planted 20)")
     func majority() {
         var solo = Solo(of: [1, 2, 3, 4, 5], term: 1, terms: [1])
         solo.becomeLeader()
@@ -273,7 +274,7 @@ struct RaftLeaderTests {
         #expect(four.raft.commitIndex == index(1))
     }
 
-    @Test("a match never goes back (planted 17)")
+    @Test("the match index never decreases (planted 17)")
     func matchIsMonotone() {
         var solo = leader()
         _ = solo.receive(2, 2, matched(4))
@@ -284,7 +285,7 @@ struct RaftLeaderTests {
         #expect(solo.raft.progress[node(2)]?.match == index(4))
     }
 
-    @Test("a match past the leader's log is worth nothing")
+    @Test("a match index beyond the leader's log is ignored")
     func impossibleMatch() {
         var solo = leader()
         _ = solo.receive(2, 2, matched(1_000))
@@ -320,7 +321,7 @@ struct RaftLeaderTests {
         #expect(solo.marks.contains(.hintSkippedTerm))
     }
 
-    @Test("a follower whose disk lost what it had acknowledged gets it again")
+    @Test("a follower whose disk lost acknowledged entries receives them again")
     func lostTail() {
         var solo = Solo(term: 1, terms: [1])
         solo.becomeSettledLeader()
@@ -347,7 +348,7 @@ struct RaftLeaderTests {
         #expect(solo.marks.contains(.matchForgotten))
     }
 
-    @Test("a rejection by a follower that replicated makes the leader look where it stands")
+    @Test("a rejection by a replicating follower makes the leader probe it")
     func replicatingRejects() {
         var solo = Solo(term: 1, terms: [1])
         solo.becomeSettledLeader()
@@ -365,7 +366,7 @@ struct RaftLeaderTests {
     }
 
     @Test(
-        "any follower's log is made equal to the leader's (Raft 5.3, figure 7)",
+        "any follower's log converges to the leader's (Raft 5.3, figure 7)",
         arguments: [
             [1, 1, 1, 4, 4, 5, 5, 6, 6], [1, 1, 1, 4], [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
             [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7], [1, 1, 1, 4, 4, 4, 4],
@@ -390,12 +391,13 @@ struct RaftLeaderTests {
         #expect(net.disks[1].entries == net.disks[0].entries)
     }
 
-    @Test("a follower that probes gets one append at a time, and no entry twice while it is silent")
+    @Test("a probed follower gets one append at a time, and no entry twice until it responds")
     func probe() {
         var solo = leader()
         _ = solo.step(.propose(.command, payload: [1]))
         #expect(solo.tick().count == 1)
-        // A member with a hung disk answers heartbeats but no append, so the leader asks how far its log goes.
+        // A member with a hung disk answers heartbeats but not appends, so the leader probes with
+        // an empty append.
         let question = sent(2, 2, append(after: point(3, 1), commit: 1))
         for _ in 0..<3 {
             #expect(solo.receive(2, 2, .heartbeatResponse(round: 0)) == [question])
@@ -408,7 +410,7 @@ struct RaftLeaderTests {
             ])
     }
 
-    @Test("appends in flight are limited by count, and lost answers do not block (thesis 10.2.1)")
+    @Test("in-flight appends are limited by count; lost responses do not block (thesis 10.2.1)")
     func inflightCount() {
         var configuration = RaftConfiguration()
         configuration.inflightCount = 2
@@ -428,7 +430,7 @@ struct RaftLeaderTests {
             _ = other.step(.propose(.command, payload: [value]))
             _ = other.tick()
         }
-        // The answers were lost. A probe finds out what the follower lacks.
+        // The responses were lost. A probe finds out what the follower lacks.
         #expect(
             other.receive(2, 2, .heartbeatResponse(round: 0)) == [
                 sent(2, 2, append(after: point(6, 2), commit: 4))
@@ -437,7 +439,7 @@ struct RaftLeaderTests {
         #expect(other.raft.progress[node(2)]?.next == index(5))
     }
 
-    @Test("appends in flight are limited by bytes, and one entry goes alone whatever its size")
+    @Test("in-flight appends are limited by bytes, and an oversized entry is sent alone")
     func inflightBytes() {
         var configuration = RaftConfiguration()
         configuration.inflightBytes = 1_000
@@ -454,7 +456,7 @@ struct RaftLeaderTests {
         #expect(solo.raft.progress[node(2)]?.next == index(7))
     }
 
-    @Test("entries that are not committed are limited by bytes, and the room comes back")
+    @Test("uncommitted entries are limited by bytes, and committing frees the budget")
     func uncommittedLimit() {
         var configuration = RaftConfiguration()
         configuration.uncommittedBytes = 200
@@ -474,14 +476,14 @@ struct RaftLeaderTests {
         #expect(solo.raft.log.lastIndex == index(7))
     }
 
-    @Test("the commit index is told with the next append or by itself")
+    @Test("a new commit index is sent with the next append, or in an empty one")
     func tellsCommit() {
         var solo = leader()
         #expect(
             solo.receive(2, 2, matched(4)) == [sent(2, 2, append(after: point(4, 2), commit: 4))])
         #expect(solo.tick() == [])
-        // The third member has not answered yet, so its heartbeat has no commit index beyond the
-        // log that it surely has.
+        // The third member has not responded yet, so the commit index in its heartbeat is capped at
+        // its match index.
         solo.wait(100)
         #expect(
             solo.tick() == [
@@ -489,7 +491,7 @@ struct RaftLeaderTests {
             ])
     }
 
-    @Test("a new link makes the leader look where a replicating follower stands")
+    @Test("a new link makes the leader probe a replicating follower")
     func peerUp() {
         var solo = leader()
         _ = solo.receive(2, 2, matched(4))
@@ -504,7 +506,7 @@ struct RaftLeaderTests {
             ])
     }
 
-    @Test("a new link to a follower that has not answered yet does not begin from the first entry")
+    @Test("a new link to a follower that is being probed does not restart from the first entry")
     func peerUpWhileProbing() {
         var solo = leader()
         let own = Array(solo.raft.log.slice(from: index(4), maximumBytes: .max))
@@ -514,7 +516,7 @@ struct RaftLeaderTests {
             ])
     }
 
-    @Test("all payloads reach all members in one order, through cuts and restarts")
+    @Test("all members get all payloads in the same order, despite partitions and restarts")
     func network() throws {
         var net = RaftNet(5)
         net.run(2_000)
@@ -544,7 +546,7 @@ struct RaftLeaderTests {
 
 @Suite("Raft: the log")
 struct RaftLogTests {
-    @Test("terms are known for held entries and for the start, and for nothing else")
+    @Test("terms are known only for stored entries and for the start of the log")
     func terms() {
         let log = RaftLog(start: point(10, 2), entries: entries(from: 11, terms: [2, 3]))
         #expect((9...13).map { log.term(at: index($0)) } == [nil, Term(2), Term(2), Term(3), nil])
@@ -552,7 +554,7 @@ struct RaftLogTests {
         #expect(!log.matches(point(13, 3)))
     }
 
-    @Test("a cut drops the entry and all after it, and their bytes")
+    @Test("truncation drops an entry, all later ones, and their bytes")
     func truncate() {
         var log = RaftLog(entries: entries(terms: [1, 1, 2]))
         log.truncate(from: index(2))
@@ -581,7 +583,7 @@ struct RaftLogTests {
         #expect(log.slice(from: index(0), maximumBytes: .max) == [])
     }
 
-    @Test("the point of back-up is the last one whose term is not above the asked one")
+    @Test("lastPoint finds the last entry within both an index and a term bound")
     func lastPoint() {
         let log = RaftLog(start: point(2, 1), entries: entries(from: 3, terms: [2, 2, 4]))
         #expect(log.lastPoint(atMost: index(9), termAtMost: Term(9)) == point(5, 4))
@@ -590,7 +592,7 @@ struct RaftLogTests {
         #expect(log.lastPoint(atMost: index(9), termAtMost: Term(0)) == point(2, 1))
     }
 
-    @Test("the trailing part is as long as its bytes allow")
+    @Test("the trailing entries are limited by bytes")
     func trailing() {
         let log = RaftLog(entries: entries(terms: [1, 1, 1, 1]))
         #expect(log.trailingStart(before: index(4), maximumBytes: 0) == index(4))

@@ -21,7 +21,7 @@ struct RaftSnapshotTests {
         #expect(solo.marks.contains(.snapshotTaken))
     }
 
-    @Test("entries before a snapshot's point are kept for followers that lag a little")
+    @Test("entries before a snapshot are kept for followers that lag slightly")
     func trailing() {
         var configuration = RaftConfiguration()
         configuration.trailingBytes = 100
@@ -32,7 +32,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.log.start == point(2, 1))
     }
 
-    @Test("one snapshot is saved at a time, and none that is older (planted 21)")
+    @Test("only one snapshot is saved at a time, and never an older one (planted 21)")
     func oneAtATime() {
         var solo = Solo(term: 1, terms: [1, 1, 1, 1])
         _ = solo.receive(2, 1, append(after: point(4, 1), commit: 4))
@@ -46,7 +46,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.snapshot?.point == point(3, 1))
     }
 
-    @Test("an own snapshot that becomes durable late does not replace the leader's (planted 21)")
+    @Test("a local snapshot that is saved late does not replace the leader's (planted 21)")
     func ownSnapshotIsLate() {
         var solo = Solo(term: 1, terms: [1, 1, 1])
         _ = solo.receive(2, 1, append(after: point(3, 1), commit: 3))
@@ -59,7 +59,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.snapshot == leaders && solo.raft.log.start == point(9, 1))
     }
 
-    @Test("a member starts from its snapshot: what it stands for is committed")
+    @Test("a member that starts from a snapshot treats it as committed")
     func start() {
         let own = snapshot(point(5, 2))
         let solo = Solo(term: 3, terms: [2, 3], snapshot: own)
@@ -70,7 +70,7 @@ struct RaftSnapshotTests {
 
     // MARK: Receiving
 
-    @Test("parts are asked for one by one, saved, then installed, then acknowledged (Raft 7)")
+    @Test("a snapshot is fetched chunk by chunk, saved, installed, then acknowledged (Raft 7)")
     func install() {
         var solo = Solo(term: 1, terms: [1])
         let whole = snapshot(point(9, 1), chunks: 2)
@@ -91,7 +91,7 @@ struct RaftSnapshotTests {
         #expect(solo.marks.contains(.snapshotInstalled))
     }
 
-    @Test("cluster time goes on from an installed snapshot whose log is empty (thesis 6.3)")
+    @Test("cluster time continues from an installed snapshot when the log is empty (thesis 6.3)")
     func timeAfterInstall() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 1, chunk(snapshot(point(9, 1)), 0))
@@ -105,7 +105,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.log.entry(at: index(10))?.stamp.nanoseconds == 63_710_000_000)
     }
 
-    @Test("cluster time goes on from a log that is compacted to its end")
+    @Test("cluster time continues from a fully compacted log")
     func timeAfterCompaction() {
         var configuration = RaftConfiguration()
         configuration.trailingBytes = 0
@@ -122,7 +122,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.log.entry(at: index(3))?.stamp == new.stamp)
     }
 
-    @Test("a part that is not the next one is asked for again; twice the same changes nothing")
+    @Test("an out-of-order or duplicate chunk makes the follower request the expected one")
     func partsOutOfOrder() {
         var solo = Solo(term: 1, terms: [1])
         let whole = snapshot(point(9, 1), chunks: 3)
@@ -136,7 +136,7 @@ struct RaftSnapshotTests {
         #expect(solo.receive(2, 1, chunk(whole, 2)) == [])
     }
 
-    @Test("parts of another snapshot begin anew")
+    @Test("a chunk of a different snapshot restarts the transfer")
     func otherSnapshot() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 1, chunk(snapshot(point(9, 1), chunks: 3), 0))
@@ -149,7 +149,7 @@ struct RaftSnapshotTests {
         #expect(solo.receive(2, 1, chunk(newer, 1)) == [.saveSnapshot(newer, token(1))])
     }
 
-    @Test("a snapshot of what is committed here is not needed (Raft 7)")
+    @Test("a snapshot of entries that are already committed locally is ignored (Raft 7)")
     func stale() {
         var solo = Solo(term: 1, terms: [1, 1, 1])
         _ = solo.receive(2, 1, append(after: point(3, 1), commit: 3))
@@ -160,7 +160,7 @@ struct RaftSnapshotTests {
         #expect(solo.marks.contains(.snapshotIgnoredStale))
     }
 
-    @Test("a snapshot of a part of the log commits it and keeps what follows (Raft 7, planted 23)")
+    @Test("a snapshot of a log prefix commits it and keeps the suffix (Raft 7, planted 23)")
     func prefix() {
         var solo = Solo(term: 1, terms: [1, 1, 1, 1])
         #expect(
@@ -171,7 +171,7 @@ struct RaftSnapshotTests {
         #expect(solo.marks.contains(.snapshotKeptSuffix))
     }
 
-    @Test("parts of a snapshot that the log has got past are let go")
+    @Test("a partly received snapshot is discarded once the log is committed up to it")
     func partsOvertaken() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 1, chunk(snapshot(point(3, 1), chunks: 2), 0))
@@ -182,7 +182,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.incoming == nil)
     }
 
-    @Test("a log that got past a snapshot while that was saved is kept (planted 23)")
+    @Test("a log that overtakes a snapshot while it is being saved is kept (planted 23)")
     func overtaken() {
         var solo = Solo(term: 1, terms: [1])
         let whole = snapshot(point(3, 1))
@@ -222,7 +222,8 @@ struct RaftSnapshotTests {
 
     // MARK: Sending
 
-    /// A leader whose log begins after a snapshot of two parts at 5. Its own entry is at 6.
+    /// A leader whose log starts after a two-chunk snapshot at index 5. Its own entry is at index
+    /// 6.
     func leader() -> Solo {
         var solo = Solo(
             term: 2, snapshot: snapshot(point(5, 2), chunks: 2))
@@ -235,7 +236,7 @@ struct RaftSnapshotTests {
         solo.receive(2, 3, .appendResponse(.rejected(previous: index(5), hint: point(1, 1))))
     }
 
-    @Test("a follower that needs what is compacted gets the snapshot, part by part (Raft 7)")
+    @Test("a follower that needs compacted entries gets the snapshot in chunks (Raft 7)")
     func send() {
         var solo = leader()
         let whole = solo.raft.snapshot!
@@ -253,7 +254,7 @@ struct RaftSnapshotTests {
         #expect(solo.marks.contains(.snapshotSent))
     }
 
-    @Test("no appends go to a follower while it gets a snapshot")
+    @Test("no appends are sent to a follower while it receives a snapshot")
     func quietMeanwhile() {
         var solo = leader()
         _ = begin(&solo)
@@ -262,7 +263,7 @@ struct RaftSnapshotTests {
         #expect(toTwo == [])
     }
 
-    @Test("a part is sent again when its answer is overdue, and not earlier")
+    @Test("a chunk is resent when its response is overdue, and not earlier")
     func resend() {
         var solo = leader()
         let whole = solo.raft.snapshot!
@@ -274,7 +275,7 @@ struct RaftSnapshotTests {
         #expect(solo.marks.contains(.snapshotChunkResent))
     }
 
-    @Test("an answer that comes twice does not double the transfer")
+    @Test("a duplicate response does not send a chunk twice")
     func noDoubling() {
         var solo = Solo(term: 2, snapshot: snapshot(point(5, 2), chunks: 4))
         solo.becomeLeader()
@@ -285,7 +286,7 @@ struct RaftSnapshotTests {
         #expect(solo.receive(2, 3, wants) == [])
     }
 
-    @Test("a follower that crashed during the transfer gets it from the beginning")
+    @Test("the transfer restarts if the follower crashes during it")
     func followerCrashed() {
         var solo = leader()
         let whole = solo.raft.snapshot!
@@ -297,7 +298,7 @@ struct RaftSnapshotTests {
             ])
     }
 
-    @Test("answers about another snapshot or a part that is none are passed over")
+    @Test("responses about another snapshot or a nonexistent chunk are ignored")
     func foreignAnswers() {
         var solo = leader()
         _ = begin(&solo)
@@ -311,7 +312,7 @@ struct RaftSnapshotTests {
         #expect(solo.raft.progress[node(2)]?.match == .zero)
     }
 
-    @Test("a follower that was away while the log was compacted catches up by snapshot")
+    @Test("a follower that was offline during compaction catches up from a snapshot")
     func network() throws {
         var configuration = RaftConfiguration()
         configuration.trailingBytes = 0

@@ -2,7 +2,7 @@ import SimCodecs
 import SimNet
 import Testing
 
-/// Leadership transfers that an operator orders, in the simulated world.
+/// Leadership transfers requested by an operator, in the simulated world.
 @Suite("Leadership transfer")
 struct TransferTests {
     private func disappointments(_ text: String) throws -> [String] {
@@ -11,7 +11,7 @@ struct TransferTests {
         return run.disappointments
     }
 
-    @Test("goes to the named node while clients talk")
+    @Test("leadership moves to the named node under client load")
     func named() throws {
         #expect(
             try disappointments(
@@ -29,7 +29,7 @@ struct TransferTests {
                 """) == [])
     }
 
-    @Test("is given up when the node does not answer, and the leader serves on (35)")
+    @Test("a transfer to an unreachable node times out, and the leader stays (planted 35)")
     func givenUp() throws {
         #expect(
             try disappointments(
@@ -48,7 +48,7 @@ struct TransferTests {
                 """) == [])
     }
 
-    @Test("strikes leaders alone, and is a line that can be read again")
+    @Test("a transfer line round-trips, and applies only to the leader")
     func line() throws {
         let text = """
             nodes 3

@@ -22,9 +22,9 @@ private func fired(
     }
 }
 
-@Suite("Leaving out faults and checkers")
+@Suite("Ablation of faults and checkers")
 struct AblationTests {
-    @Test("a fault that is left out does not strike, and the plan is otherwise as it was drawn")
+    @Test("an excluded fault is removed from the plan, and the rest of the plan is unchanged")
     func plansKeepTheRest() {
         var wanted = Ablation()
         wanted.leaveOut(.partition)
@@ -35,7 +35,7 @@ struct AblationTests {
             let plan = Plan.draw(whole, seed: seed)
             let left = Plan.draw(options, seed: seed)
             #expect(left.ending == plan.ending)
-            // All strikes of the other kinds are still there, in order.
+            // Every remaining fault was in the original plan, in the same order.
             var rest = plan.strikes[...]
             for strike in left.strikes {
                 guard let place = rest.firstIndex(of: strike) else {
@@ -50,7 +50,7 @@ struct AblationTests {
     }
 
     @Test(
-        "what can be left out is not counted any more",
+        "an excluded fault never occurs",
         arguments: Fault.allCases.filter { !$0.isConsequence })
     func nothingStrikes(fault: Fault) {
         var ablation = Ablation()
@@ -64,12 +64,13 @@ struct AblationTests {
             var world = World(seed: seed, options: options, codecs: chatCodecs)
             let result = world.run()
             #expect(result.verdict == .held)
-            // A late notice of a cut and a directory that is refused are counted as what they are.
+            // A partition that is noticed late and a refused directory count as their own kinds of
+            // fault.
             #expect(result.statistics.faults[Int(fault.rawValue)] == 0, "\(fault)")
         }
     }
 
-    @Test("every kind of fault is in one group at the most, and no consequence is in one")
+    @Test("every fault is in at most one group, and consequences are in none")
     func groups() {
         let grouped = Fault.groups.flatMap(\.faults)
         #expect(Set(grouped).count == grouped.count)
@@ -77,7 +78,7 @@ struct AblationTests {
         #expect(consequences == [])
     }
 
-    @Test("a muted checker is silent and keeps nobody else from speaking")
+    @Test("a muted checker reports nothing and does not mask other checkers")
     func mutedCheckers() {
         let leader = FakeReplica.with([1]).but {
             $0.role = .leader; $0.term = Term(4)
@@ -102,9 +103,9 @@ struct AblationTests {
     }
 }
 
-@Suite("Checkers that look at the cause")
+@Suite("Checkers of root causes")
 struct DirectCheckerTests {
-    @Test("a leader that commits up to an entry of an earlier term is seen (figure 8, planted 11)")
+    @Test("committing up to an entry of an earlier term is detected (figure 8, planted 11)")
     func earlierTerm() {
         let leader = FakeReplica.with([1, 2, 4]).but {
             $0.role = .leader; $0.term = Term(4); $0.commit = LogIndex(1)
@@ -119,7 +120,7 @@ struct DirectCheckerTests {
         #expect(commits(3) == nil)
     }
 
-    @Test("cluster time that is ahead of the fastest clock is seen (planted 53)")
+    @Test("cluster time that is ahead of the fastest clock is detected (planted 53)")
     func clusterTime() throws {
         var checker = ClusterTimeBound(drift: 10_000)
         let now = Instant.zero + .seconds(10)
@@ -135,7 +136,7 @@ struct DirectCheckerTests {
         #expect(checker.exercised == 3)
     }
 
-    @Test("a read that is answered from a state older than its question is seen (planted 30, 31)")
+    @Test("a read answered from a state older than the request is detected (planted 30, 31)")
     func freshReads() throws {
         let read = NodeEvent.request(client, .readRegister(key: "r"))
         let value = ServerMessage.registerValue(key: "r", RegisterValue())
@@ -152,7 +153,7 @@ struct DirectCheckerTests {
         } catch {
             #expect(error.checker == "fresh-reads")
         }
-        // An answer without a request on this connection, or from a node that crashed, is not compared.
+        // An answer is not checked if this connection has no pending read, or the node has crashed.
         try checker.answers(two, client, value, from: .zero)
         checker.told(one, .disconnected(client), committed: LogIndex(9))
         try checker.answers(one, client, value, from: .zero)
@@ -162,7 +163,7 @@ struct DirectCheckerTests {
         #expect(checker.exercised == 1)
     }
 
-    @Test("of several reads under way an answer is compared with the oldest")
+    @Test("with several pending reads, an answer is checked against the oldest")
     func severalReads() throws {
         let read = NodeEvent.request(client, .chat(.listRooms))
         var checker = FreshReads()

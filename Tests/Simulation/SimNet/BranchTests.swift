@@ -4,9 +4,10 @@ import Testing
 
 @testable import SimNet
 
-/// Copies of a world continue differently from the same past, and their results can be repeated.
+/// Copies of a world diverge from a shared history, and each branch is reproducible.
 @Suite struct BranchTests {
-    /// The world of a seed at the first moment of this kind; nil if there is none.
+    /// The world of a seed when it first reaches `point`; nil if that does not happen in the chaos
+    /// phase.
     private func world(_ seed: UInt64, at point: BranchPoint) -> World? {
         var world = World(seed: seed, duration: .seconds(40), codecs: chatCodecs)
         while world.advance() {
@@ -15,14 +16,14 @@ import Testing
         return nil
     }
 
-    @Test("a copy that is not branched comes to the same end")
+    @Test("a copy that is not branched produces the same result")
     func copiesAreEqual() throws {
         var original = try #require(world(3, at: .leaderChange))
         var copy = original
         #expect(original.run() == copy.run())
     }
 
-    @Test("branches of one number are equal, those of two are not, and the original goes its way")
+    @Test("a branch depends only on its number, and does not affect the original")
     func branchesRepeat() throws {
         let trunk = try #require(world(3, at: .leaderChange))
         var plain = World(seed: 3, duration: .seconds(40), codecs: chatCodecs)
@@ -39,7 +40,7 @@ import Testing
         #expect(original.run() == plain.run())
     }
 
-    @Test("a branch shares the past of its run to the step")
+    @Test("a branch shares the history of its run up to the exact step")
     func pastIsShared() throws {
         let trunk = try #require(world(3, at: .leaderChange))
         var branch = trunk
@@ -52,7 +53,7 @@ import Testing
     }
 
     @Test(
-        "a branch, and a branch of a branch, can be written down and repeated exactly",
+        "a branch, and a branch of a branch, can be replayed exactly from a scenario",
         arguments: [
             BranchPoint.leaderChange, .twoLeaders, .suffixLeft, .snapshotInFlight,
             .crashBeforeSync, .mark(.snapshotInstalled), .time(.seconds(9)),
@@ -76,7 +77,7 @@ import Testing
         #expect(repeated > 0)
     }
 
-    @Test("several moments in a row are found, counted, and cost no past twice")
+    @Test("successive branch points multiply the futures, and shared history runs only once")
     func levelsMultiply() {
         let brancher = Brancher(points: [.time(.seconds(5)), .time(.seconds(9))], futures: [2, 3])
         let outcome = brancher.run(World(seed: 5, duration: .seconds(20)))
@@ -92,7 +93,7 @@ import Testing
         #expect(outcome.digest == brancher.run(World(seed: 5, duration: .seconds(20))).digest)
     }
 
-    @Test("a future that does not reach the next moment in time is given up")
+    @Test("a future that does not reach the next branch point in time is abandoned")
     func impatience() {
         let points: [BranchPoint] = [.time(.seconds(5)), .time(.seconds(15))]
         let world = World(seed: 5, duration: .seconds(30))
@@ -104,7 +105,7 @@ import Testing
         #expect(hasty.events < patient.events)
     }
 
-    @Test("a future's first faults may come soon, and many are at the host of the moment")
+    @Test("many futures have a fault soon after the branch point, and none has one before it")
     func faultsComeSoon() {
         let options = Options.draw(mix: .swarm, seed: 1, duration: .seconds(60))
         let at = Interval.seconds(20)
@@ -121,7 +122,7 @@ import Testing
         #expect(first == Plan.future(0, of: options, seed: 1, after: at, at: 0))
     }
 
-    @Test("each future is told before it is run, so that one in which a machine traps is known")
+    @Test("each future is reported before it runs, so that one that traps can be identified")
     func futuresAreTold() {
         var told: [Scenario] = []
         let brancher = Brancher(points: [.time(.seconds(5))], futures: [3])
@@ -140,7 +141,7 @@ import Testing
         #expect(Set(reseeded.map(\.text)).count == 3)
     }
 
-    @Test("moments have names, and so have marks and times")
+    @Test("a branch point is parsed from a name, a mark or a time")
     func names() {
         for (name, point) in BranchPoint.named { #expect(BranchPoint(name) == point) }
         #expect(BranchPoint("snapshotInstalled") == .mark(.snapshotInstalled))
@@ -148,7 +149,7 @@ import Testing
         #expect(BranchPoint("nowhere") == nil)
     }
 
-    @Test("some seeds reach every moment that has a name, but for the two rarest")
+    @Test("some seed reaches every named branch point, except the two rarest")
     func momentsHappen() {
         var counts = BranchPoint.named.map { _ in UInt64(0) }
         for seed in 0..<60 as Range<UInt64> {
@@ -164,7 +165,7 @@ import Testing
         }
     }
 
-    @Test("a crash over a snapshot is counted, and one over the log alone is not")
+    @Test("a crash during a snapshot write is counted, but one during a log write is not")
     func crashOverSnapshot() throws {
         for (kind, count) in [("snapshot", UInt64(1)), ("hardState", 0)] {
             let scenario = try Scenario.parse(

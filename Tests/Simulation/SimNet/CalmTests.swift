@@ -4,8 +4,8 @@ import Testing
 
 @testable import SimWorld
 
-/// What the world notices without faults, and when time does not advance.
-@Suite("Calm, time and endless runs")
+/// Checks that apply while there are no faults, and the detection of runs whose time stalls.
+@Suite("Calm periods, cluster time and stalled runs")
 struct CalmTests {
     private func calmWorld() -> World {
         var world = World(seed: 5, mix: .calm, duration: .seconds(40))
@@ -13,7 +13,7 @@ struct CalmTests {
         return world
     }
 
-    @Test("an election in calm is seen")
+    @Test("an election during a calm period is a violation")
     func election() throws {
         var world = calmWorld()
         #expect(world.verdict == nil)
@@ -30,7 +30,7 @@ struct CalmTests {
         #expect(violation.checker == "calm")
     }
 
-    @Test("an election after a crash is none of its business")
+    @Test("an election after a crash is not a violation")
     func crash() throws {
         var world = calmWorld()
         let leader = try #require(world.nodes.firstIndex { $0.raft.role == .leader })
@@ -39,7 +39,7 @@ struct CalmTests {
         #expect(world.run().verdict == .held)
     }
 
-    @Test("a first start that waits for a member is none either")
+    @Test("a bootstrap that waits for a member is not a violation")
     func firstStart() throws {
         var world = World(seed: 5, mix: .calm, duration: .seconds(40))
         while world.hosts.contains(where: { $0.boot == Boot(0) }), world.advance() {}
@@ -49,7 +49,7 @@ struct CalmTests {
         #expect(world.run().verdict == .held)
     }
 
-    @Test("a leader's cluster time goes on with its clock, as long as it leads")
+    @Test("cluster time must advance with the clock for as long as one node leads")
     func clusterTime() throws {
         var checker = ClusterTimeBound(drift: 10_000)
         func entry(_ index: UInt64, _ term: UInt64, _ milliseconds: Int64) -> Entry {
@@ -67,7 +67,7 @@ struct CalmTests {
         }
     }
 
-    @Test("a run whose time stands still ends, with its seed")
+    @Test("a run whose time stalls is detected")
     func endless() {
         var pace = Pace()
         let verdicts = (0..<Pace.span).map { _ in pace.isLost(at: 7) }
@@ -77,7 +77,7 @@ struct CalmTests {
         #expect((1...Int64(Pace.span) * 3).allSatisfy { !moving.isLost(at: $0 * step) })
     }
 
-    @Test("every option that a scenario can set is drawn small or on in some run")
+    @Test("every scenario option gets a non-default value in some run")
     func everythingIsDrawn() {
         let drawn = (0..<1_000 as Range<UInt64>).map {
             Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))

@@ -50,7 +50,7 @@ private let opening: [(Int, Observation)] = [
 
 @Suite("The chat checker")
 struct ChatCheckerTests {
-    @Test("one order seen by all, over a reconnect, is no violation")
+    @Test("a single order seen by all clients, across a reconnect, is not a violation")
     func goodHistory() {
         #expect(
             isGood(
@@ -62,7 +62,7 @@ struct ChatCheckerTests {
                 ]))
     }
 
-    @Test("a gap, a duplicate and a step back are seen")
+    @Test("a gap, a duplicate and a reordering are detected")
     func brokenSequences() {
         #expect(!isGood(opening + [(0, received(2, "a"))]))
         #expect(!isGood(opening + [(0, received(1, "a")), (0, received(1, "a"))]))
@@ -72,27 +72,27 @@ struct ChatCheckerTests {
                 opening + [(0, received(1, "a")), (0, received(2, "b")), (0, received(1, "a"))]))
     }
 
-    @Test("two clients that see two orders are seen")
+    @Test("two clients that see different orders are detected")
     func twoOrders() {
         #expect(!isGood(opening + [(0, received(1, "a")), (1, received(1, "b"))]))
         #expect(!isGood(opening + [(0, received(1, "a")), (1, received(1, "a", id: 8))]))
     }
 
-    @Test("a message under two numbers is seen")
+    @Test("a message with two sequence numbers is detected")
     func oneMessageTwice() {
         #expect(!isGood(opening + [(0, received(1, "a")), (0, received(2, "a"))]))
         #expect(!isGood(opening + [(0, received(1, "a")), (0, acknowledged(2, "a"))]))
         #expect(!isGood(opening + [(0, acknowledged(1, "a")), (0, acknowledged(2, "a"))]))
     }
 
-    @Test("an acknowledged number that goes to another message is seen")
+    @Test("an acknowledged sequence number that is reused for another message is detected")
     func reusedNumber() {
         #expect(!isGood(opening + [(0, acknowledged(1, "a")), (1, received(1, "b"))]))
         #expect(!isGood(opening + [(0, acknowledged(1, "a")), (0, acknowledged(1, "b"))]))
         #expect(!isGood(opening + [(0, acknowledged(1, "a", id: 5)), (1, received(1, "a"))]))
     }
 
-    @Test("a rejoin that skips what came after `since` is seen, unless the node says so")
+    @Test("a rejoin that skips messages after `since` is detected, unless the node reports it")
     func skippedOnRejoin() {
         let start = opening + [(0, received(1, "a")), (0, .detached)]
         #expect(!isGood(start + [(0, joined(from: 3, since: 1))]))
@@ -101,26 +101,26 @@ struct ChatCheckerTests {
         #expect(!isGood(start + [(0, joined(from: 2, complete: false, since: 1))]))
     }
 
-    @Test("a message that is called unsent, and stands in the room, is seen")
+    @Test("refusing a message that is already in the room is detected")
     func toldUnsent() {
         let refused = Observation.refused(room: room, clientMessageID: "a")
         #expect(!isGood(opening + [(1, received(1, "a")), (0, refused)]))
         #expect(isGood(opening + [(0, refused), (1, received(1, "a"))]))
     }
 
-    @Test("a message to a client that has not joined, or has lost its place, is seen")
+    @Test("a message to a client that has not joined, or has detached, is detected")
     func receivedOutside() {
         #expect(!isGood([(0, submitted("a")), (0, received(1, "a"))]))
         #expect(!isGood(opening + [(0, .detached), (0, received(1, "a"))]))
     }
 
-    @Test("a message that nobody sent, and one accepted that must be refused, are seen")
+    @Test("receiving or acknowledging a message that nobody submitted is detected")
     func unsent() {
         #expect(!isGood(opening + [(0, received(1, "z"))]))
         #expect(!isGood(opening + [(0, acknowledged(1, "z"))]))
     }
 
-    @Test("an archive without an acknowledged message is seen, a trimmed one is not")
+    @Test("a history that lost an acknowledged message is detected, but a trimmed one is not")
     func lostAtTheEnd() throws {
         var chat = ChatChecker()
         for (client, observation) in opening

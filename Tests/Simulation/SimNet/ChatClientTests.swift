@@ -8,7 +8,8 @@ import Testing
 /// What a simulated chat client may request when it does not know the outcome of a join.
 @Suite("A simulated chat client")
 struct ChatClientTests {
-    /// How often a client sent a message that must be refused to a room that it had tried to join.
+    /// How often a client sent a message as a non-member, expecting a refusal, to a room that it
+    /// had tried to join.
     private struct Intrusions: Equatable {
         /// On the connection with the failed join.
         var here = 0
@@ -16,7 +17,7 @@ struct ChatClientTests {
         var later = 0
     }
 
-    /// A client whose joins fail with `error` and which is sometimes disconnected, for half a minute.
+    /// Runs a client for 30 seconds. Its joins fail with `error`, and it sometimes reconnects.
     private func intrusions(after error: RequestError, seed: UInt64) -> Intrusions {
         let room = UniqueID(high: 1, low: seed)
         var settings = ChatClient.Settings()
@@ -67,7 +68,7 @@ struct ChatClientTests {
         return found
     }
 
-    @Test("does not count on a refusal where a join may have been done")
+    @Test("a client does not expect a refusal if its join may have succeeded")
     func unknownJoins() {
         var unknown = Intrusions()
         var unavailable = Intrusions()
@@ -84,7 +85,7 @@ struct ChatClientTests {
         #expect(unavailable.here > 0, "a join that was never proposed leaves a stranger")
     }
 
-    @Test("and the world in which it counted on one holds (seed 4908, made smaller)")
+    @Test("a run in which a client wrongly expected a refusal passes (seed 4908, shrunk)")
     func seed4908() throws {
         let scenario = try Scenario.parse(
             """

@@ -6,7 +6,7 @@ import Testing
 @testable import SimModels
 @testable import SimWorld
 
-/// A replica in any state that a test needs, also in a wrong one.
+/// A replica in any state that a test needs, including invalid ones.
 struct FakeReplica: Replica {
     var glance = Glance()
     var voters = [NodeID(1), NodeID(2), NodeID(3)]
@@ -18,7 +18,7 @@ struct FakeReplica: Replica {
 
     func entry(at index: LogIndex) -> Entry? { entries.first { $0.index == index } }
 
-    /// A replica whose log has entries of these terms, from index 1 on.
+    /// A replica whose log has entries with these terms, starting at index 1.
     static func with(_ terms: [UInt64], content: UInt8 = 1) -> FakeReplica {
         var replica = FakeReplica()
         replica.entries = terms.enumerated().map { position, term in
@@ -32,14 +32,14 @@ struct FakeReplica: Replica {
         return replica
     }
 
-    /// The same replica with other values.
+    /// A copy with a modified summary.
     func but(_ change: (inout Glance) -> Void) -> FakeReplica {
         var copy = self
         change(&copy.glance)
         return copy
     }
 
-    /// The same replica as a leader.
+    /// A copy that is a leader.
     func leading(durable: UInt64, commit: UInt64) -> FakeReplica {
         but {
             $0.role = .leader
@@ -82,9 +82,9 @@ private func count(_ checkers: Checkers, _ name: String) -> Int {
     checkers.exercised.first { $0.name == name }?.count ?? -1
 }
 
-@Suite("Checkers of consensus")
+@Suite("Consensus checkers")
 struct CheckerTests {
-    @Test("an election, an entry on a majority and its commit are no violation")
+    @Test("an election, replication to a majority and a commit are not violations")
     func goodHistory() throws {
         var checkers = Checkers()
         let log = FakeReplica.with([1, 2, 2])
@@ -126,7 +126,7 @@ struct CheckerTests {
         }
     }
 
-    @Test("two leaders of one term are seen (Raft 5.2)")
+    @Test("two leaders in one term are detected (Raft 5.2)")
     func twoLeaders() {
         let leader = FakeReplica.with([1]).but {
             $0.role = .leader; $0.term = Term(4)
@@ -138,7 +138,7 @@ struct CheckerTests {
             } == "election-safety")
     }
 
-    @Test("a node that leads its old term after a restart is seen")
+    @Test("a node that leads its old term after a restart is detected")
     func leaderOfOldTerm() {
         let leader = FakeReplica.with([1]).but {
             $0.role = .leader; $0.term = Term(4)
@@ -156,7 +156,7 @@ struct CheckerTests {
             } == "election-safety")
     }
 
-    @Test("a second vote in one term is seen, over a restart too (Raft 5.2)")
+    @Test("a second vote in one term is detected, even across a restart (Raft 5.2)")
     func secondVote() {
         let voter = FakeReplica.with([1]).but { $0.term = Term(3) }
         #expect(
@@ -174,7 +174,7 @@ struct CheckerTests {
             } == "term-and-vote")
     }
 
-    @Test("a vote that is erased when the node steps down in its term is seen")
+    @Test("a vote that is erased by a step-down within its term is detected")
     func erasedVote() {
         let voter = FakeReplica.with([1]).but { $0.term = Term(3) }
         #expect(
@@ -184,7 +184,7 @@ struct CheckerTests {
             } == "term-and-vote")
     }
 
-    @Test("a term that goes back, in a boot or over a restart, is seen")
+    @Test("a term that decreases, within a boot or across a restart, is detected")
     func termGoesBack() {
         let node = FakeReplica.with([1])
         #expect(
@@ -200,7 +200,7 @@ struct CheckerTests {
             } == "term-and-vote")
     }
 
-    @Test("a wiped node that votes under its old name is seen")
+    @Test("a wiped node that votes under its old ID is detected")
     func wipedVoter() {
         let node = FakeReplica.with([1]).but { $0.incarnation = Incarnation(7) }
         let wiped = FakeReplica().but { $0.incarnation = Incarnation(8) }
@@ -215,7 +215,7 @@ struct CheckerTests {
             } == "term-and-vote")
     }
 
-    @Test("a leader that cuts or replaces its log is seen (Raft 5.3)")
+    @Test("a leader that truncates or overwrites its log is detected (Raft 5.3)")
     func leaderRewrites() {
         let leader = FakeReplica.with([1, 2, 2]).but { $0.role = .leader }
         let shorter = FakeReplica.with([1, 2]).but { $0.role = .leader }
@@ -232,7 +232,7 @@ struct CheckerTests {
         }
     }
 
-    @Test("two contents, or two pasts, of one index and term are seen (Raft 5.3)")
+    @Test("entries with equal index and term but other content or prefix are detected (Raft 5.3)")
     func logMismatch() {
         let log = FakeReplica.with([1, 1, 2])
         for other in [FakeReplica.with([1, 1, 2], content: 9), FakeReplica.with([1, 2, 2])] {
@@ -244,7 +244,7 @@ struct CheckerTests {
         }
     }
 
-    @Test("an entry that comes back from a disk with another content is seen")
+    @Test("an entry that is recovered with different content is detected")
     func rottenEntry() {
         let log = FakeReplica.with([1, 1])
         #expect(
@@ -255,7 +255,7 @@ struct CheckerTests {
             } == "log-matching")
     }
 
-    @Test("a leader without a committed entry is seen, one elected late in an old term is not")
+    @Test("a leader that lacks a committed entry is detected, unless it leads an earlier term")
     func incompleteLeader() {
         let log = FakeReplica.with([1, 2, 2])
         let old = FakeReplica.with([1])
@@ -272,7 +272,7 @@ struct CheckerTests {
         #expect(fired { try history(&$0, leadsIn: 1) } == nil)
     }
 
-    @Test("different entries committed at one index are seen (Raft 5.4.3)")
+    @Test("different entries committed at one index are detected (Raft 5.4.3)")
     func differentCommits() {
         let log = FakeReplica.with([1, 2])
         let other = FakeReplica.with([1, 1])
@@ -286,7 +286,7 @@ struct CheckerTests {
             } == "state-machine-safety")
     }
 
-    @Test("a commit index that goes back, or an applied one past it, is seen")
+    @Test("a commit index that decreases, or an applied index beyond it, is detected")
     func commitGoesBack() {
         let log = FakeReplica.with([1])
         #expect(
@@ -299,7 +299,7 @@ struct CheckerTests {
                 == "state-machine-safety")
     }
 
-    @Test("a snapshot of another term, or of what nobody committed, is seen")
+    @Test("a snapshot with the wrong term, or of uncommitted entries, is detected")
     func wrongSnapshot() {
         let log = FakeReplica.with([1])
         for point in [(1, 2), (5, 1)] as [(UInt64, UInt64)] {
@@ -317,7 +317,7 @@ struct CheckerTests {
         }
     }
 
-    @Test("a commit that no majority holds is seen")
+    @Test("committing an entry that is not on a majority is detected")
     func commitWithoutMajority() {
         let log = FakeReplica.with([1, 1])
         #expect(
@@ -326,7 +326,7 @@ struct CheckerTests {
             } == "committed-durable")
     }
 
-    @Test("an acknowledged entry that a crash loses is seen")
+    @Test("an acknowledged entry that is lost in a crash is detected")
     func lostEntry() {
         let log = FakeReplica.with([1, 1])
         #expect(
@@ -337,7 +337,7 @@ struct CheckerTests {
             } == "committed-durable")
     }
 
-    @Test("an overwritten entry is no loss when it was not committed, and one when it was")
+    @Test("overwriting an entry is a violation only if it was committed")
     func overwrittenEntry() {
         let log = FakeReplica.with([1, 1, 1])
         let after = FakeReplica.with([1, 2])
@@ -353,7 +353,7 @@ struct CheckerTests {
         #expect(fired { try history(&$0, committed: 3) } == "committed-durable")
     }
 
-    @Test("a log cut below what is committed and claimed is seen at once")
+    @Test("truncating committed and acknowledged entries is detected immediately")
     func cutLog() {
         let log = FakeReplica.with([1, 1, 1])
         #expect(
@@ -365,7 +365,7 @@ struct CheckerTests {
             } == "committed-durable")
     }
 
-    @Test("a claimed entry that was not committed may go for the one that was")
+    @Test("an acknowledged but uncommitted entry may be replaced by the committed one")
     func otherEntryCommitted() {
         let stale = FakeReplica.with([1, 1])
         let log = FakeReplica.with([1, 2])
@@ -388,7 +388,7 @@ struct CheckerTests {
             } == nil)
     }
 
-    @Test("what a node in repair writes over is not asked of it any more")
+    @Test("a node in repair is not required to keep what it overwrites")
     func overwrittenInRepair() {
         let stale = FakeReplica.with([1, 1])
         let log = FakeReplica.with([1, 2])
@@ -409,7 +409,7 @@ struct CheckerTests {
             } == nil)
     }
 
-    @Test("a stale append that drops the committed entries behind it is seen")
+    @Test("a stale append that drops later committed entries is detected")
     func staleAppendTruncates() {
         let log = FakeReplica.with([1, 1, 1])
         #expect(
@@ -421,7 +421,7 @@ struct CheckerTests {
             } == "committed-durable")
     }
 
-    @Test("a claim of another entry is no copy of the committed one")
+    @Test("acknowledging a different entry does not count as a copy of the committed one")
     func otherEntryIsNoCopy() {
         let stale = FakeReplica.with([1, 1])
         let log = FakeReplica.with([1, 2])
@@ -432,7 +432,7 @@ struct CheckerTests {
             } == "committed-durable")
     }
 
-    @Test("what a wiped node had claimed is not asked of it")
+    @Test("a wiped node is not required to keep what it had acknowledged")
     func wipedNode() {
         let log = FakeReplica.with([1, 1]).but { $0.incarnation = Incarnation(7) }
         #expect(
@@ -444,7 +444,7 @@ struct CheckerTests {
             } == nil)
     }
 
-    @Test("replicas of one applied index and two states are seen")
+    @Test("replicas with the same applied index but different states are detected")
     func differentStates() throws {
         var agreement = StateAgreement()
         try agreement.applied(one, upTo: LogIndex(4), 77)
@@ -454,7 +454,7 @@ struct CheckerTests {
         #expect(throws: Violation.self) { try agreement.applied(three, upTo: LogIndex(5), 1) }
     }
 
-    @Test("a value over its bound is seen")
+    @Test("a value over its bound is detected")
     func overBound() throws {
         var memory = Memory()
         try memory.compare(one, "a queue", 10, limit: 10)

@@ -3,9 +3,9 @@ import Testing
 
 @testable import SimNet
 
-/// Runs of several clusters hold, and their own checkers find what they are for.
+/// Runs of federated clusters pass, and the federation checkers detect violations.
 @Suite struct ClustersTests {
-    @Test("31 seeds of federated clusters hold and take the rare paths")
+    @Test("31 seeds of federated clusters pass and reach the rare paths")
     func seedsHold() {
         var total = BatchResult()
         for seed in Array(41..<57) + Array(58..<73) as [UInt64] {
@@ -43,8 +43,8 @@ import Testing
 
     private static let names = [ClusterName("a"), ClusterName("b")]
 
-    /// The states of a host with a room and of a cluster with its mirror, with one user in each,
-    /// and checkers that have seen both.
+    /// A host cluster with a room and a second cluster with its mirror, with one user in each, and
+    /// checkers that have seen both states.
     private func scene(
         saying words: String = "hi"
     ) throws -> (FederationNet, ClusterCheckers, UniqueID) {
@@ -66,14 +66,14 @@ import Testing
         return nil
     }
 
-    @Test("a mirror with what its host does not have, or has otherwise, is seen")
+    @Test("a mirror with a message that its host lacks, or that differs, is detected")
     func mirrors() throws {
         let (net, healthy, _) = try scene()
         #expect(healthy.unsettled == nil)
-        // The mirror is shown before its host, so its message seems to come from nowhere.
+        // The checkers see the mirror before its host, so its message has no origin.
         var early = ClusterCheckers(net.names)
         #expect(violation { try early.applied(1, net.state(1)) } == "mirror")
-        // The host in another run, with another message of the same number.
+        // The host from another run has a different message with the same sequence number.
         let (other, _, _) = try scene(saying: "other words")
         var mixed = ClusterCheckers(net.names)
         try mixed.applied(0, other.state(0))
@@ -87,17 +87,17 @@ import Testing
         _ = net.ask(0, ann, say(tea, "ann", "last words"), for: 2_000)
         let mirror = net.state(1)
         #expect(mirror.room(tea)?.history.lastSequence == 2)
-        // The host still has the room, but not the message.
+        // In the last host state that the checkers saw, the room exists but the message does not.
         var early = checkers
         #expect(violation { try early.applied(1, mirror) } == "mirror")
-        // The next state that the checkers see of the host is the one after the deletion.
+        // The next host state that the checkers see is the one after the deletion.
         _ = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 2_000)
         #expect(net.state(0).room(tea) == nil)
         try checkers.applied(0, net.state(0))
         #expect(violation { try checkers.applied(1, mirror) } == nil)
     }
 
-    @Test("a room that ends before its host has decided so is seen")
+    @Test("a room that is deleted before its host has decided is detected")
     func deletions() throws {
         var (net, checkers, tea) = try scene()
         let transaction = UniqueID(high: 1, low: 2)
@@ -124,12 +124,12 @@ import Testing
         #expect(checkers.unsettled == nil)
     }
 
-    @Test("guests without users and mirrors that lag are seen in the end")
+    @Test("stale guests and lagging mirrors are detected at the end of a run")
     func settled() throws {
         var (net, checkers, tea) = try scene()
         let bob = ConnectionID(slot: 1, generation: 0)
         _ = net.ask(1, bob, .leaveRoom(room: tea, user: "bob"), for: 1_000)
-        // Only one of the two clusters is shown.
+        // The checkers see the new state of only one cluster.
         var before = checkers
         try before.applied(1, net.state(1))
         #expect(before.unsettled?.contains("guests [\"bob\"] of b, whose users are []") == true)

@@ -20,7 +20,7 @@ import Testing
 
     // MARK: Counts
 
-    @Test("one election among three has exactly so many states, in every process")
+    @Test("an election among three members has a fixed number of states in every process")
     func electionIsCounted() {
         for _ in 0..<2 {
             var search = Explorer(election())
@@ -37,7 +37,7 @@ import Testing
     ]
     private static let electionTransitions = 5_349
 
-    @Test("members that differ in their ids alone count once, and nothing else is lost by it")
+    @Test("symmetry reduction merges only states that differ in member IDs")
     func symmetryIsExact() {
         var plain = election()
         plain.isSymmetric = false
@@ -50,7 +50,7 @@ import Testing
         #expect(fewResult.counts.depth == allResult.counts.depth)
     }
 
-    @Test("every named search begins, and holds as far as a few thousand states", arguments: 0..<4)
+    @Test("the named searches pass for their first 20,000 states", arguments: 0..<4)
     func namedSearchesBegin(number: Int) {
         let configuration = ExploreConfiguration.named[number]
         var search = Explorer(configuration)
@@ -60,7 +60,7 @@ import Testing
         #expect(result.counts.healed > 0)
     }
 
-    @Test("every named search plays how it begins, and the worlds there heal", arguments: 0..<5)
+    @Test("the start states of the named searches are reachable and live", arguments: 0..<5)
     func namedStartsPlay(number: Int) {
         let configuration = ExploreConfiguration.named[number]
         for start in configuration.starts {
@@ -86,7 +86,7 @@ import Testing
             ])
     }
 
-    @Test("a search stops at its memory bound and says so")
+    @Test("a search stops at its memory bound and reports it")
     func memoryIsBounded() {
         var configuration = election(timeouts: 2)
         configuration.memory = 1 << 20
@@ -97,7 +97,7 @@ import Testing
     // MARK: Deduplication
 
     @Test(
-        "a search that looks nothing up and leaves nothing out meets the same states",
+        "a search without deduplication or pruning reaches the same states",
         arguments: [(0, 0, 9), (1, 0, 6), (0, 1, 7), (1, 1, 5)])
     func deduplicationIsSound(crashes: Int, duplicates: Int, depth: Int) {
         var configuration = election(
@@ -117,7 +117,7 @@ import Testing
 
     // MARK: Counterexamples
 
-    @Test("a disk that forgets votes is found out, and the shortest way there is real")
+    @Test("a disk that loses votes is detected, and the shortest counterexample replays")
     func forgottenVoteIsFound() throws {
         var configuration = election(timeouts: 2, crashes: 1)
         configuration.forgetsVotes = true
@@ -133,7 +133,7 @@ import Testing
         #expect(result.story.contains { $0.hasPrefix("crash node1") })
     }
 
-    @Test("without the checker of votes, that disk leads to two leaders in one term")
+    @Test("without the vote checker, that disk leads to two leaders in one term")
     func forgottenVoteElectsTwo() throws {
         var configuration = election(timeouts: 2, crashes: 1)
         configuration.forgetsVotes = true
@@ -146,7 +146,7 @@ import Testing
         #expect(replay(path.actions, search) == nil)
     }
 
-    /// Repeats the actions with nodes alone; returns what the last one violates.
+    /// Replays the actions directly on the nodes. Returns the violation of the last action, if any.
     private func replay(_ actions: [ActionCode], _ search: Explorer) -> Violation? {
         let configuration = search.configuration
         let stage = Stage(NodeTable(configuration))
@@ -171,7 +171,7 @@ import Testing
         return violation
     }
 
-    @Test("a healed world elects and serves from the founding, and from a lost election")
+    @Test("once faults stop, a cluster elects a leader and commits, even after a lost election")
     func healedWorldServes() {
         let configuration = election()
         var stage = Stage(NodeTable(configuration))
@@ -183,7 +183,7 @@ import Testing
         #expect(heal(stage, &healer) == nil)
     }
 
-    @Test("a world in which nobody can be elected does not heal")
+    @Test("a world in which nobody can be elected fails the liveness check")
     func deadWorldIsStuck() throws {
         let configuration = election()
         let stage = Stage(NodeTable(configuration))
@@ -194,7 +194,7 @@ import Testing
         #expect(violation.message.hasPrefix("a healed world does not commit a command: node1 "))
     }
 
-    @Test("what the bounds cut off is counted by the bound")
+    @Test("pruned states are counted per bound")
     func cutsAreCounted() {
         var flight = election(timeouts: 2)
         flight.bounds.flight = 2
@@ -208,9 +208,9 @@ import Testing
         #expect(byFlight.healed == byFlight.states)
     }
 
-    // MARK: Parts
+    // MARK: Data structures
 
-    @Test("packed logs compare as logs do")
+    @Test("packed logs compare like ordinary logs")
     func packedLogsCompare() {
         func log(_ terms: [UInt64], start: Int = 0) -> PackedLog {
             var log = PackedLog(start: start)
@@ -232,7 +232,7 @@ import Testing
         #expect(log([3, 4], start: 1).description == "[…1 2@3 3@4]")
     }
 
-    @Test("the flat tables keep what a Set and a Dictionary keep")
+    @Test("the flat tables behave like Set and Dictionary")
     func flatTablesKeep() {
         var prng = Prng(seed: 7)
         var flat = FlatSet()
@@ -256,8 +256,8 @@ import Testing
     }
 }
 
-/// The same search as `Explorer` without optimisations: it copies the nodes and steps them along
-/// every path, and skips nothing that it has seen before.
+/// The same search as `Explorer` without optimizations: it copies the nodes, steps them along every
+/// path, and revisits states that it has seen before.
 struct PlainSearch {
     private struct State {
         var nodes: [LocalNode]
@@ -325,7 +325,7 @@ struct PlainSearch {
         }
     }
 
-    /// Continues with one less of a budget, if some is left.
+    /// Calls `go` with one more unit of the budget used, unless the budget is exhausted.
     private mutating func spend(
         _ budget: ExploreBudget, _ bound: Int, _ state: State,
         _ go: (inout PlainSearch, State) -> Void

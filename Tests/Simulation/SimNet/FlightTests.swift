@@ -19,7 +19,7 @@ struct FlightTests {
         return items
     }
 
-    /// The time when the latest recording begins, and the time when all end.
+    /// When the latest recording starts, and when all recordings end.
     private static let span: (began: Instant, last: Instant) = {
         let began = recordings.compactMap { items -> Instant? in
             if case .configuration(_, let time) = items[0] { time } else { nil }
@@ -45,7 +45,7 @@ struct FlightTests {
     }
 
     @Test(
-        "a node's directory holds what was durable at the moment, and no more",
+        "a node's directory contains exactly what was durable at that moment",
         arguments: stride(from: 100, through: 1_000, by: 100).map { Int64($0) })
     func directory(thousandths: Int64) throws {
         for flight in try flights(at: thousandths) {
@@ -67,7 +67,7 @@ struct FlightTests {
     }
 
     @Test(
-        "from any moment of a recorded cluster every future holds",
+        "futures from any moment of a recorded cluster pass",
         arguments: stride(from: 100, through: 1_000, by: 150).map { Int64($0) })
     func futures(thousandths: Int64) throws {
         let flights = try flights(at: thousandths)
@@ -86,9 +86,9 @@ struct FlightTests {
         #expect(again.run().digest == digests[0])
     }
 
-    @Test("nodes at moments that no cluster can have been in at once are refused")
+    @Test("node states that cannot have existed at the same time are refused")
     func contradiction() throws {
-        // The leader knows entries as committed that the others have not received yet.
+        // The leader has committed entries that the others have not received yet.
         let late = try flights(at: 1_000)
         let early = try flights(at: 50)
         let leader = try #require(

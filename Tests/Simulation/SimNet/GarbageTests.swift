@@ -5,8 +5,8 @@ import Testing
 
 @testable import SimWorld
 
-/// Invalid input in the simulated world is refused, and everything else continues.
-@Suite("Junk and forgery")
+/// Invalid input in the simulated world is rejected without disrupting anything else.
+@Suite("Junk and forged messages")
 struct GarbageTests {
     private func statistics(_ change: (inout Options) -> Void) -> Statistics {
         var all = Statistics()
@@ -31,18 +31,19 @@ struct GarbageTests {
         statistics.faults[Int(fault.rawValue)]
     }
 
-    @Test("clients' junk is refused, and everybody is served")
+    @Test("junk from clients is rejected, and all clients are still served")
     func junk() {
         let seen = statistics { $0.garbageChance = 4_096 }
         #expect(count(.clientGarbage, seen) > 30)
-        // Half a frame is not refused. It ends by silence or at the client's timeout.
+        // Half a frame is not rejected. The connection ends with a ping timeout or the client's own
+        // timeout.
         #expect(count(.junkRefused, seen) > count(.clientGarbage, seen) / 2)
         #expect(count(.junkRefused, seen) < count(.clientGarbage, seen))
         let calm = statistics { _ in }
         #expect(count(.clientGarbage, calm) == 0 && count(.junkRefused, calm) == 0)
     }
 
-    @Test("silent clients are pinged, those that answer stay, and those that sent half a frame go")
+    @Test("idle clients are pinged, and those stuck in half a frame are dropped")
     func pings() {
         let seen = statistics { $0.pingInterval = .milliseconds(300) }
         #expect(count(.silentClientPinged, seen) > 100)
@@ -54,7 +55,7 @@ struct GarbageTests {
         #expect(count(.silentClientDropped, halves) > count(.silentClientDropped, seen))
     }
 
-    @Test("a leader finds fault with every forged message, and leads on")
+    @Test("a leader rejects every forged message and stays leader")
     func forgery() {
         let seen = statistics { $0.forgeChance = 1_024 }
         #expect(count(.messageForged, seen) > 20)

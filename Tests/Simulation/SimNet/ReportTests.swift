@@ -7,7 +7,7 @@ import Testing
 
 @testable import SimWorld
 
-/// The page with the report of a run has complete data, is reproducible, and loads nothing.
+/// The report page of a run is complete, reproducible and self-contained.
 @Suite struct ReportTests {
     private static let template = Array(
         UnsafeBufferPointer(start: report_page(), count: report_page_size()))
@@ -27,7 +27,7 @@ import Testing
         Int(world.statistics.faults[Int(fault.rawValue)])
     }
 
-    @Test("a recorded run is the run", arguments: 0..<12 as Range<UInt64>)
+    @Test("recording does not change the run", arguments: 0..<12 as Range<UInt64>)
     func recordingChangesNothing(seed: UInt64) {
         var plain = World(seed: seed, duration: .seconds(20), codecs: chatCodecs)
         let watched = recorded(seed)
@@ -61,7 +61,8 @@ import Testing
         }
     }
 
-    @Test("every message to a node that arrived is a step of it", arguments: [1, 2, 7] as [UInt64])
+    @Test(
+        "every message that arrived at a node is a traced step", arguments: [1, 2, 7] as [UInt64])
     func arrivalsAreSteps(seed: UInt64) throws {
         for mix in [Mix.calm, .swarm, .bytes] {
             var world = World(seed: seed, mix: mix, duration: .seconds(15), codecs: chatCodecs)
@@ -76,7 +77,7 @@ import Testing
             let isOfPeers = { (message: Recorder.Message) in
                 message.from < book.nodes && message.to < book.nodes
             }
-            // A forged message is made at its receiver, so it is never under way.
+            // A forged message is created at its receiver, so it is never in flight.
             let forged = world.statistics.faults[Int(Fault.messageForged.rawValue)]
             let arrived = book.messages.count { isOfPeers($0) && $0.fate == .arrived }
             #expect(arrived == steps - Int(forged))
@@ -96,7 +97,7 @@ import Testing
         #expect(Set(operations.map(\.client)).count == world.clients.count)
     }
 
-    @Test("roles of a calm run: one leader, under whom all others follow to the end")
+    @Test("the last spans of a calm run match the final roles, terms and commit indexes")
     func spansTellTheEnd() throws {
         let world = recorded(3, mix: .calm)
         let book = try #require(world.recorder)
@@ -111,7 +112,7 @@ import Testing
         #expect(book.bars == [])
     }
 
-    @Test("the data is JSON and whole", arguments: [0, 1, 4] as [UInt64])
+    @Test("the report data is valid and complete JSON", arguments: [0, 1, 4] as [UInt64])
     func dataIsJSON(seed: UInt64) throws {
         let world = recorded(seed)
         let book = try #require(world.recorder)
@@ -129,7 +130,7 @@ import Testing
         #expect((reader.count("strings") ?? 0) >= book.strings.count)
     }
 
-    @Test("texts of any kind become JSON that cannot end the script it stands in")
+    @Test("strings are escaped so that they cannot close the enclosing script element")
     func textsAreEscaped() throws {
         let json = JSONWriter.object {
             $0.field("text", ScriptSafeString("</script> \"quoted\" \\ \n\u{1} ünï"))
@@ -140,7 +141,7 @@ import Testing
         #expect(!json.contains(UInt8(ascii: "<")))
     }
 
-    @Test("the page loads nothing and names no address outside of it")
+    @Test("the page loads nothing and contains no external address")
     func pageIsSelfContained() {
         let page = String(decoding: page(2), as: UTF8.self)
         for text in ["http:", "https:", "//cdn", "src=", "href=", "@import", "url(", "fetch("] {

@@ -32,9 +32,9 @@ extension ToldStage {
     }
 }
 
-@Suite("Checkers: what services answer")
+@Suite("Model checker: service answers")
 struct ServiceModelTests {
-    @Test("the truth passes, and all of it is compared")
+    @Test("correct answers pass, and all of them are checked")
     func truth() throws {
         var stage = try ToldStage()
         try stage.useServices()
@@ -42,7 +42,7 @@ struct ServiceModelTests {
         #expect(stage.told.deeds.count { !$0.isTold } == 0)
     }
 
-    /// Changes the answers of a service.
+    /// A mutation of one service's answers.
     private static func word<S: Service>(
         _ name: String, _ service: S.Type, _ change: @escaping @Sendable (S.Answer) -> S.Answer
     ) -> Lie {
@@ -92,7 +92,7 @@ struct ServiceModelTests {
         },
     ]
 
-    @Test("a lie is seen", arguments: lies)
+    @Test("a mutated answer is detected", arguments: lies)
     func lie(_ lie: Lie) throws {
         var stage = try ToldStage()
         stage.lie = lie.tell
@@ -100,7 +100,7 @@ struct ServiceModelTests {
     }
 }
 
-@Suite("Checkers: what comes back from a snapshot")
+@Suite("Checkers: restored snapshots")
 struct RestoredTests {
     private struct Table: Equatable {
         var values: [Int] = []
@@ -109,7 +109,7 @@ struct RestoredTests {
         static func == (a: Table, b: Table) -> Bool { a.values == b.values }
     }
 
-    @Test("a field that == leaves out is compared")
+    @Test("a field that == ignores is still compared")
     func derivedFields() {
         let (a, b) = (Table(values: [1, 2], total: 3), Table(values: [1, 2], total: 2))
         #expect(a == b)
@@ -117,7 +117,7 @@ struct RestoredTests {
         #expect(Likeness.difference(a, b) == ".total: 3 and 2")
     }
 
-    @Test("how a map lies in blocks does not count, a deadline that is missing does")
+    @Test("a map's block layout is ignored, but a missing deadline is not")
     func maps() {
         var (a, b) = (OrderedMap<Int, Int>(), OrderedMap<Int, Int>())
         for number in 0..<1_000 { a[number] = number }

@@ -5,8 +5,8 @@ import Testing
 @testable import SimNet
 @testable import SimWorld
 
-/// What shrinking keeps, and how small the result is. The runs are kept for a mark, which takes the
-/// place of a failing checker, or for an invented property.
+/// What shrinking preserves, and how small its result is. Instead of a failing checker, these runs
+/// preserve a mark or a synthetic property.
 @Suite struct ShrinkTests {
     private func shrinker(
         _ scenario: Scenario, limit: Int = 400, trying: Shrinker.Tries? = nil
@@ -23,7 +23,7 @@ import Testing
         return scenario
     }
 
-    /// Tries in which a scenario fails exactly if the closure says so.
+    /// Fake trials in which a scenario fails if and only if `fails` returns true.
     private func tries(
         trap: Bool = false, where fails: @escaping (Scenario) -> Bool
     ) -> Shrinker.Tries {
@@ -37,7 +37,7 @@ import Testing
         }
     }
 
-    /// Tries candidates one after the other, up to the first wanted one.
+    /// Tries the candidates in order, and stops after the first wanted result.
     private static func oneByOne(_ result: @escaping (Scenario) -> Trial) -> Shrinker.Tries {
         { candidates, isWanted in
             var trials: [Trial] = []
@@ -89,7 +89,7 @@ import Testing
         #expect(first.events == second.events)
     }
 
-    @Test("a run that is stuck without a majority stays stuck, and loses all else")
+    @Test("a stuck run stays stuck and loses all its faults")
     func stuckIsKept() throws {
         var scenario = Scenario(seed: 12, mix: .calm, duration: .seconds(20))
         scenario.plan.strikes = [
@@ -106,7 +106,7 @@ import Testing
         #expect(Trial(of: small, codecs: chatCodecs).isAsExpected)
     }
 
-    @Test("of many faults the two that matter are left, with the simplest words")
+    @Test("only the two relevant faults remain, in their simplest form")
     func faultsAreFound() throws {
         var scenario = Scenario(seed: 7, duration: .seconds(60))
         scenario.options.nodes = 5
@@ -139,7 +139,7 @@ import Testing
         #expect(small.length == 6 + 1, "\(small.text)")
     }
 
-    @Test("a machine that traps is kept as such, and nothing is expected of the result")
+    @Test("a trap is preserved, and the result has no expectations")
     func trapsAreKept() throws {
         let scenario = Scenario(seed: 7, duration: .seconds(60))
         let wanted = try #require(scenario.plan.strikes.last)
@@ -154,7 +154,7 @@ import Testing
         #expect(small.expectations == [])
     }
 
-    @Test("the limit of runs is kept, and the best so far is the result")
+    @Test("the limit on runs is respected, and the best scenario so far is returned")
     func limitIsKept() throws {
         let scenario = Scenario(seed: 7, duration: .seconds(60))
         let count = scenario.plan.strikes.count
@@ -166,7 +166,7 @@ import Testing
         #expect(small.plan.strikes.count > count - 5)
     }
 
-    @Test("a run that holds and of which nothing is expected is not shrunk")
+    @Test("a passing run is not shrunk unless it meets an expectation")
     func nothingToKeep() {
         let calm = Scenario(seed: 1, mix: .calm, duration: .seconds(15))
         #expect(Shrinker(calm, trying: ShrinkTests.really) == nil)
@@ -175,7 +175,7 @@ import Testing
         #expect(Shrinker(disappointed, trying: ShrinkTests.really) == nil)
     }
 
-    @Test("the plan of a smaller cluster names no host that it has not")
+    @Test("a plan limited to a smaller cluster does not refer to removed hosts")
     func smallerClusters() {
         var plan = Plan()
         plan.strikes = [
@@ -198,7 +198,7 @@ import Testing
         #expect(small.ending.rests == [.down, .cutOff, .down])
     }
 
-    @Test("every seed's run can be written down, read back and repeated", arguments: 0..<24)
+    @Test("every seed's run can be printed, parsed and repeated", arguments: 0..<24)
     func scenariosRepeat(seed: UInt64) throws {
         let drawn = Scenario(seed: seed, duration: .seconds(20))
         let read = try Scenario.parse(drawn.text)

@@ -2,7 +2,7 @@ import Protocols
 import SimNet
 import Testing
 
-/// A cluster of one node whose effects pass through `lie` before the checker sees them.
+/// A single-node cluster whose effects pass through `mutation` before the checker sees them.
 struct ToldStage {
     var node: Node
     var told = Told(limits: StateLimits())
@@ -80,7 +80,7 @@ struct ToldStage {
     }
 }
 
-/// A false effect that the checker must notice.
+/// A change to a node's effects that the checker must detect.
 struct Lie: CustomTestStringConvertible, Sendable {
     let testDescription: String
     let tell: @Sendable (NodeEffect) -> [NodeEffect]
@@ -90,7 +90,7 @@ struct Lie: CustomTestStringConvertible, Sendable {
         self.tell = tell
     }
 
-    /// Changes a message to one connection or to many.
+    /// Changes or drops a message to clients, whether it is a reply or a broadcast.
     static func word(
         _ name: String, _ change: @escaping @Sendable (ServerMessage) -> ServerMessage?
     ) -> Lie {
@@ -106,9 +106,9 @@ struct Lie: CustomTestStringConvertible, Sendable {
     }
 }
 
-@Suite("Checkers: what clients are told")
+@Suite("Model checker: chat answers and events")
 struct ToldTests {
-    @Test("the truth passes, and all of it is compared")
+    @Test("correct effects pass, and all of them are checked")
     func truth() throws {
         var stage = try ToldStage()
         try stage.play()
@@ -187,7 +187,7 @@ struct ToldTests {
         },
     ]
 
-    @Test("a lie is seen", arguments: lies)
+    @Test("a mutated effect is detected", arguments: lies)
     func lie(_ lie: Lie) throws {
         var stage = try ToldStage()
         stage.lie = lie.tell

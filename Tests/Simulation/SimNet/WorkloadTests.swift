@@ -5,8 +5,8 @@ import Testing
 @testable import ParleyCore
 @testable import SimServices
 
-/// One correct server that clients reach under the name of any node. The network breaks connections
-/// and loses requests and answers, and sometimes the server cannot serve.
+/// A single correct server that stands in for every node. The network breaks connections and loses
+/// requests and answers, and the server is sometimes unavailable.
 private struct Bench {
     enum Delivery {
         case opened(Int, epoch: Int, NodeID)
@@ -34,7 +34,7 @@ private struct Bench {
     var now = Instant.zero
     var clients: [SimClient]
     var links: [Link]
-    /// Every delivery takes the same time, so the first one is always the next.
+    /// Every delivery takes the same time, so the queue stays sorted.
     var queue: [(at: Instant, Delivery)] = []
     var delivered = 0
     var chat = ChatChecker()
@@ -47,7 +47,6 @@ private struct Bench {
     var houses: [UniqueID: House] = [:]
     var roomOrder: [UniqueID] = []
     var services = Services.empty
-    /// How many commands the services have received.
     var asked: UInt64 = 0
     var outcomes: [String: ServerMessage] = [:]
     var nextSession: UInt64 = 1
@@ -300,7 +299,7 @@ private struct Bench {
 
 @Suite("Simulated clients")
 struct WorkloadTests {
-    @Test("clients of an honest server see nothing wrong and are satisfied in the end")
+    @Test("clients of a correct server see no violation and finish their work")
     func honestServer() throws {
         var kinds: [String: Int] = [:]
         for seed in 0..<30 as Range<UInt64> {
@@ -324,7 +323,7 @@ struct WorkloadTests {
         }
     }
 
-    @Test("a server that appends retried messages again is found out by the clients' receipts")
+    @Test("a server that appends retried messages twice is detected from what clients observe")
     func forgetfulServer() {
         var found = 0
         for seed in 0..<20 as Range<UInt64> {
@@ -351,7 +350,7 @@ struct WorkloadTests {
         #expect(one.kinds == two.kinds)
     }
 
-    @Test("an answer that the protocol does not document is a surprise")
+    @Test("an answer that the protocol does not allow is reported as unexpected")
     func surprise() {
         var prng = Prng(seed: 3)
         var clients = Workload.draw(prng: &prng, nodes: [NodeID(1)])

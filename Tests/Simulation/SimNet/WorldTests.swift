@@ -16,7 +16,7 @@ import Testing
         return disk
     }
 
-    @Test("what was synced survives every crash", arguments: 0..<200 as Range<UInt64>)
+    @Test("synced data survives every crash", arguments: 0..<200 as Range<UInt64>)
     func syncedSurvives(seed: UInt64) {
         var prng = Prng(seed: seed)
         var disk = makeDisk()
@@ -28,7 +28,7 @@ import Testing
         #expect(bytes.dropFirst(1_000).allSatisfy { $0 == 2 || $0 == 0 })
     }
 
-    @Test("a crash can lose, tear and reorder what was not synced")
+    @Test("a crash can lose, tear and reorder unsynced writes")
     func unsyncedSuffers() {
         var faults: [Fault] = []
         for seed in 0..<200 as Range<UInt64> {
@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    @Test("a process that dies loses nothing that reached the kernel")
+    @Test("a process crash loses nothing that reached the kernel")
     func processDeathIsHarmless() {
         var prng = Prng(seed: 1)
         var disk = makeDisk()
@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test(
-        "after a rename without a sync of the directory there is the old file or the new one, whole"
+        "an unsynced rename leaves either the complete old file or the complete new one"
     )
     func renamesAreAtomic() {
         var seen: [UInt8] = []
@@ -73,7 +73,7 @@ import Testing
         #expect(seen.contains(9) && seen.contains(1))
     }
 
-    @Test("a removal that was not synced may be undone, one that was synced never")
+    @Test("a crash may undo an unsynced deletion, but never a synced one")
     func removals() {
         var returned = 0
         for seed in 0..<50 as Range<UInt64> {
@@ -90,7 +90,7 @@ import Testing
         #expect(returned > 0 && returned < 50)
     }
 
-    @Test("a cut that was not synced may be undone")
+    @Test("a crash may undo an unsynced truncation")
     func cuts() {
         var lengths: [Int] = []
         for seed in 0..<50 as Range<UInt64> {
@@ -104,7 +104,7 @@ import Testing
         #expect(lengths.allSatisfy { $0 == 10 || $0 == 1_000 })
     }
 
-    @Test("rot changes one bit below the limit")
+    @Test("bit rot flips one bit below the limit")
     func rot() {
         var prng = Prng(seed: 5)
         var disk = makeDisk()
@@ -119,7 +119,7 @@ import Testing
     }
 }
 
-/// How messages travel.
+/// Message delivery on simulated links.
 @Suite struct NetworkTests {
     private func arrivals(_ options: Options, count: Int) -> (times: [Int64], lost: Int) {
         var network = Network(options)
@@ -139,7 +139,7 @@ import Testing
         return (times, lost)
     }
 
-    @Test("a quiet link is first in, first out and loses nothing")
+    @Test("a fault-free link is FIFO and loses nothing")
     func quiet() {
         let (times, lost) = arrivals(Options(), count: 1_000)
         #expect(lost == 0)
@@ -147,7 +147,7 @@ import Testing
         #expect(times == times.sorted())
     }
 
-    @Test("chance loses, doubles and reorders")
+    @Test("a faulty link loses, duplicates and reorders messages")
     func chances() {
         var options = Options()
         options.lossChance = 8_192
@@ -159,7 +159,7 @@ import Testing
         #expect(times != times.sorted())
     }
 
-    @Test("nothing passes a cut, and the other direction is not touched")
+    @Test("a cut blocks one direction and does not affect the other")
     func cut() {
         var network = Network(Options())
         var prng = Prng(seed: 9)
@@ -177,7 +177,7 @@ import Testing
         #expect(!network.isWhole(0, 1))
     }
 
-    @Test("a link's other life has another number")
+    @Test("a reopened link has a new epoch")
     func epochs() {
         var network = Network(Options())
         network.open(0, 1, learnsA: 0, learnsB: 0)
@@ -189,9 +189,9 @@ import Testing
     }
 }
 
-/// The queue of events and the clocks.
+/// The event queue and the host clocks.
 @Suite struct ScheduleTests {
-    @Test("events come in order of time, and of scheduling where times are equal")
+    @Test("events are ordered by time, with ties in scheduling order")
     func order() {
         var prng = Prng(seed: 3)
         var schedule = Schedule()
@@ -215,7 +215,7 @@ import Testing
         #expect(MemoryLayout<Scheduled>.stride <= 64)
     }
 
-    @Test("a clock's time of the world is the first at which it shows the instant")
+    @Test("an instant maps to the earliest world time at which the clock reaches it")
     func clocks() {
         for drift in [-20_000, -1, 0, 1, 20_000] as [Int64] {
             let clock = HostClock(drift: drift, offset: 77, wallOffset: 0)
