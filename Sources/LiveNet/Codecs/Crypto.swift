@@ -1,7 +1,8 @@
 import COpenSSL
 import Glibc
 
-/// The algorithms, looked up in libcrypto once; a look-up costs more than sealing a small frame.
+/// The algorithms, fetched from libcrypto once, because a fetch costs more than sealing a small
+/// frame.
 package enum Algorithms {
     /// AES with a 256-bit key in Galois/counter mode (NIST SP 800-38D).
     nonisolated(unsafe) static let aes256gcm: OpaquePointer = found(
@@ -19,7 +20,7 @@ package enum Algorithms {
     }
 }
 
-/// AES-256-GCM under one key, for one message after the other (NIST SP 800-38D).
+/// AES-256-GCM under one key, for one message at a time (NIST SP 800-38D).
 package final class MessageCipher {
     package static let tagLength = 16
 
@@ -44,8 +45,8 @@ package final class MessageCipher {
         isGood = EVP_CipherInit_ex2(context, nil, nil, nonce, -1, nil) == 1
     }
 
-    /// Encrypts or decrypts the next bytes, perhaps in place; without an output they are only
-    /// authenticated.
+    /// Encrypts or decrypts the next bytes, possibly in place. If `out` is nil, they are associated
+    /// data, which is only authenticated.
     package func update(
         _ bytes: UnsafePointer<UInt8>, _ count: Int, to out: UnsafeMutablePointer<UInt8>?
     ) {
@@ -54,8 +55,8 @@ package final class MessageCipher {
         isGood = isGood && EVP_CipherUpdate(context, out, &written, bytes, Int32(count)) == 1
     }
 
-    /// Ends a message. When sealing, it writes the tag. When opening, it checks the tag and returns false
-    /// if the message is not the one that was sealed.
+    /// Ends a message. When sealing, writes the tag. When opening, verifies the tag and returns
+    /// false if authentication fails.
     package func end(tag: UnsafeMutableRawPointer) -> Bool {
         func pass(_ control: Int32) -> Bool {
             EVP_CIPHER_CTX_ctrl(context, control, Int32(Self.tagLength), tag) == 1
@@ -72,7 +73,7 @@ package final class MessageCipher {
     }
 }
 
-/// The SHA-256 of all parts, one after the other: 32 bytes.
+/// The 32-byte SHA-256 of the concatenated parts.
 public func sha256(_ parts: [UInt8]...) -> [UInt8] {
     let context = EVP_MD_CTX_new()
     defer { EVP_MD_CTX_free(context) }
@@ -88,7 +89,7 @@ public func sha256(_ parts: [UInt8]...) -> [UInt8] {
     return digest
 }
 
-/// `length` bytes of key material by HKDF-SHA256 (RFC 5869), extract and expand.
+/// Derives `length` bytes of key material with HKDF-SHA256 (RFC 5869), extract and expand.
 package func hkdfSHA256(key: [UInt8], salt: [UInt8], info: [UInt8], length: Int) -> [UInt8] {
     var derived = [UInt8](repeating: 0, count: length)
     let status = parley_hkdf_sha256(
@@ -97,7 +98,7 @@ package func hkdfSHA256(key: [UInt8], salt: [UInt8], info: [UInt8], length: Int)
     return derived
 }
 
-/// `count` bytes from the kernel's generator (getrandom); waits only early in the machine's boot.
+/// `count` random bytes from the kernel (getrandom). Blocks only early during boot.
 public func randomBytes(_ count: Int) -> [UInt8] {
     [UInt8](unsafeUninitializedCapacity: count) { bytes, filled in
         while filled < count {
@@ -111,13 +112,13 @@ public func randomBytes(_ count: Int) -> [UInt8] {
     }
 }
 
-/// A random 64-bit number from the kernel's generator: seeds and incarnations.
+/// A random 64-bit number from the kernel, for seeds and incarnations.
 public func randomNumber() -> UInt64 {
     randomBytes(8).withUnsafeBytes { $0.loadUnaligned(as: UInt64.self) }
 }
 
 extension WallTime {
-    /// The wall clock, for display.
+    /// The current wall-clock time.
     public static var now: WallTime {
         var now = timespec()
         clock_gettime(CLOCK_REALTIME, &now)
@@ -125,7 +126,7 @@ extension WallTime {
     }
 }
 
-/// The lower-case hexadecimal digits of bytes.
+/// Encodes bytes as lowercase hexadecimal.
 public func hexText(_ bytes: [UInt8]) -> String {
     String(unsafeUninitializedCapacity: bytes.count * 2) { text in
         for (position, byte) in bytes.enumerated() {
@@ -136,5 +137,5 @@ public func hexText(_ bytes: [UInt8]) -> String {
     }
 }
 
-/// The lower-case digit of a value below 16.
+/// The lowercase hexadecimal digit for a value below 16.
 private func hexDigit(_ value: UInt8) -> UInt8 { value < 10 ? 48 + value : 87 + value }

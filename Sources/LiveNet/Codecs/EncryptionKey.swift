@@ -1,11 +1,11 @@
-/// Why a text is not a key. The error never shows the text: a key with a typo is still almost the key.
+/// Why a string is not a valid key. The error never includes the string, because a mistyped key is
+/// still almost the key.
 public enum EncryptionKeyError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// Not 64 characters.
+    /// The string does not have 64 characters.
     case length(Int)
-    /// A character that is no hexadecimal digit, counted from 1.
+    /// A character is not a hexadecimal digit. Positions start at 1.
     case notHexadecimal(position: Int)
 
-    /// One line that says what is wrong and what would be right.
     public var description: String {
         let right = "it must be 64 hexadecimal digits, such as `openssl rand -hex 32` prints"
         return switch self {
@@ -18,20 +18,18 @@ public enum EncryptionKeyError: Error, Equatable, Sendable, CustomStringConverti
 
 /// The secret that all members of a cluster share: 32 bytes. Never printed.
 public struct EncryptionKey: Equatable, Sendable, CustomStringConvertible {
-    /// The key.
     public let bytes: [UInt8]
 
-    /// The key that is used if there is none: all zeros.
+    /// The all-zero key, used when none is configured.
     public static let none = EncryptionKey(bytes: [UInt8](repeating: 0, count: 32))
 
-    /// Makes a key from 32 bytes.
     public init(bytes: [UInt8]) {
         precondition(bytes.count == 32, "a key has 32 bytes")
         self.bytes = bytes
     }
 
-    /// Reads 64 hexadecimal digits, upper or lower case; white space around them is ignored, for
-    /// keys come out of files.
+    /// Parses 64 hexadecimal digits in either case. Surrounding white space is ignored, because
+    /// keys are often read from files.
     public init(hex text: String) throws(EncryptionKeyError) {
         var digits = Array(text.utf8)[...]
         while let last = digits.last, last <= 0x20 { digits.removeLast() }
@@ -55,6 +53,5 @@ public struct EncryptionKey: Equatable, Sendable, CustomStringConvertible {
         self.bytes = bytes
     }
 
-    /// Does not show the key.
     public var description: String { "EncryptionKey(hidden)" }
 }

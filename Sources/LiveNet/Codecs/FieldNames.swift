@@ -1,23 +1,22 @@
-/// Decides what a client means by a name. This covers all names that clients send: in queries, in JSON
-/// bodies, in the operations of a batch and in messages over WebSocket.
+/// Resolves the names that clients send in queries, JSON bodies, batch operations and WebSocket
+/// messages.
 ///
-/// `ifNoneMatch`, `If-None-Match` and `IF_NONE_MATCH` mean `if_none_match`. An unknown name may change
-/// what the request means, for example if it is a condition. Then the request is refused, because
-/// ignoring a condition would do harm. Other unknown names are ignored, and the answer lists them, so
-/// that programs may send fields that a node does not know.
+/// `ifNoneMatch`, `If-None-Match` and `IF_NONE_MATCH` all mean `if_none_match`. If an unknown name
+/// could change the meaning of the request, as a condition would, the request is refused. Other
+/// unknown names are ignored and listed in the response, so clients may send fields that a node
+/// does not know.
 package enum FieldNames {
-    /// The meaning of a name.
     package enum Meaning: Equatable {
-        /// This one of the known names.
+        /// A known name, in its documented spelling.
         case known(String)
-        /// An unknown name that may be a condition, a time or a version, so that it must not be ignored.
+        /// An unknown name that may be a condition, a time or a version, and must not be ignored.
         case vital
         /// An unknown name that can be ignored.
         case other
     }
 
-    /// Names with the same meaning, in lower case without separators. A name is accepted only where
-    /// another name of its row is known.
+    /// Groups of synonyms, in lower case without separators. A synonym is accepted only by routes
+    /// that know a name of its group.
     private static let synonyms = [
         [
             "ttl", "ttlseconds", "ttlsecs", "ttlsec", "timetolive", "expiresin", "expiresinseconds",
@@ -35,30 +34,32 @@ package enum FieldNames {
         ["clientmessageid", "clientmsgid"], ["replaces", "replace", "replacing"],
     ]
 
-    /// A name with one of these words in it is about a condition, or about when something ends or begins.
+    /// Words that suggest a condition, an expiry or a delay. They are significant on every route.
     private static let always: Set = [
         "if", "unless", "only", "when", "condition", "expect", "expected", "cas", "nx", "xx",
         "fence", "idempotency", "dryrun", "ttl", "exp", "expire", "expires", "expiry", "expiration",
         "expireat", "expiresat", "lifetime", "lease", "delay", "until", "deadline",
     ]
 
-    /// About a version, which matters where there is `if_match`.
+    /// Words that suggest a version. They are significant on routes that accept `if_match`.
     private static let versions: Set = ["version", "revision", "etag"]
 
-    /// About how long, which matters where something takes its time.
+    /// Words that suggest a duration. They are significant on routes that accept one of
+    /// `timedParameters`.
     private static let times: Set = [
         "timeout", "wait", "after", "before", "duration", "seconds", "secs", "millis", "ms",
         "minutes", "hours", "days",
     ]
     private static let timed: Set = ["ttl", "wait", "delay", "visibility"]
 
-    /// A name that begins with one of these words, such as `client_version`, describes the sender and can be ignored.
+    /// Names that start with one of these words, such as `client_version`, describe the sender and
+    /// can be ignored.
     private static let senders: Set = [
         "api", "app", "application", "browser", "client", "device", "library", "os", "page",
         "platform", "protocol", "schema", "sdk", "user",
     ]
 
-    /// What a name means to a route that knows these names.
+    /// Classifies a name for a route that accepts the names in `known`.
     package static func meaning(of name: String, among known: [String]) -> Meaning {
         if known.contains(name) { return .known(name) }
         let words = words(of: name)
@@ -80,13 +81,13 @@ package enum FieldNames {
         return vital.contains(plain) || !vital.isDisjoint(with: words) ? .vital : .other
     }
 
-    /// The names as an answer lists them: at most 20, of at most 64 characters each.
+    /// Truncates a list of names for a response: at most 20, of at most 64 characters each.
     package static func shown(_ names: [String]) -> [String] {
         names.prefix(20).map { String($0.prefix(64)) }
     }
 
-    /// The words of a name in lower case: `ifNoneMatch` has three, as have `IF_NONE_MATCH` and `if-none-match`.
-    /// No name that means anything has other letters than those of ASCII.
+    /// Splits a name into lowercase words: `ifNoneMatch`, `IF_NONE_MATCH` and `if-none-match` each
+    /// give three. Only ASCII is folded, because all meaningful names are ASCII.
     private static func words(of name: String) -> [String] {
         var words: [String] = []
         var word: [UInt8] = []

@@ -1,63 +1,52 @@
 import CJSON
 
-/// Why bytes are refused as a JSON document.
+/// Why a JSON document is rejected.
 public enum JSONError: String, Error, Equatable, Sendable, CustomStringConvertible {
     /// The bytes are not one JSON value (RFC 8259).
     case malformed = "not valid JSON"
-    /// A string is not UTF-8, or has half of a surrogate pair.
+    /// A string is not UTF-8, or has an unpaired surrogate.
     case badUTF8 = "not valid UTF-8"
-    /// Nested deeper than the limit.
     case tooDeep = "nested too deeply"
-    /// Longer than the limit.
     case tooLarge = "too long"
-    /// A number is not in the format of JSON.
     case badNumber = "a number is not written as JSON has it"
-    /// No memory for the document.
     case outOfMemory = "out of memory"
 
-    /// A short text for the sender of the document.
+    /// A short message for the sender of the document.
     public var description: String { rawValue }
 }
 
-/// What a JSON document has at a path; in the order of `cjson_kind`.
+/// The type of the value at a path. The order matches `cjson_kind`.
 public enum JSONKind: UInt32, Equatable, Sendable {
-    /// Nothing: a key is absent, or its parent is not an object.
+    /// The key is absent, or its parent is not an object.
     case missing
-    /// The literal `null`.
     case null
-    /// `true` or `false`.
     case bool
-    /// A whole number.
     case integer
     /// A number with a fraction or an exponent.
     case fraction
-    /// A string.
     case string
-    /// An array.
     case array
-    /// An object.
     case object
 }
 
-/// Decides whether bytes are JSON and answers typed look-ups in the latest document.
+/// Parses JSON documents and looks up typed values in the most recent one.
 ///
 /// ## Overview
-/// One reader serves any number of documents, one after the other; look-ups read the latest one that
-/// `parse` accepted. The whole document is checked before the first look-up (syntax, UTF-8, depth, size).
-/// If an object has a key twice, the first one counts. Numbers may have any size: one that is too large
-/// for the parser is a `fraction` near the greatest `Double`, and `text` returns it as it was sent.
+/// A reader can be reused for any number of documents. `parse` validates the whole document
+/// (syntax, UTF-8, depth, size) before any lookup. If an object has a duplicate key, the first one
+/// wins. Numbers may have any size: one that is too large for the parser reads as a `fraction` near
+/// the largest `Double`, and `text` returns it as it was sent.
 ///
 /// ## Function
-/// A path is one key, or a key and a key inside the object there. Keys are compared unescaped.
-/// Each look-up walks the object, so it costs time in the object's length. Not thread-safe.
+/// A path is one key, or a key followed by a key of the nested object. Keys are compared after
+/// unescaping. Each lookup is linear in the size of the object. Not thread-safe.
 public final class JSONReader {
     private let parser: OpaquePointer
-    /// The document as it came, for `text`.
+    /// The original bytes of the document, for `text`.
     private var source: [UInt8] = []
-    /// The arrays that are visited now, the outermost first.
+    /// The arrays being iterated, outermost first.
     private var visits: [Visit] = []
 
-    /// Makes a reader for documents of at most `maximumBytes` bytes, nested `maximumDepth` deep.
     public init(maximumBytes: Int = 1 << 20, maximumDepth: Int = 32) {
         precondition(maximumBytes > 0 && maximumDepth > 0)
         guard let parser = cjson_create(maximumBytes, maximumDepth) else {
@@ -68,7 +57,7 @@ public final class JSONReader {
 
     deinit { cjson_destroy(parser) }
 
-    /// Takes in one document; after an error every look-up finds nothing.
+    /// Parses a document, replacing the previous one. After an error, every lookup finds nothing.
     public func parse(_ bytes: [UInt8]) throws(JSONError) {
         source = []
         var status = cjson_parse(parser, bytes, bytes.count)
@@ -88,7 +77,8 @@ public final class JSONReader {
         }
     }
 
-    /// The same text with numbers that the parser can hold; nil if the numbers are not what is wrong.
+    /// The same document with oversized numbers clamped to what the parser can hold; nil if it has
+    /// none, or is malformed.
     private static func bounded(_ bytes: [UInt8]) -> [UInt8]? {
         var scanner = JSONScanner(bytes)
         guard (try? scanner.wholeValue()) != nil, !scanner.hugeNumbers.isEmpty else { return nil }
@@ -105,13 +95,12 @@ public final class JSONReader {
 
     // MARK: One value
 
-    /// What the document itself is; `missing` when there is none.
+    /// The type of the root value; `missing` if there is no document.
     public var root: JSONKind { cjson_at(parser, nil, 0).jsonKind }
 
-    /// The root when it is a string, as an element of an array may be; `nil` otherwise.
+    /// The root if it is a string, as an array element may be inside `forEach`; otherwise `nil`.
     public var rootString: String? { cjson_at(parser, nil, 0).string }
 
-    /// What is at a path.
     public func kind(_ key: StaticString, _ inner: StaticString? = nil) -> JSONKind {
         value(key, inner).jsonKind
     }
@@ -126,13 +115,13 @@ public final class JSONReader {
         value(key, inner).utf8.map { Array($0) }
     }
 
-    /// The value at a path as JSON without white space; `nil` when there is none. Its numbers and strings
-    /// are written as they were sent.
+    /// The value at a path as JSON without white space; `nil` if it is missing. Numbers and strings
+    /// keep their original spelling.
     public func text(_ key: StaticString, _ inner: StaticString? = nil) -> [UInt8]? {
         raw([key] + (inner.map { [$0] } ?? []))
     }
 
-    /// The document itself in the same form.
+    /// The root value, in the same form as `text`.
     public var rootText: [UInt8]? { raw([]) }
 
     private func raw(_ path: [StaticString]) -> [UInt8]? {
@@ -165,19 +154,18 @@ public final class JSONReader {
         return ((try? scanner.members()) ?? nil)?.map(\.name) ?? []
     }
 
-    /// The whole number at a path; `nil` for anything else and outside 64 bits.
+    /// The integer at a path; `nil` for any other value, or if it does not fit in 64 bits.
     public func int64(_ key: StaticString, _ inner: StaticString? = nil) -> Int64? {
         let value = value(key, inner)
         return value.fits ? value.integer : nil
     }
 
-    /// The number at a path, whole or not; `nil` for anything else.
+    /// The integer or fraction at a path; `nil` for any other value.
     public func double(_ key: StaticString, _ inner: StaticString? = nil) -> Double? {
         let value = value(key, inner)
         return value.kind == CJSON_INTEGER || value.kind == CJSON_FRACTION ? value.number : nil
     }
 
-    /// The truth value at a path; `nil` for anything else.
     public func bool(_ key: StaticString, _ inner: StaticString? = nil) -> Bool? {
         let value = value(key, inner)
         return value.kind == CJSON_BOOL ? value.flag : nil
@@ -185,8 +173,8 @@ public final class JSONReader {
 
     // MARK: Arrays
 
-    /// Calls `body` for each element of the array at a path, which is the root of every look-up
-    /// meanwhile; stops when `body` returns false. False when there is no array.
+    /// Calls `body` for each element of the array at a path, until it returns false. During the
+    /// call, lookups are relative to that element. Returns false if there is no array.
     @discardableResult
     public func forEach(
         _ key: StaticString, _ inner: StaticString? = nil, _ body: () -> Bool
@@ -212,13 +200,13 @@ public final class JSONReader {
         let body: () -> Bool
     }
 
-    /// An array that is being visited. The position of an element in the source is found only when its
-    /// text is requested.
+    /// The state of one `forEach`. An element's offset in the source is computed only when its text
+    /// is requested.
     private struct Visit {
         let path: [StaticString]
-        /// The element that is visited.
+        /// The index of the current element.
         var index = -1
-        /// The element that begins at `place`.
+        /// The index of the element that starts at `offset`.
         private var found = -1
         private(set) var place = 0
 
@@ -247,8 +235,7 @@ public final class JSONReader {
         return isArray ? count : nil
     }
 
-    /// The strings of the array at a path, up to `limit`; `nil` when it is not an array, holds
-    /// anything but strings or holds more.
+    /// The strings of the array at a path; `nil` if it is not an array of at most `limit` strings.
     public func strings(
         _ key: StaticString, _ inner: StaticString? = nil, limit: Int = 1024
     ) -> [String]? {
@@ -256,8 +243,8 @@ public final class JSONReader {
         return strings?.count ?? 0 <= limit ? strings : nil
     }
 
-    /// What `body` makes of each element of the array at a path, as in `forEach`; `nil` when there is
-    /// no array, or `body` returns nil for an element.
+    /// Transforms each element of the array at a path, with lookups as in `forEach`. Returns `nil`
+    /// if there is no array, or if `body` returns nil for any element.
     public func map<Value>(
         _ key: StaticString, _ inner: StaticString? = nil, _ body: () -> Value?
     ) -> [Value]? {

@@ -1,25 +1,24 @@
-/// Finds the positions of the values in a JSON text (RFC 8259), so that they can be kept as they were
-/// sent. If the text is invalid, it says what is wrong, for the author of the text.
+/// Finds the byte ranges of the values in a JSON document (RFC 8259), so that they can be stored as
+/// they were sent. For invalid input, it explains the error to the sender.
 ///
-/// `JSONReader` decides what is accepted, and is faster; the scanner keeps what a parser loses: `1.10`
-/// stays `1.10`, and a number of thirty digits keeps them all.
+/// `JSONReader` decides what is accepted, and is faster. The scanner preserves what a parser loses:
+/// `1.10` stays `1.10`, and a 30-digit number keeps all its digits.
 package struct JSONScanner {
-    /// What is wrong, in words that help the writer.
+    /// A syntax error, worded for the author of the document.
     package struct Fault: Error, Equatable { package let text: String }
 
-    /// A member of an object.
     package struct Member {
         package let name: String
         package let value: Range<Int>
     }
 
     package let text: [UInt8]
-    /// The next byte.
+    /// The offset of the next byte.
     private(set) var place: Int
-    /// The positions of numbers that are too large for the parser, in order.
+    /// The ranges of the numbers that are too large for the parser, in order.
     private(set) var hugeNumbers: [Range<Int>] = []
 
-    /// Deeper texts are refused by the reader.
+    /// The reader rejects documents that are nested deeper.
     private static let deepest = 64
 
     package init(_ text: [UInt8], at place: Int = 0) {
@@ -29,7 +28,7 @@ package struct JSONScanner {
 
     // MARK: Values
 
-    /// The position of the value that is the whole text. Throws if anything follows it.
+    /// Scans the input as a single value and returns its range. Throws if anything follows it.
     package mutating func wholeValue() throws(Fault) -> Range<Int> {
         let value = try nextValue()
         skipSpace()
@@ -39,7 +38,7 @@ package struct JSONScanner {
         return value
     }
 
-    /// Skips the next value and returns its position.
+    /// Skips the next value and returns its range.
     package mutating func nextValue(depth: Int = 0) throws(Fault) -> Range<Int> {
         skipSpace()
         let start = place
@@ -65,7 +64,7 @@ package struct JSONScanner {
         try nextPart(isFirst: isFirst, before: UInt8(ascii: "]"))
     }
 
-    /// The members of the object that comes next, in order; nil if something else comes.
+    /// The members of the next value, in order; nil if it is not an object.
     package mutating func members() throws(Fault) -> [Member]? {
         skipSpace()
         guard next == UInt8(ascii: "{") else { return nil }
@@ -78,8 +77,8 @@ package struct JSONScanner {
         return members
     }
 
-    /// Moves to the value of the first member with this name, in the object that comes next. Returns its
-    /// position, or nil if there is none.
+    /// Moves to the value of the first member with this name in the next object. Returns its range,
+    /// or nil if there is none.
     mutating func enter(_ key: StaticString) -> Range<Int>? {
         let name = "\(key)"
         let members = (try? members()) ?? nil
@@ -88,11 +87,11 @@ package struct JSONScanner {
         return value
     }
 
-    /// A value without white space between its parts.
+    /// The bytes of a value, without white space between its tokens.
     package func compact(_ value: Range<Int>) -> [UInt8] {
         var result: [UInt8] = []
         result.reserveCapacity(value.count)
-        // The text between two spaces is copied in one piece.
+        // Copy each run between spaces in one piece.
         var start = value.lowerBound
         var place = start
         var isInString = false
@@ -111,7 +110,7 @@ package struct JSONScanner {
         return result + text[start..<value.upperBound]
     }
 
-    /// True if nothing but space follows.
+    /// True if only white space remains.
     package var isAtEnd: Bool { text[place...].allSatisfy(Self.isSpace) }
 
     // MARK: Parts
@@ -150,7 +149,7 @@ package struct JSONScanner {
         return true
     }
 
-    /// Skips a name and its colon, and returns the position of the name.
+    /// Skips a name and its colon, and returns the range of the name.
     @discardableResult
     private mutating func skipName() throws(Fault) -> Range<Int> {
         let start = place
@@ -251,9 +250,10 @@ package struct JSONScanner {
         return rest.isEmpty ? nil : "if it is a text, put it in double quotes"
     }
 
-    /// True for a whole number that does not fit into 64 bits, and for any other that is too large for a `Double`.
+    /// True for an integer that does not fit in 64 bits, or any other number that overflows a
+    /// `Double`.
     private static func isHuge(_ bytes: ArraySlice<UInt8>) -> Bool {
-        // 18 digits always fit, and a number with an exponent that does not fit has at least five characters: 1e309.
+        // 18 digits always fit, and the shortest overflowing number has five characters: 1e309.
         guard bytes.count > 4 else { return false }
         let isWhole = bytes.allSatisfy { $0 == UInt8(ascii: "-") || $0 >= 0x30 && $0 <= 0x39 }
         if isWhole, bytes.count <= 18 { return false }
@@ -262,7 +262,7 @@ package struct JSONScanner {
         return Double(text)?.isFinite != true
     }
 
-    /// The text at a position, shortened, for an error message.
+    /// The token at an offset, truncated, for an error message.
     private func word(at place: Int) -> String {
         var end = place + 1
         let isString = place < text.count && text[place] == UInt8(ascii: "\"")
@@ -276,7 +276,7 @@ package struct JSONScanner {
 
     // MARK: Names
 
-    /// The text of a string, which is given with its quotes.
+    /// Unescapes a JSON string, given with its quotes.
     package static func string(_ quoted: ArraySlice<UInt8>) -> String {
         guard quoted.contains(UInt8(ascii: "\\")) else {
             return String(decoding: quoted.dropFirst().dropLast(), as: UTF8.self)

@@ -1,26 +1,25 @@
-// Appends pieces of JSON text to a byte array. If a message has a fixed layout, its literal parts are
-// appended as they are, without a writer that keeps track of commas.
+// Appends JSON fragments to a byte array. A message with a fixed layout appends its literal parts
+// directly, which is faster than a writer that tracks commas.
 extension [UInt8] {
-    /// Appends literal text.
     @inline(__always)
     public mutating func text(_ literal: StaticString) {
         literal.withUTF8Buffer { append(contentsOf: $0) }
     }
 
-    /// Appends literal text and the value behind it.
+    /// Appends a literal followed by a JSON value.
     @inline(__always)
     public mutating func text(_ literal: StaticString, _ value: some JSONValue) {
         text(literal)
         value.appendJSON(to: &self)
     }
 
-    /// Appends literal text and the value behind it, or nothing if there is no value.
+    /// Appends a literal followed by a JSON value, or nothing if the value is nil.
     @inline(__always)
     public mutating func text(_ literal: StaticString, ifAny value: (some JSONValue)?) {
         if let value { text(literal, value) }
     }
 
-    /// Appends a list in brackets.
+    /// Appends a JSON array; `body` writes each element.
     public mutating func list<Member>(_ members: [Member], _ body: (inout [UInt8], Member) -> Void)
     {
         append(0x5B)
@@ -33,12 +32,10 @@ extension [UInt8] {
 }
 
 extension String {
-    /// Itself; nil if it is empty.
     package var unlessEmpty: String? { isEmpty ? nil : self }
 }
 
 extension UniqueID: JSONValue {
-    /// Appends the UUID with its quotes.
     public func appendJSON(to json: inout [UInt8]) {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 38) { out in
             out[0] = 0x22
@@ -50,7 +47,7 @@ extension UniqueID: JSONValue {
 }
 
 extension WallTime: JSONValue {
-    /// Appends the time with its quotes: `"2026-01-02T03:04:05.678+00:00"`.
+    /// Appends the time as a string: `"2026-01-02T03:04:05.678+00:00"`.
     public func appendJSON(to json: inout [UInt8]) {
         json.append(0x22)
         CivilTime(self).append(to: &json)

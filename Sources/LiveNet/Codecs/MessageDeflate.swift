@@ -1,22 +1,22 @@
 import CZlib
 
-/// Deflates and inflates whole WebSocket messages (RFC 7692, 7.2), each on its own.
+/// Compresses and decompresses complete WebSocket messages (RFC 7692, 7.2), each independently.
 ///
 /// ## Overview
-/// There is no context takeover, so one codec serves any number of connections, one message after
-/// the other. It takes about 100 KiB, most of it from its first use on; a connection takes nothing.
+/// There is no context takeover, so one codec serves any number of connections, one message at a
+/// time. It uses about 100 KiB, mostly allocated on first use, and no memory per connection.
 ///
 /// ## Function
-/// Inflating is bounded: it stops as soon as the result would be longer than the limit, and never
-/// holds more than the limit and one chunk.
+/// Decompression stops as soon as the output would exceed the limit, and never holds more than the
+/// limit plus one chunk.
 public final class MessageDeflate {
-    /// How hard zlib tries, from 1 to 9. Measured: 6 takes twice as long on a long message and saves
-    /// 2% of its length; on a short one both are alike.
+    /// The compression level, 1 to 9. Measured: level 6 takes twice as long on a long message and
+    /// saves 2% of its length; on a short one there is no difference.
     private static let level: Int32 = 3
-    /// The size of zlib's hash table. It is cleared for each message, so it is small.
+    /// The size of zlib's hash table. It is small because it is cleared for each message.
     private static let memoryLevel: Int32 = 4
     private static let chunkBytes = 16 * 1024
-    /// What a sender leaves out at the end of each message (7.2.1): an empty stored block.
+    /// The empty stored block that senders strip from the end of each message (7.2.1).
     private static let tail: [UInt8] = [0, 0, 0xFF, 0xFF]
 
     private let chunk = UnsafeMutablePointer<UInt8>.allocate(capacity: chunkBytes)
@@ -26,14 +26,13 @@ public final class MessageDeflate {
     }) { deflateEnd($0) }
     private lazy var inflater = ZlibStream({ parley_inflate_init($0) }) { inflateEnd($0) }
 
-    /// Makes a codec.
     public init() {}
 
     deinit { chunk.deallocate() }
 
     // MARK: Deflating
 
-    /// The message compressed; `nil` when it is too short to try, or would not become shorter.
+    /// The compressed message; `nil` if it is too short to be worth trying, or would not shrink.
     public func deflated(_ message: [UInt8]) -> [UInt8]? {
         guard message.count >= WebSocketDeflate.minimumBytes else { return nil }
         let stream = deflater.raw
@@ -57,9 +56,9 @@ public final class MessageDeflate {
 
     // MARK: Inflating
 
-    /// Decompresses a message of this kind, to at most `limit` bytes. Throws `messageTooBig`,
-    /// `badCompression` if the bytes are not whole blocks of RFC 1951, or `invalidUTF8` for a text that
-    /// is not UTF-8, which cannot be checked earlier.
+    /// Decompresses a message to at most `limit` bytes. Throws `messageTooBig`, `badCompression` if
+    /// the input is not a sequence of complete RFC 1951 blocks, or `invalidUTF8` for a text message
+    /// that is not UTF-8, which cannot be checked earlier.
     public func inflated(
         _ bytes: [UInt8], as kind: WebSocketOpcode = .binary, limit: Int
     ) throws(WebSocketError) -> [UInt8] {
@@ -68,7 +67,7 @@ public final class MessageDeflate {
         var result: [UInt8] = []
         try inflate(bytes, of: stream, into: &result, limit)
         try inflate(Self.tail, of: stream, into: &result, limit)
-        // Bit 7 alone: all input is used, and it ended where a block ends.
+        // Only bit 7 is set if all input was consumed and it ended on a block boundary.
         guard stream.pointee.data_type == 128 else { throw .badCompression }
         guard kind != .text || UTF8Validator.isValid(result) else { throw .invalidUTF8 }
         return result
@@ -96,7 +95,7 @@ public final class MessageDeflate {
                 if position == bytes.count, stream.pointee.avail_out > 0 { return }
             case Z_BUF_ERROR where position == bytes.count: return
             case Z_STREAM_END:
-                // A final block may stand inside a message (7.2.3.4); what follows starts anew.
+                // A final block may occur inside a message (7.2.3.4); the rest is a new stream.
                 inflateReset(stream)
                 if position == bytes.count { return }
             default: throw .badCompression
@@ -104,7 +103,7 @@ public final class MessageDeflate {
         }
     }
 
-    /// Appends what is in the chunk, with room for no more than the limit allows.
+    /// Appends the chunk's content, reserving no capacity beyond the limit.
     private func append(_ count: Int, to result: inout [UInt8], _ limit: Int) {
         let needed = result.count + count
         if needed > result.capacity {
@@ -115,7 +114,7 @@ public final class MessageDeflate {
 
     // MARK: Both
 
-    /// Lets zlib write into the chunk once; the number of bytes that it wrote.
+    /// Lets zlib write into the chunk once, and returns the number of bytes written.
     private func fill(
         _ stream: UnsafeMutablePointer<z_stream>,
         _ body: (UnsafeMutablePointer<z_stream>) -> Void
@@ -127,7 +126,7 @@ public final class MessageDeflate {
     }
 }
 
-/// A stream of zlib, at one address for its whole life.
+/// Owns a zlib stream, whose address must not change.
 private final class ZlibStream {
     let raw = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
     private let end: (UnsafeMutablePointer<z_stream>) -> Void

@@ -1,8 +1,8 @@
 /// Reads tokens, keys and certificates that were copied from a terminal, a web page, JSON or YAML.
 public enum PastedText {
-    /// Why a string is not a token. It never shows the string.
+    /// Why a string is not a token. The error never includes the string.
     public struct NoToken: Error, Equatable, CustomStringConvertible {
-        /// The reason, to be written after the name of the file or variable.
+        /// The reason, phrased to follow the name of the file or variable.
         public let description: String
     }
 
@@ -43,13 +43,13 @@ public enum PastedText {
     public struct PEMBlock {
         /// What follows `BEGIN`, such as `PUBLIC KEY`.
         public let label: String
-        /// The block in the strict form that OpenSSL reads. One that was cut off has no `END` line.
+        /// The block in the strict form that OpenSSL reads. A truncated block has no `END` line.
         public let text: String
     }
 
     /// The PEM blocks in a string. They may be indented, quoted, on one line, or have `\n` for line breaks.
     public static func pemBlocks(_ text: String) -> [PEMBlock] {
-        // Base64 has no backslash, so these can only be escapes of JSON or a shell.
+        // Base64 has no backslash, so these can only be JSON or shell escapes.
         let text = text.replacing("\\r", with: "\n").replacing("\\n", with: "\n")
             .replacing("\\/", with: "/").replacing("\u{A0}", with: " ")
         return text.split(separator: "-----BEGIN ", omittingEmptySubsequences: false).dropFirst()
@@ -92,12 +92,12 @@ public enum PastedText {
         }.joined()
     }
 
-    /// True for characters without width, such as a byte order mark or a soft hyphen.
+    /// True for zero-width characters, such as a byte order mark or a soft hyphen.
     public static func isInvisible(_ scalar: Unicode.Scalar) -> Bool {
         !scalar.isASCII && scalar.properties.isDefaultIgnorableCodePoint
     }
 
-    /// A character as an error message shows it: `'='`, or `U+200B`.
+    /// Formats a character for an error message: `'='`, or `U+200B`.
     public static func name(of scalar: Unicode.Scalar) -> String {
         if (0x21...0x7E).contains(scalar.value) { return "'\(scalar)'" }
         let digits = String(scalar.value, radix: 16, uppercase: true)

@@ -7,17 +7,18 @@ import COpenSSL
 /// known later. There are no tickets, and only one cipher suite.
 ///
 /// ## Function
-/// It does no I/O. OpenSSL reads the received bytes where they are and appends records to the caller's
-/// buffer; memory BIOs, as in `TLSSession`, would copy both once more. A record costs more than a short
-/// message, so `write` gathers messages until a record is full, and `flush` seals the rest.
+/// It does no I/O. OpenSSL reads received bytes in place and appends records to the caller's
+/// buffer; memory BIOs, as in `TLSSession`, would add a copy in each direction. The overhead of a
+/// record outweighs a short message, so `write` buffers messages until a record is full, and
+/// `flush` seals the rest.
 final class PeerTLS {
-    /// The most plain bytes in a record (RFC 8446 section 5.1).
+    /// The maximum plaintext length of a record (RFC 8446 section 5.1).
     private static let recordLength = 16 << 10
-    /// How many records a key seals before the next key. AES-GCM is safe for 2^24.5 (RFC 8446 section 5.5).
-    /// OpenSSL does not count them.
+    /// The number of records between key updates. AES-GCM is safe for 2^24.5 (RFC 8446 section
+    /// 5.5), and OpenSSL does not count them.
     private static let recordsPerKey = 1 << 23
 
-    /// What OpenSSL reads from and writes to, during a call.
+    /// The buffers that OpenSSL reads from and writes to during a call.
     private struct Wire {
         var incoming = UnsafeRawBufferPointer(start: nil, count: 0)
         var outgoing: UnsafeMutablePointer<[UInt8]>?
@@ -27,15 +28,15 @@ final class PeerTLS {
     /// The pre-shared key, in the form that the callbacks return.
     private let secret: OpaquePointer
     private let wire: UnsafeMutablePointer<Wire>
-    /// The bytes that `read` returns.
+    /// The buffer for the plaintext that `read` returns.
     private let opened: UnsafeMutableRawBufferPointer
-    /// Plain bytes for the next record.
+    /// Plaintext for the next record.
     private var gathered: [UInt8] = []
     /// How many more records the current key may seal.
     private var recordsLeft: Int
     private let recordsPerKey: Int
 
-    /// Makes one end. Both ends need the same key, which must be new. The client sends first.
+    /// Both ends need the same key, which must never have been used. The client sends first.
     init(isClient: Bool, key: [UInt8], recordsPerKey: Int = recordsPerKey) {
         guard let session = SSL_new(Self.context), let secret = SSL_SESSION_new(),
             let socket = BIO_new(Self.socket)
@@ -67,17 +68,17 @@ final class PeerTLS {
         opened.deallocate()
     }
 
-    /// Goes on with the handshake and removes the bytes that it has read. Returns true when the handshake is
-    /// complete, and nil when it has failed, which means that the other end has another key.
+    /// Advances the handshake, consuming `bytes`. Returns true when it is complete, false if it
+    /// needs more input, and nil if it failed, which means that the peer has a different key.
     func shakeHands(_ bytes: inout UnsafeRawBufferPointer, into out: inout [UInt8]) -> Bool? {
         let status = call(&bytes, &out) { SSL_do_handshake(session) }
         guard status == 1 else { return isWaiting(status) ? false : nil }
-        // Without this check, a server could ignore the key and show any certificate.
+        // Without this check, a server could ignore the key and present any certificate.
         return SSL_session_reused(session) == 1 ? true : nil
     }
 
-    /// Opens the next record and removes the bytes that it has read. Returns nothing if the record is not
-    /// complete, and nil if it is not the sender's next one. The result is valid until the next call.
+    /// Decrypts the next record, consuming `bytes`. Returns an empty buffer if the record is
+    /// incomplete, and nil if it fails authentication. The result is valid until the next call.
     func read(
         _ bytes: inout UnsafeRawBufferPointer, into out: inout [UInt8]
     ) -> UnsafeRawBufferPointer? {
@@ -91,7 +92,7 @@ final class PeerTLS {
     /// True if `flush` has something to seal.
     var hasGathered: Bool { !gathered.isEmpty }
 
-    /// Takes plain bytes, and seals those that fill a record.
+    /// Buffers plaintext, and seals every record that fills up.
     func write(_ bytes: UnsafeRawBufferPointer, into out: inout [UInt8]) {
         var rest = bytes
         while gathered.count + rest.count >= Self.recordLength {
@@ -108,7 +109,7 @@ final class PeerTLS {
         gathered.append(contentsOf: rest)
     }
 
-    /// Seals what is gathered.
+    /// Seals the buffered plaintext.
     func flush(into out: inout [UInt8]) {
         guard hasGathered else { return }
         gathered.withUnsafeBytes { seal($0, into: &out) }
@@ -132,7 +133,8 @@ final class PeerTLS {
     private func call(
         _ bytes: inout UnsafeRawBufferPointer, _ out: inout [UInt8], _ body: () -> Int32
     ) -> Int32 {
-        // `isWaiting` looks at the thread's errors, and other connections may have left some.
+        // `wantsRead` checks the thread's error queue, where other connections may have left
+        // errors.
         ERR_clear_error()
         return withUnsafeMutablePointer(to: &out) {
             wire.pointee = Wire(incoming: bytes, outgoing: $0)
@@ -143,14 +145,14 @@ final class PeerTLS {
         }
     }
 
-    /// True if a call only needs more bytes. Leaves the thread's error queue empty.
+    /// True if the call failed only for lack of input. Clears the thread's error queue.
     private func isWaiting(_ result: Int32) -> Bool {
         defer { ERR_clear_error() }
         return SSL_get_error(session, result) == SSL_ERROR_WANT_READ
     }
 }
 
-/// What OpenSSL calls. All keys belong to a connection, so this holds none.
+/// The OpenSSL context and callbacks, shared by all connections. They hold no keys.
 extension PeerTLS {
     private nonisolated(unsafe) static let context: OpaquePointer = {
         guard let context = SSL_CTX_new(TLS_method()), parley_tls13_only(context) == 1,
@@ -158,7 +160,7 @@ extension PeerTLS {
             SSL_CTX_set_num_tickets(context, 0) == 1
         else { preconditionFailure("libssl cannot speak TLS 1.3") }
         SSL_CTX_set_psk_use_session_callback(context) { session, _, name, length, secret in
-            // There is only one key, so its name says nothing.
+            // There is only one key, so its identity is arbitrary.
             name!.pointee = PeerTLS.name
             length!.pointee = 1
             secret!.pointee = PeerTLS.secret(of: session)
@@ -180,7 +182,7 @@ extension PeerTLS {
         return secret
     }
 
-    /// Stands for a socket, and reads and writes the connection's `Wire`.
+    /// A BIO method that replaces the socket: it reads and writes the connection's `Buffers`.
     private nonisolated(unsafe) static let socket: OpaquePointer = {
         guard let socket = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "peer") else {
             preconditionFailure("no memory")

@@ -1,30 +1,30 @@
 /// One direction of a secure channel: seals or opens frames in order with AES-256-GCM.
 ///
-/// A frame is four bytes of length (big-endian, of all that follows), the ciphertext and a tag of
-/// 16 bytes. The length is authenticated as associated data. The nonce is the frame's number in its
-/// direction, which is never sent, so a frame that is replayed, left out or out of order does not
-/// open (NIST SP 800-38D section 8.2.1).
+/// A frame is a 4-byte big-endian length of the rest, the ciphertext, and a 16-byte tag. The length
+/// is authenticated as associated data. The nonce is the frame's sequence number in its direction
+/// and is never sent, so a replayed, dropped or reordered frame fails authentication (NIST SP
+/// 800-38D section 8.2.1).
 final class SealedFrames {
     static let headerLength = 4
     static let tagLength = MessageCipher.tagLength
 
     private let cipher: MessageCipher
-    /// The number of the next frame.
+    /// The sequence number of the next frame.
     private var number: UInt64 = 0
-    /// Bytes under this key so far.
+    /// The number of bytes processed under this key.
     private(set) var volume: UInt64 = 0
 
-    /// What one key may carry, far inside the bounds for AES-GCM (RFC 8446 section 5.5 counts
-    /// 2^24.5 records of 16 KB; this is 2^37 bytes in at most 2^32 frames).
+    /// The usage limits of one key: 2^37 bytes in at most 2^32 frames. That is within the bound for
+    /// AES-GCM, 2^24.5 records of 16 KB (RFC 8446 section 5.5).
     static let maximumVolume: UInt64 = 1 << 37
     static let maximumFrames: UInt64 = 1 << 32
 
     init(key: [UInt8], seals: Bool) { cipher = MessageCipher(key: key, seals: seals) }
 
-    /// True if the key must not be used any more; the channel must be made anew.
+    /// True if the key has reached its limits. The channel must then be reestablished.
     var isExhausted: Bool { number >= Self.maximumFrames || volume >= Self.maximumVolume }
 
-    /// Appends the next frame with `plain` inside.
+    /// Encrypts `plain` and appends it as the next frame.
     func seal(_ plain: UnsafeRawBufferPointer, into out: inout [UInt8]) {
         precondition(cipher.seals && !isExhausted)
         let start = out.count
@@ -36,7 +36,7 @@ final class SealedFrames {
             let frame = bytes.baseAddress!.assumingMemoryBound(to: UInt8.self) + start
             let text = frame + Self.headerLength
             beginFrame(frame)
-            // In place: GCM is a stream mode, so the text is overwritten by itself.
+            // GCM is a stream mode, so it can encrypt in place.
             cipher.update(text, plain.count, to: text)
             return cipher.end(tag: text + plain.count)
         }
@@ -44,7 +44,7 @@ final class SealedFrames {
         endFrame(length: body)
     }
 
-    /// Opens the next frame, header included; `nil` when it is not the sender's next frame.
+    /// Decrypts the next frame, given with its header; `nil` if it fails authentication.
     func open(_ frame: UnsafeRawBufferPointer) -> [UInt8]? {
         precondition(!cipher.seals && frame.count >= Self.headerLength + Self.tagLength)
         guard !isExhausted else { return nil }
@@ -62,7 +62,8 @@ final class SealedFrames {
         return plain
     }
 
-    /// Sets the nonce, four zero bytes and the frame's number, big-endian, and takes in the header.
+    /// Sets the nonce (four zero bytes, then the big-endian sequence number) and authenticates the
+    /// header.
     private func beginFrame(_ header: UnsafePointer<UInt8>) {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 12) { nonce in
             for position in 0..<12 {

@@ -8,26 +8,23 @@ public enum SecureChannelRole: UInt8, Sendable {
     var other: SecureChannelRole { self == .initiator ? .acceptor : .initiator }
 }
 
-/// Why a secure channel is dead. Every error is final: close the connection.
+/// Why a secure channel failed. Every error is fatal: close the connection.
 public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The other side does not speak this protocol.
+    /// The peer does not speak this protocol.
     case notParley
-    /// The other side speaks a version of the channel that this one does not.
+    /// The peer uses an unsupported version of the channel protocol.
     case version(UInt8)
-    /// The other side has the same role: a connection to oneself, or a reflection.
+    /// The peer has the same role: a connection to self, or a reflection attack.
     case sameRole
-    /// The other side has another key, or a hello was changed on its way.
+    /// The peer has a different key, or a hello was modified in transit.
     case wrongKey
-    /// A frame after the handshake is not the sender's next one: changed, replayed or out of order.
+    /// A frame after the handshake was modified, replayed or reordered.
     case forged
-    /// A frame is longer than the limit.
     case tooLarge(Int)
-    /// A frame is too short to be one.
     case tooShort
-    /// The keys have carried as much as they may; connect anew.
+    /// The keys have reached their usage limit; reconnect.
     case exhausted
 
-    /// A short text for the log.
     public var description: String {
         switch self {
         case .notParley: "the other side does not speak Parley's peer protocol"
@@ -42,50 +39,50 @@ public enum SecureChannelError: Error, Equatable, Sendable, CustomStringConverti
     }
 }
 
-/// What bytes from the other side amounted to.
+/// The result of processing bytes from the peer.
 public enum SecureChannelEvent: Equatable, Sendable {
-    /// The other side has the key, and its hello is as it sent it.
+    /// The peer has the key, and its hello was not modified.
     case established(node: NodeID, payload: [UInt8])
-    /// A frame came.
+    /// The payload of a received frame.
     case frame([UInt8])
 }
 
-/// Decides whether the other end of a connection holds the cluster's key, and seals what goes both
-/// ways.
+/// Authenticates the peer of a connection with the cluster key, and encrypts both directions.
 ///
 /// ## Overview
-/// Each side sends a hello in the clear: length (4 bytes, big-endian), `PRLY`, version, role, node id (4
-/// bytes, big-endian), 32 random bytes, payload. The payload is a list of words, separated by spaces. Earlier
-/// versions send none, and ignore those of others.
+/// Each side sends a plaintext hello: length (4 bytes, big-endian), `PRLY`, version, role, node id
+/// (4 bytes, big-endian), 32 random bytes, payload. The payload is a space-separated list of words.
+/// Earlier versions send none and ignore the peer's.
 ///
-/// If both sides say `tls`, TLS 1.3 follows, with the initiator as the client (`PeerTLS`). Its pre-shared key is
-/// derived by HKDF-SHA256 from the cluster's key and both hellos. So each connection has another key, and a
-/// hello that was changed on its way makes the handshake fail. Inside TLS, a frame is its length (4 bytes,
-/// big-endian) and the payload.
+/// If both sides offer `tls`, TLS 1.3 follows, with the initiator as the client (`PeerTLS`). Its
+/// pre-shared key is derived by HKDF-SHA256 from the cluster key and both hellos, so each
+/// connection has its own key, and a modified hello fails the handshake. Inside TLS, a frame is its
+/// length (4 bytes, big-endian) and the payload.
 ///
-/// Otherwise, the older way follows, without forward secrecy. From the shared key and both random values each
-/// side derives one key per direction: HKDF-SHA256 with the initiator's then the acceptor's random as salt and a
-/// label naming the direction as info. The first sealed frame of each side holds the SHA-256 of both hellos, the
-/// initiator's first; so nobody can remove `tls` from them unnoticed. After that each frame carries one payload
-/// (`SealedFrames`).
+/// Otherwise the legacy handshake follows, which has no forward secrecy. Each side derives one key
+/// per direction from the cluster key by HKDF-SHA256: the salt is the initiator's random bytes
+/// followed by the acceptor's, and the info is a label that names the direction. Each side's first
+/// sealed frame, its proof, holds the SHA-256 of both hellos, the initiator's first, so a downgrade
+/// that strips `tls` is detected. After that, each frame carries one payload (`SealedFrames`).
 ///
 /// ## States
-/// - `awaitingHello`: our hello is out. Goes to `awaitingTLS`, `awaitingProof` or `failed`.
-/// - `awaitingTLS`: the handshake of TLS is under way. Goes to `established` or `failed`.
-/// - `awaitingProof`: keys exist, our proof is out, theirs is not here. Goes to `established` or
+/// - `awaitingHello`: our hello was sent. Can transition to `awaitingTLS`, `awaitingProof` or
 ///   `failed`.
-/// - `established`: frames go both ways. Goes to `failed` on the first bad frame.
-/// - `failed`: dead; every call throws the first error again.
+/// - `awaitingTLS`: the TLS handshake is in progress. Can transition to `established` or `failed`.
+/// - `awaitingProof`: keys are derived and our proof was sent; the peer's has not arrived. Can
+///   transition to `established` or `failed`.
+/// - `established`: frames flow both ways. Transitions to `failed` on the first bad frame.
+/// - `failed`: terminal; every call throws the first error again.
 public final class SecureChannel {
     /// The version of the channel's own protocol.
     public static let version: UInt8 = 1
-    /// The longest hello payload in bytes; small, for its sender is not authenticated yet.
+    /// The maximum hello payload in bytes. It is small because the sender is not authenticated yet.
     public static let maximumHelloPayload = 4096
     /// The payload of a hello that offers TLS.
     public static let tls: [UInt8] = Array("tls".utf8)
-    /// The first bytes of a hello behind its length.
+    /// The bytes that follow the length of a hello.
     public static let magic: [UInt8] = Array("PRLY".utf8)
-    /// Magic, version, role, node id and random, without the length in front.
+    /// Magic, version, role, node id and random bytes, excluding the length prefix.
     static let helloFixedLength = 4 + 1 + 1 + 4 + 32
 
     private enum State {
@@ -106,20 +103,18 @@ public final class SecureChannel {
         let opening: SealedFrames
     }
 
-    /// This side's role.
     public let role: SecureChannelRole
     private let key: EncryptionKey
     private let hello: [UInt8]
     private let random: [UInt8]
     private let maximumFrame: Int
     private var state = State.awaitingHello
-    /// The start of a frame whose rest has not come; no longer than one frame.
+    /// The received part of an incomplete frame; never longer than one frame.
     private var partial: [UInt8] = []
 
-    /// Makes one end of a channel.
-    ///
-    /// `random` must be 32 unpredictable bytes that were never used before; `payload` is that of the hello, such
-    /// as `tls`; `maximumFrame` bounds the payload of a frame in both directions, in bytes.
+    /// `random` must be 32 unpredictable bytes that were never used before. `payload` goes into the
+    /// hello, for example `tls`. `maximumFrame` limits the payload of a frame in both directions,
+    /// in bytes.
     public init(
         role: SecureChannelRole, key: EncryptionKey, node: NodeID, random: [UInt8],
         payload: [UInt8], maximumFrame: Int = 1 << 20
@@ -141,7 +136,7 @@ public final class SecureChannel {
         self.hello = hello
     }
 
-    /// True if the other side speaks TLS; members of earlier versions do not.
+    /// True if the established channel uses TLS. Nodes of earlier versions do not support it.
     public var speaksTLS: Bool {
         if case .established(.tls) = state { true } else { false }
     }
@@ -152,13 +147,12 @@ public final class SecureChannel {
         return false
     }
 
-    /// Appends the bytes that open the channel; call once, when the connection is there.
+    /// Appends the hello. Call it once, when the connection is open.
     public func start(into out: inout [UInt8]) { out += hello }
 
-    /// Takes in bytes in any segmentation; appends what must be sent in answer to `out`.
+    /// Processes received bytes in any segmentation, and appends any bytes to send to `out`.
     ///
-    /// Events come in the order in which the other side caused them. An error is final, and events
-    /// of the same call are lost with it.
+    /// Events are returned in order. An error is fatal, and discards the events of the same call.
     public func receive(
         _ bytes: UnsafeRawBufferPointer, into out: inout [UInt8]
     ) throws(SecureChannelError) -> [SecureChannelEvent] {
@@ -172,8 +166,8 @@ public final class SecureChannel {
         }
     }
 
-    /// Seals one frame; the channel must be established. Over TLS, short frames wait for `flush`, because many of
-    /// them in one record cost less than a record for each.
+    /// Seals one frame; the channel must be established. Over TLS, short frames are buffered until
+    /// `flush`, because one shared record is cheaper than a record for each.
     public func seal(
         _ payload: [UInt8], into out: inout [UInt8]
     ) throws(SecureChannelError) {
@@ -195,13 +189,13 @@ public final class SecureChannel {
         }
     }
 
-    /// True if frames wait for `flush`.
+    /// True if there are buffered frames to `flush`.
     public var hasGathered: Bool {
         if case .established(.tls(let tls)) = state { return tls.hasGathered }
         return false
     }
 
-    /// Appends the frames that `seal` has kept back.
+    /// Appends the frames that `seal` has buffered.
     public func flush(into out: inout [UInt8]) {
         if case .established(.tls(let tls)) = state { tls.flush(into: &out) }
     }
@@ -232,7 +226,7 @@ public final class SecureChannel {
         }
     }
 
-    /// Finds the frames in bytes that follow the hello, and keeps the start of one whose rest has not come.
+    /// Splits the bytes after the hello into frames, and buffers an incomplete last one.
     private func split(
         _ bytes: UnsafeRawBufferPointer, events: inout [SecureChannelEvent]
     ) throws(SecureChannelError) {
@@ -243,7 +237,7 @@ public final class SecureChannel {
                 Result { () throws(SecureChannelError) in try onFrame(raw, events: &events) }
             }.get()
         }
-        // These are read where they are.
+        // Complete frames are processed in place.
         while rest.count >= SealedFrames.headerLength {
             let length = try frameLength(Self.bigEndian(rest))
             guard rest.count >= length else { break }
@@ -253,13 +247,13 @@ public final class SecureChannel {
         take(rest.count, from: &rest)
     }
 
-    /// Completes the frame that began in an earlier call. Returns nil, and keeps the bytes, if more are missing.
+    /// Adds bytes to the buffered frame. Returns it if it is now complete, otherwise nil.
     private func completeFrame(
         _ rest: inout UnsafeRawBufferPointer
     ) throws(SecureChannelError) -> [UInt8]? {
         take(max(0, SealedFrames.headerLength - partial.count), from: &rest)
         guard partial.count >= SealedFrames.headerLength else { return nil }
-        // A length over the limit is refused before its bytes are waited for.
+        // Reject an oversized frame without waiting for its body.
         let length = try frameLength(partial.withUnsafeBytes { Self.bigEndian($0) })
         take(length - partial.count, from: &rest)
         guard partial.count == length else { return nil }
@@ -273,7 +267,7 @@ public final class SecureChannel {
         rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
     }
 
-    /// The whole frame's length, header included, checked against what the state allows.
+    /// The frame's length including its header, validated for the current state.
     private func frameLength(_ body: UInt32) throws(SecureChannelError) -> Int {
         let body = Int(body)
         switch state {
@@ -321,7 +315,7 @@ public final class SecureChannel {
     private func onHello(
         _ theirs: [UInt8], into out: inout [UInt8]
     ) throws(SecureChannelError) {
-        // frameLength has made sure that the fixed part is there.
+        // `frameLength` has checked that the fixed part is present.
         guard Array(theirs[4..<8]) == Self.magic else { throw .notParley }
         guard theirs[8] == Self.version else { throw .version(theirs[8]) }
         guard let theirRole = SecureChannelRole(rawValue: theirs[9]) else { throw .notParley }
@@ -357,7 +351,7 @@ public final class SecureChannel {
         return hkdfSHA256(key: key.bytes, salt: salt, info: Array(label.utf8), length: 32)
     }
 
-    /// The first four bytes as a number.
+    /// Reads the first four bytes as a big-endian integer.
     private static func bigEndian(_ bytes: UnsafeRawBufferPointer) -> UInt32 {
         UInt32(bigEndian: bytes.loadUnaligned(as: UInt32.self))
     }

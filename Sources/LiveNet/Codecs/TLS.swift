@@ -1,20 +1,19 @@
 import COpenSSL
 
-/// Why there is no encrypted connection.
+/// An error in the TLS configuration or on a TLS connection.
 public struct TLSError: Error, Equatable, CustomStringConvertible {
-    /// What it is about.
+    /// What an error refers to.
     public enum Part: Sendable {
         /// The server's certificate.
         case certificate
-        /// The key of the certificate.
+        /// The certificate's private key.
         case key
-        /// The connection, or the authorities that a client trusts.
+        /// The connection, or the certificate authorities that a client trusts.
         case connection
     }
 
-    /// What it is about.
     public let part: Part
-    /// What is wrong, in OpenSSL's words.
+    /// The message, with OpenSSL's reason if there is one.
     public let description: String
 
     init(_ what: String) {
@@ -35,7 +34,8 @@ public struct TLSError: Error, Equatable, CustomStringConvertible {
     }
 }
 
-/// What connections share: a server's certificate, or the authorities that a client trusts.
+/// The configuration that connections share: a server's certificate, or the certificate authorities
+/// that a client trusts.
 public final class TLSContext {
     fileprivate let raw: OpaquePointer
     fileprivate let isServer: Bool
@@ -51,8 +51,8 @@ public final class TLSContext {
 
     deinit { SSL_CTX_free(raw) }
 
-    /// For a server: its certificate and its key, as the content of PEM files. The first may also hold
-    /// the intermediate certificates, in any order. A key with a passphrase is refused.
+    /// Creates a server context from the content of two PEM files. `certificate` may also hold
+    /// intermediate certificates, in any order. A key with a passphrase is rejected.
     public static func server(
         certificate: [UInt8], key: [UInt8]
     ) throws(TLSError) -> TLSContext {
@@ -83,7 +83,7 @@ public final class TLSContext {
         return context
     }
 
-    /// For a client: trusts the authorities in the content of a PEM file.
+    /// Creates a client context that trusts the authorities in the content of a PEM file.
     public static func client(authorities: [UInt8]) throws(TLSError) -> TLSContext {
         ERR_clear_error()
         defer { ERR_clear_error() }
@@ -98,7 +98,8 @@ public final class TLSContext {
         return context
     }
 
-    /// For a client: trusts the authorities in a file, or with nil those that the machine trusts.
+    /// Creates a client context that trusts the authorities in a file, or the system's if it is
+    /// nil.
     public static func client(trusting file: String?) throws(TLSError) -> TLSContext {
         ERR_clear_error()
         defer { ERR_clear_error() }
@@ -115,12 +116,14 @@ public final class TLSContext {
     }
 }
 
-/// A file with a certificate or a key, in PEM (RFC 7468); anything else is refused with the command that converts it.
+/// A certificate or key file in PEM (RFC 7468). For other formats, the error gives the command that
+/// converts them.
 private struct PEMFile {
     private let bytes: [UInt8]
     private let part: TLSError.Part
 
-    /// Gives no passphrase. Without this, OpenSSL would ask for one on the terminal, and the node would hang.
+    /// Supplies no passphrase. By default OpenSSL would prompt on the terminal, and the node would
+    /// hang.
     private static let neverAsk:
         @convention(c) (UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?)
             -> Int32 = { _, _, _, _ in -1 }
@@ -129,7 +132,7 @@ private struct PEMFile {
         self.part = part
         bytes = PastedText.pem(content)
         guard content.first == 0x30, !has("-----BEGIN") else { return }
-        // DER begins with a sequence; that of PKCS #12 with its version, 3.
+        // DER starts with a sequence; in PKCS #12, its first element is the version, 3.
         if content.dropFirst(4).starts(with: [2, 1, 3]) {
             throw TLSError(
                 part,
@@ -193,7 +196,7 @@ private struct PEMFile {
     }
 }
 
-/// One connection's encryption by TLS 1.3 (RFC 8446). It does no I/O: bytes go in and come out.
+/// The TLS 1.3 (RFC 8446) state of one connection. It does no I/O: the caller moves the bytes.
 ///
 /// ```
 /// socket ──received──► open ──► plain bytes
@@ -207,7 +210,7 @@ public final class TLSSession {
     private let session: OpaquePointer
     private var incoming: OpaquePointer
     private var outgoing: OpaquePointer
-    /// True after the other side has sent its close_notify.
+    /// True once the peer has sent close_notify.
     public private(set) var hasEnded = false
     private var hasSaidEnd = false
     /// True after a fatal error. OpenSSL forbids further I/O on the session, `SSL_shutdown` included.
@@ -215,7 +218,8 @@ public final class TLSSession {
     /// The bytes received before the handshake was complete.
     private var handshakeBytes = 0
 
-    /// Begins a session. A client passes the host, whose name or address must be in the server's certificate.
+    /// Starts a session. A client passes the host name or address that the server's certificate
+    /// must contain.
     public init(_ context: TLSContext, host: String? = nil) {
         session = SSL_new(context.raw)
         incoming = BIO_new(BIO_s_mem())
@@ -238,10 +242,10 @@ public final class TLSSession {
 
     deinit { SSL_free(session) }
 
-    /// True if the first byte of a connection begins TLS.
+    /// True if this first byte of a connection starts a TLS handshake.
     public static func begins(_ byte: UInt8) -> Bool { byte == 0x16 }
 
-    /// Takes received bytes, and returns the decrypted ones.
+    /// Processes received bytes and returns the plaintext.
     public func open(_ bytes: UnsafeRawBufferPointer) throws(TLSError) -> [UInt8] {
         ERR_clear_error()
         guard !hasFailed,
@@ -275,7 +279,8 @@ public final class TLSSession {
         }
     }
 
-    /// Encrypts plain bytes and removes them from the buffer. They stay there until the handshake is complete.
+    /// Encrypts and removes the plaintext in the buffer. Does nothing until the handshake is
+    /// complete.
     public func seal(_ plain: inout [UInt8]) {
         guard !hasFailed, SSL_is_init_finished(session) == 1, !plain.isEmpty else { return }
         if SSL_write(session, plain, Int32(plain.count)) <= 0 {
@@ -285,7 +290,7 @@ public final class TLSSession {
         plain.removeAll(keepingCapacity: plain.capacity <= Self.keptBytes)
     }
 
-    /// Sends close_notify, which tells the other side that no more data will follow.
+    /// Sends close_notify, which tells the peer that no more data will follow.
     public func end() {
         guard !hasSaidEnd, !hasFailed, SSL_is_init_finished(session) == 1 else { return }
         hasSaidEnd = true
@@ -316,6 +321,7 @@ public final class TLSSession {
         return output
     }
 
-    /// The most bytes that a buffer of an idle session keeps, because thousands of clients may be idle.
+    /// The maximum buffer size that an idle session retains, because thousands of clients may be
+    /// idle.
     private static let keptBytes = 4 << 10
 }

@@ -49,7 +49,7 @@ extension ChatJSON {
             }
         case .images: preconditionFailure("images travel over HTTP")
         case .watch(let message, _, _):
-            // Over WebSocket every question is answered at once.
+            // WebSocket has no watches: every query is answered immediately.
             edge(of: message.service).encode(request: message, into: &out)
         }
         out.text("}}")
@@ -57,17 +57,17 @@ extension ChatJSON {
 
     // MARK: Reading
 
-    /// Why a client cannot read a server's message.
+    /// Why a client cannot decode a server's message.
     public enum Unreadable: Error, Equatable, Sendable {
         /// The text is not a JSON object.
         case notJSON
-        /// The type is unknown. A newer server may have it, so it is best ignored.
+        /// The type is unknown. It may come from a newer server, so clients should ignore it.
         case unknownType(String)
-        /// A message of this type lacks a field or has a wrong one.
+        /// A message of this type has a missing or invalid field.
         case malformed(String)
     }
 
-    /// Reads a server's message. Replaces the document in the reader.
+    /// Decodes a server's message. Replaces the document in the reader.
     public static func message(
         parsing text: [UInt8], with reader: JSONReader
     ) throws(Unreadable) -> ServerMessage {
@@ -87,7 +87,7 @@ extension ChatJSON {
     private static func message(
         _ type: String, _ reader: JSONReader
     ) throws(Unreadable) -> ServerMessage? {
-        // A request that named no room is answered without one.
+        // If the request had no room, the reply has none either.
         let room = id(reader, "room_id")
         let named = room ?? UniqueID(high: 0, low: 0)
         switch type {
@@ -127,7 +127,7 @@ extension ChatJSON {
         }
     }
 
-    /// Reads a message about a room; `nil` if a field is missing or wrong.
+    /// Decodes a message about a room; `nil` if a field is missing or invalid.
     private static func news(
         _ type: String, of room: UniqueID, _ reader: JSONReader
     ) -> ChatReply? {
@@ -161,7 +161,7 @@ extension ChatJSON {
                 room: room, user: user, memberCount: count,
                 reason: LeaveReason(text: reader.string("data", "reason") ?? ""), at: at)
         case "room_created":
-            // The answer does not repeat the description, which the client knows.
+            // The reply omits the description, which the client already knows.
             guard let members = members(reader), let at = time(reader, "created_at") else {
                 return nil
             }
@@ -194,7 +194,7 @@ extension ChatJSON {
         reader.int64("data", name).flatMap { UInt64(exactly: $0) }
     }
 
-    /// A message's sequence number, from the number that clients see and the epoch in the same message.
+    /// Combines the number that clients see with the message's `epoch` into a sequence number.
     private static func sequence(_ reader: JSONReader, _ name: StaticString) -> UInt64? {
         number(reader, name).map {
             History.sequence(of: $0, in: number(reader, "epoch") ?? 0)
@@ -253,7 +253,7 @@ extension ChatJSON {
         }
     }
 
-    /// All names in the list, which include members of the server's own cluster.
+    /// The nodes and clusters that were queried. Nodes of the server's own cluster are included.
     private static func reach(_ reader: JSONReader) -> Reach {
         func names(_ key: StaticString) -> [ClusterName] {
             (reader.strings("data", key, limit: .max) ?? []).map { ClusterName($0) }

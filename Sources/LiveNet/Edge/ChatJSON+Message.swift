@@ -1,8 +1,9 @@
 extension ChatJSON {
     /// Appends a node's message to a client.
     ///
-    /// The text is the same for every client of the node, so a fan-out encodes once. A failure
-    /// that fits no documented answer is an `error`. `cluster` is made if the message tells of it.
+    /// The encoding is the same for every client of the node, so a fan-out encodes once. A failure
+    /// without a documented reply type becomes an `error`. `cluster` is evaluated only for messages
+    /// that include it.
     public static func encode(
         _ message: ServerMessage, in cluster: @autoclosure () -> Cluster, into out: inout [UInt8]
     ) {
@@ -19,7 +20,7 @@ extension ChatJSON {
         out.text("}}")
     }
 
-    /// Appends a message without its two closing brackets. So do the functions below.
+    /// Appends a message without its two closing braces, as do the functions below.
     private static func encode(
         _ reply: ChatReply, in cluster: () -> Cluster, _ out: inout [UInt8]
     ) {
@@ -88,7 +89,7 @@ extension ChatJSON {
     private static func newMessage(
         _ room: UniqueID, _ message: ChatMessage, _ out: inout [UInt8]
     ) {
-        // One growth instead of several. It doubles, since many messages may share the array.
+        // Grow at most once, and geometrically, since many messages may share the array.
         let needed = out.count + 256 + message.user.utf8.count + message.content.utf8.count
         if out.capacity < needed { out.reserveCapacity(needed + out.count) }
         out.text(#"{"type":"new_message","data":{"message_id":"#, message.id)
@@ -99,7 +100,8 @@ extension ChatJSON {
         out.text(#","timestamp":"#, message.at)
     }
 
-    /// Clients count a room's messages from 1, also after a restore; `epoch` tells the numbers apart.
+    /// Clients see a room's messages numbered from 1, also after a restore; `epoch` distinguishes
+    /// the sequences.
     private static func number(
         _ literal: StaticString, _ sequence: UInt64, _ out: inout [UInt8]
     ) {
@@ -165,7 +167,7 @@ extension ChatJSON {
         out.text(#","username":"#, user)
     }
 
-    // MARK: Failures. The room is the client's own text, or null, if the request named none.
+    // MARK: Failures. The room is an id, the client's string, or null if the request had none.
 
     static func messageFailed(
         _ room: some JSONValue, _ name: String?, _ error: RequestError, _ text: String,
@@ -213,6 +215,5 @@ extension ChatJSON {
 }
 
 extension RoomAdmin: JSONValue {
-    /// Appends the name of the node or cluster that administers the room, with its quotes.
     public func appendJSON(to json: inout [UInt8]) { description.appendJSON(to: &json) }
 }

@@ -1,22 +1,21 @@
-/// The names in requests over WebSocket. `roomId` is accepted for `room_id`. An unknown name is refused
-/// if it may matter; otherwise the answer lists it (`FieldNames`).
+/// Resolves field names in WebSocket requests: `roomId` is accepted for `room_id`. An unknown name
+/// is refused if it may be significant, and otherwise listed in the reply (`FieldNames`).
 extension ChatJSON {
     /// A request and the names in it that were ignored.
     public struct Request: Equatable, Sendable {
-        /// What the client asks.
         public let request: ClientRequest
-        /// What was ignored; nil if nothing was.
+        /// Nil if no name was ignored.
         public let ignored: Ignored?
     }
 
-    /// The unknown names in a request, which its answer lists.
+    /// The unknown names in a request, which its reply lists.
     public struct Ignored: Equatable, Sendable {
-        /// The names.
         public let names: [String]
-        /// What the type of the answer begins with.
+        /// The prefix of the reply's `type`.
         let answer: String
 
-        /// Adds the names to a message if it is the answer. Returns false if it is not.
+        /// Adds the names to a message if it is the reply to the request. Returns false if it is
+        /// not.
         public func add(to text: inout [UInt8]) -> Bool {
             let type = text.dropFirst(#"{"type":""#.utf8.count)
             guard type.starts(with: answer.utf8) || type.starts(with: "error".utf8) else {
@@ -29,7 +28,7 @@ extension ChatJSON {
         }
     }
 
-    /// What `data` may have, and what the type of the answer begins with.
+    /// The fields that `data` may have, and the prefix of the reply's `type`.
     private struct Form {
         let names: [StaticString]
         let answer: String
@@ -67,13 +66,13 @@ extension ChatJSON {
     /// The unknown names in a request.
     struct Names {
         var ignored: Ignored?
-        /// Names that may change what the request means.
+        /// Names that could change the meaning of the request.
         var refused: [String] = []
     }
 
     /// Checks the names of the request in the reader, and replaces variants with the documented names.
     static func readNames(_ text: [UInt8], _ reader: JSONReader) -> Names {
-        // Nearly all requests have only documented names, and this check is quick.
+        // Fast path: nearly all requests use only documented names.
         if let form = reader.string("type").flatMap({ forms[$0] }) {
             let data = reader.kind("data")
             let known = form.names.count { reader.kind("data", $0) != .missing }
@@ -112,7 +111,7 @@ extension ChatJSON {
             case .other: ignored.append(part.name)
             }
         }
-        // Fields beside `data` may belong to a program's own envelope.
+        // Fields next to `data` may belong to the client's own envelope.
         for part in others {
             if data == nil, case .known(let name) = FieldNames.meaning(of: part.name, among: known),
                 !fields.contains(where: { $0.name == name })

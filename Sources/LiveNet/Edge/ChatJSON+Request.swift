@@ -1,10 +1,10 @@
 extension ChatJSON {
-    /// The answer to a text that is not a valid request.
+    /// The reply to an invalid request.
     public struct Refusal: Error, Equatable, Sendable {
-        /// The answer.
+        /// The encoded reply.
         public private(set) var answer: [UInt8] = []
 
-        /// Makes a refusal from an answer without its two closing brackets.
+        /// `write` appends the reply without its two closing braces.
         init(_ write: (inout [UInt8]) -> Void) {
             write(&answer)
             answer.text("}}")
@@ -16,14 +16,14 @@ extension ChatJSON {
         }
     }
 
-    /// Reads a client's request. Replaces the document in the reader.
+    /// Decodes a client's request. Replaces the document in the reader.
     public static func request(
         parsing text: [UInt8], with reader: JSONReader
     ) -> Result<ClientRequest, Refusal> {
         wholeRequest(parsing: text, with: reader).map(\.request)
     }
 
-    /// Reads a client's request, and the names in it that are ignored.
+    /// Like `request`, but also returns the names that were ignored.
     public static func wholeRequest(
         parsing text: [UInt8], with reader: JSONReader
     ) -> Result<Request, Refusal> {
@@ -46,16 +46,17 @@ extension ChatJSON {
         }
     }
 
-    /// The answer to the message that was parsed last, if that is `ping`. Web pages cannot send ping frames. A node
-    /// without a leader hears of no new messages, so a client that only listens should go elsewhere.
+    /// The reply to the most recently parsed message, if that is `ping`; web pages cannot send ping
+    /// frames. A node without a leader receives no new messages, so `has_leader` tells a client
+    /// that only listens to fail over.
     public static func pong(to reader: JSONReader, hasLeader: Bool) -> [UInt8]? {
         guard reader.string("type") == "ping" else { return nil }
         return Array(#"{"type":"pong","data":{"has_leader":\#(hasLeader)}}"#.utf8)
     }
 
-    /// Why a node does not accept a request over WebSocket; nil if it does. Clients may chat and use the
-    /// services, but not change members; a page of another site (`isForeign`) may only chat. The
-    /// simulator does not call this, so that its operators can change members.
+    /// Why a request is not accepted over WebSocket; nil if it is. Clients may chat and use the
+    /// services, but not change membership; a cross-origin page (`isCrossOrigin`) may only chat.
+    /// The simulator does not call this, so that its operators can change membership.
     public static func refusal(
         of request: ClientRequest, isForeign: Bool, isClosed: Bool = false
     ) -> Refusal? {
@@ -73,7 +74,7 @@ extension ChatJSON {
                 failed(.unauthorized, "Members and revocations are changed over HTTP only", &$0)
             }
         }
-        // Over HTTP the node chooses the id. A caller that chose it could take over that of a deleted image.
+        // Over HTTP the node chooses the id. A caller that chose it could reuse a deleted image's.
         if isClosed, case .service(let message, _) = request,
             (message.batch?.commands ?? [message]).contains(where: {
                 $0.command(to: Images.self)?.newImage != nil
@@ -91,13 +92,13 @@ extension ChatJSON {
     }
 
     private static func read(_ fields: Fields) throws(Refusal) -> ClientRequest {
-        // A missing type is called None, as clients of the documented system expect.
+        // A missing type is reported as None, as clients of the documented protocol expect.
         let type = fields.reader.string("type") ?? "None"
         var fields = fields
         switch type {
         case "send_message":
             let (room, user) = (fields.required("room_id"), fields.required("username"))
-            // An empty content is not a missing field: the node answers it with INVALID_CONTENT.
+            // Empty content is not a missing field: the node replies INVALID_CONTENT.
             let content = fields.required("content", mayBeEmpty: true)
             let name = fields.optional("client_message_id")
             let id = try id(of: room, fields) { messageFailed($0, name, $1, $2, &$3) }
@@ -167,8 +168,8 @@ extension ChatJSON {
         return isGlobal ? .discoverRooms : .listRooms
     }
 
-    /// The room that a request names, if all fields are valid. Otherwise `refuse` writes the answer; it
-    /// gets the room as it was given, the error and an explanation.
+    /// Returns the request's room id if all fields are valid. Otherwise `refuse` writes the reply,
+    /// given the room as the client sent it, the error and an explanation.
     private static func id(
         of room: String, _ fields: Fields,
         _ refuse: (String?, RequestError, String, inout [UInt8]) -> Void
@@ -184,14 +185,13 @@ extension ChatJSON {
         }
     }
 
-    /// The fields of `data`, with the faults that were found so far.
+    /// Reads the fields of `data` and collects the names of invalid ones.
     public struct Fields {
         let reader: JSONReader
-        /// Unknown names that may change what the request means.
+        /// Unknown names that could change the meaning of the request.
         var refused: [String] = []
         var faults: [String] = []
 
-        /// A string that must be there.
         mutating func required(_ name: StaticString, mayBeEmpty: Bool = false) -> String {
             guard let value = reader.string("data", name), mayBeEmpty || !value.isEmpty else {
                 faults.append("\(name)")
@@ -205,19 +205,19 @@ extension ChatJSON {
             reader.string("data", name) ?? none(name)
         }
 
-        /// A whole number from 0 that may be absent or null.
+        /// A non-negative integer that may be absent or null.
         mutating func optionalNumber(_ name: StaticString) -> UInt64? {
             ChatJSON.number(reader, name) ?? none(name)
         }
 
-        /// Returns nil. If the field has a value, that is a fault.
+        /// Returns nil, and records the field as invalid unless it is absent or null.
         private mutating func none<Value>(_ name: StaticString) -> Value? {
             let kind = reader.kind("data", name)
             if kind != .missing, kind != .null { faults.append("\(name)") }
             return nil
         }
 
-        /// The sentence that names the faults; `nil` when there are none.
+        /// The error message for invalid or refused fields; `nil` if there are none.
         var complaint: String? {
             guard faults.isEmpty else {
                 return "Missing or invalid fields: " + faults.joined(separator: ", ")
@@ -227,7 +227,7 @@ extension ChatJSON {
                 + refused.joined(separator: ", ")
         }
 
-        /// The client's own numbering of the request; nil if it leaves that to the node.
+        /// The client's session and request number; nil if it leaves numbering to the node.
         mutating func numbering() -> RequestNumbering? {
             let session = optionalNumber("session_id")
             let number = optionalNumber("request")
@@ -237,7 +237,7 @@ extension ChatJSON {
                     session: SessionID(session), sequence: number,
                     acknowledgedBelow: acknowledged ?? 0)
             }
-            // A session, a number from 1 and what is acknowledged below it belong together.
+            // The three fields are only valid together, with request numbers starting at 1.
             if session != nil || number != nil || acknowledged != nil {
                 faults.append("session_id with request and acknowledged_below")
             }

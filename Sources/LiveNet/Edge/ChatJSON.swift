@@ -1,26 +1,27 @@
-/// Translates the chat protocol between JSON text and typed values, in both directions.
+/// Encodes and decodes the JSON messages of the chat protocol.
 ///
 /// ## Overview
-/// A node reads with `request` and writes with `encode(_:in:into:)`; a client writes with
-/// `encode(_: ClientRequest ...)` and reads with `message`. Every message is one object
-/// `{"type": ..., "data": {...}}`. For fields that are not known see `ChatJSON+Names.swift`.
+/// A node decodes with `request` and encodes with `encode(_:in:into:)`; a client encodes with
+/// `encode(_:into:)` and decodes with `message`. Every message is one object, `{"type": ...,
+/// "data": {...}}`. For unknown fields, see `ChatJSON+Names.swift`.
 ///
 /// ## Function
-/// Rooms and messages are named by UUIDs, nodes by `node1`, sequence numbers are whole numbers, times are
-/// ISO 8601 in UTC with an offset. Additions to the documented protocol are the optional fields
-/// `client_message_id`, `since`, `epoch`, `history_from`, `history_complete` and `error_code`, the type
-/// `open_session`, and those of the services (`ServiceEdge`).
+/// Rooms and messages are identified by UUIDs, and nodes by names such as `node1`. Sequence numbers
+/// are integers, and times are ISO 8601 in UTC with an offset. Parley extends the documented
+/// protocol with the optional fields `client_message_id`, `since`, `epoch`, `history_from`,
+/// `history_complete` and `error_code`, the type `open_session`, and the types of the services
+/// (`ServiceEdge`).
 public enum ChatJSON {
     /// What a node knows about its cluster, for the messages that report it.
     public struct Cluster: Equatable, Sendable {
-        /// The node that answers.
+        /// The node that replies.
         public var node: NodeID
-        /// Members that can be reached now, the node itself among them; ascending.
+        /// The reachable nodes, including this one, in ascending order.
         public var available: [NodeID]
-        /// Members that cannot be reached now; ascending.
+        /// The unreachable nodes, in ascending order.
         public var unavailable: [NodeID]
 
-        /// By default the node is alone.
+        /// The defaults describe a single-node cluster.
         public init(
             node: NodeID, available: [NodeID]? = nil, unavailable: [NodeID] = []
         ) {
@@ -30,12 +31,12 @@ public enum ChatJSON {
         }
     }
 
-    /// The longest part of an unknown type that is shown back to its sender, in characters.
+    /// The maximum number of characters of an invalid value that an error echoes to the sender.
     static let maximumEcho = 64
 }
 
 extension RequestError {
-    /// The error with this code. An unknown code leaves the outcome open.
+    /// The error with this code. An unknown code maps to `outcomeUnknown`.
     static func named(_ code: String) -> RequestError {
         guard code != "ADMIN_NODE_UNAVAILABLE" else { return .unavailable }
         return allCases.first { "\($0.code)" == code } ?? .outcomeUnknown

@@ -1,31 +1,33 @@
-/// The part of a node that HTTP requests reach besides its services.
+/// What the router needs from a node, apart from its services.
 public protocol HTTPHost {
-    /// Reads bodies.
+    /// Parses request bodies.
     var reader: JSONReader { get }
-    /// True if clients need tokens.
     var wantsTokens: Bool { get }
-    /// The web pages that may use the node.
+    /// The origins whose pages may use the node.
     var pages: WelcomePages { get }
-    /// What the token allowed that came in this field just before on the same connection; nil if it was another.
+    /// The cached permissions, if the previous request on this connection had the same
+    /// `Authorization` field; otherwise nil.
     func access(knownBy field: String) -> Access?
-    /// What a token allows; nil if the node wants none. Throws the reason why the token does not count, or that there
-    /// is none.
+    /// The permissions that a token grants; nil if the node does not require tokens. Throws if the
+    /// token is missing or invalid.
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access?
-    /// The methods that a path about the node itself takes; none for other paths.
+    /// The methods allowed on one of the node's own paths, such as `/health`; empty for other
+    /// paths.
     func methods(at path: [String]) -> [HTTPMethod]
-    /// Reads the calls of an XML-RPC request.
+    /// Parses an XML-RPC request.
     func calls(in body: [UInt8]) -> RPCRequest
 }
 
-/// Finds out what HTTP requests ask for, and refuses what no client may ask. All of that is decided here, before anything
-/// is done. Only what a token allows is mostly decided by the node's machine, which knows the names of rooms.
+/// Routes and authenticates HTTP requests, and refuses those that no client may make, before
+/// anything is executed. Authorization is mostly left to the node's state machine, which knows the
+/// names of rooms.
 public enum HTTPEntrance {
-    /// The header fields of all answers about a subject.
+    /// The header fields common to all responses for a subject.
     public static func fields(about subject: HTTPSubject) -> HTTPFields {
         subject == .page ? WelcomePages.fields : ImageEdge.fields
     }
 
-    /// What a request is about. It decides the CORS headers of successes and errors alike.
+    /// Classifies a request. The subject determines the CORS headers of both successes and errors.
     public static func subject(
         of request: HTTPRequest, takesCalls: Bool, at host: any HTTPHost
     ) -> HTTPSubject {
@@ -37,8 +39,8 @@ public enum HTTPEntrance {
         return .page
     }
 
-    /// What the token in the head of a request allows. Routes that are open to everybody need one here,
-    /// too: none of them takes a body.
+    /// Authenticates the head of a request that has a body. Public routes need a token here too,
+    /// because none of them takes a body.
     public static func access(
         forBodyOf head: HTTPRequest, at host: any HTTPHost
     ) throws(HTTPProblem) -> Access? {
@@ -46,8 +48,8 @@ public enum HTTPEntrance {
         return try access(of: &head, host, isRequired: true)
     }
 
-    /// What a request asks for, and what its token allows. If the port `takesCalls`, requests by POST are calls of
-    /// XML-RPC, and others only read.
+    /// Routes a request, and determines what its token allows. On the XML-RPC port (`isRPCPort`),
+    /// POST requests are calls, and other requests may only read.
     public static func errand(
         of request: HTTPRequest, takesCalls: Bool = false, at host: any HTTPHost
     ) -> (HTTPErrand, HTTPSubject, Access?) {
@@ -97,7 +99,7 @@ public enum HTTPEntrance {
         if takesCalls, ![.get, .head].contains(request.method) { return try calls(request, host) }
         let errand = try errand(of: request, host)
         try check(errand, request, takesCalls: takesCalls, isForeign: isForeign)
-        // Each page may handle images, but must not use up the idempotency keys of programs.
+        // Any page may use images, but it must not use up the idempotency keys that programs need.
         if subject == .images, case .ask(let asked) = errand, asked.named != nil,
             request.isFromForeignPage,
             !host.pages.contains(request.fields["origin"] ?? "", asking: request.host)
@@ -123,16 +125,17 @@ public enum HTTPEntrance {
         return .call(host.calls(in: request.body))
     }
 
-    /// True for the types of XML, and for a client that names none.
+    /// True for XML media types, and if the type is missing.
     private static func isXML(_ type: String?) -> Bool {
         guard let type else { return true }
         let name = type.prefix { $0 != ";" }.lowercased().filter { !$0.isWhitespace }
         return name == "text/xml" || name == "application/xml" || name.hasSuffix("+xml")
     }
 
-    // MARK: Who may ask
+    // MARK: Restrictions
 
-    /// Pages of other sites, and the XML-RPC port, only read. `GET /queue/{name}` takes a message.
+    /// Restricts cross-origin pages and the XML-RPC port to reads. The method is not enough to
+    /// tell: `GET /queue/{name}` consumes a message.
     private static func check(
         _ errand: HTTPErrand, _ request: HTTPRequest, takesCalls: Bool, isForeign: Bool
     ) throws(HTTPProblem) {
@@ -185,7 +188,7 @@ public enum HTTPEntrance {
             else { return .ask(asked) }
             return .begin(asked, isChecked: try Checksum.read(request.fields) != nil)
         }
-        // A slash at the end changes nothing.
+        // A trailing slash is ignored.
         let path = target.segments.last == "" ? target.segments.dropLast() : target.segments
         let own = host.methods(at: path)
         if own.contains(where: { $0.answers(request.method) }) {
@@ -201,7 +204,7 @@ public enum HTTPEntrance {
         return .answer(options(allowed, request.method, target))
     }
 
-    /// Says which methods a path takes: to OPTIONS, and to a request with another method.
+    /// The response to OPTIONS, or to an unsupported method: it lists the allowed methods.
     private static func options(
         _ allowed: [HTTPMethod], _ method: HTTPMethod, _ target: HTTPTarget
     ) -> HTTPResponse {

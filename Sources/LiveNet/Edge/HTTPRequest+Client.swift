@@ -1,6 +1,6 @@
-/// Requests as clients write them.
+/// Builds requests on the client side.
 extension HTTPRequest {
-    /// Makes a request. The segments of the path are encoded here; parameters without a value are left out.
+    /// Percent-encodes the path segments and the query. Parameters with a nil value are omitted.
     init(
         _ method: HTTPMethod, _ path: String..., query: KeyValuePairs<String, String?> = [:],
         body: [UInt8] = []
@@ -15,7 +15,7 @@ extension HTTPRequest {
             body: body)
     }
 
-    /// The same request on the condition that the value has this version; 0 means that there must be no value.
+    /// The request, made conditional on the value's version; 0 means that the value must not exist.
     func ifVersion(_ version: UInt64?) -> HTTPRequest {
         guard let version else { return self }
         var request = self
@@ -27,7 +27,7 @@ extension HTTPRequest {
         return request
     }
 
-    /// The HTTP request that asks for this; nil if no route takes it.
+    /// Encodes a client request as HTTP; nil if it has no route.
     public init?(_ request: ClientRequest) {
         switch request {
         case .service(let message, request: nil):

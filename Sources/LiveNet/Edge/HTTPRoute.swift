@@ -1,37 +1,33 @@
-/// One thing that a client can ask for over HTTP: where, how, and what it means. Requests are answered
-/// by these, and `/openapi.yaml` describes them. It is a class because each request looks at several.
+/// One operation of the HTTP API. Routes both dispatch requests and generate `/openapi.yaml`. This
+/// is a class to avoid copies, because each request is matched against several routes.
 public final class HTTPRoute: Sendable {
-    /// The name under which client libraries know it, such as `lock.renew`.
+    /// The operation id that client libraries use, such as `lock.renew`.
     public let id: String
-    /// The method.
     public let method: HTTPMethod
-    /// The path; `{name}` stands for any segment, and is what of the service is meant.
+    /// The path template. `{name}` matches any one segment, which is the key of the resource.
     public let path: String
-    /// What it does, in a few words.
     public let summary: String
-    /// What can be said in the query, each with what it means.
+    /// The query parameters and their descriptions.
     public let parameters: KeyValuePairs<String, String>
-    /// Header fields that are read besides those that all requests have, each with what it means.
+    /// The route-specific header fields and their descriptions.
     public let fields: KeyValuePairs<String, String>
-    /// What the body may be.
     public let body: HTTPBody
-    /// The answers besides the errors that every request can get.
+    /// The possible responses, apart from the errors that any request can get.
     public let answers: [HTTPAnswerForm]
-    /// What the client asks for; throws the answer to a request that makes no sense.
+    /// Converts a request to a command or query. Throws if the request is invalid.
     public let request: @Sendable (RouteRequest) throws(HTTPProblem) -> ServiceMessage
-    /// The names in the body's object.
+    /// The member names of the body's JSON object.
     let bodyNames: [String]
     private let segments: [String]
-    /// Which of them is `{name}`.
+    /// The index of the `{name}` segment.
     private let namePlace: Int?
-    /// The most bytes of the name. A token has the name of a queue in it, encoded.
+    /// The maximum length of the name in bytes. An ack token is longer, because it contains an
+    /// encoded queue name.
     let longestName: Int
-    /// All that can be said in the query.
+    /// All accepted query parameters.
     let queryNames: [String]
-    /// The first segment of the path.
     var start: String { segments[0] }
 
-    /// Makes a route.
     public init(
         _ id: String, _ method: HTTPMethod, _ path: String, _ summary: String,
         _ parameters: KeyValuePairs<String, String> = [:],
@@ -61,10 +57,10 @@ public final class HTTPRoute: Sendable {
         queryNames = parameters.map(\.key) + (method == .get ? Self.common : [])
     }
 
-    /// What stands for `{name}` in these segments, empty for a path without one; nil if the route is
-    /// another.
+    /// Matches path segments against the route. Returns the value of `{name}`, an empty string if
+    /// the route has none, or nil if the path does not match.
     ///
-    /// A slash at the end changes nothing (`/images/`), but where it may belong to a name.
+    /// A trailing slash is ignored (`/images/`), except where it could be part of a name.
     public func key(in others: [String]) -> String? {
         let hasSlash = others.count == segments.count + 1 && others[segments.count].isEmpty
         let endsInName = namePlace == segments.count - 1 && start != "images"
@@ -76,7 +72,8 @@ public final class HTTPRoute: Sendable {
         return others[namePlace].isEmpty ? nil : others[namePlace]
     }
 
-    /// The path that is meant if slashes in these segments belong to a name; nil if they cannot.
+    /// The path that the client meant, assuming that the extra slashes belong to the name; nil if
+    /// they cannot.
     func path(ofNameIn others: [String]) -> String? {
         guard let place = namePlace, others.count > segments.count else { return nil }
         let (start, end) = (segments[..<place], segments[(place + 1)...])
@@ -87,50 +84,48 @@ public final class HTTPRoute: Sendable {
         return (start + [pathSegment(name)] + end).map { "/" + $0 }.joined()
     }
 
-    /// The conditions of a change of one value.
+    /// The header fields of a conditional write.
     static let conditions: KeyValuePairs = [
         "If-Match": "only if the value has this version, in quotes",
         "If-None-Match": "*: only if there is no value",
     ]
 
-    /// What a question about one value takes.
+    /// The header field of a conditional read.
     static let known: KeyValuePairs = [
         "If-None-Match": "the ETag that is known: 304 if it still is"
     ]
 
-    /// What all questions take.
+    /// The parameters that every GET route accepts.
     static let common = ["consistency", "index", "wait"]
 }
 
-/// What the body of a request may be.
+/// The kind of request body that a route accepts.
 public enum HTTPBody: Sendable {
-    /// None. What could stand in the query may be in an object or a form all the same.
+    /// No body, although query parameters may also be sent as a JSON object or a form.
     case none
-    /// Any, for clients of older systems send one; nobody reads it.
+    /// Any body, which is ignored. Clients of older systems send one.
     case unread
-    /// A JSON object with the names of this example, in JSON.
+    /// A JSON object with the same members as this example.
     case object(String)
-    /// Any JSON object, which is kept as it is; with an example.
+    /// Any JSON object, stored as is. The payload is an example.
     case data(String)
-    /// Bytes of this type.
+    /// Raw bytes of this media type.
     case bytes(String)
 }
 
-/// One kind of answer to a request.
+/// Describes one possible response of a route.
 public struct HTTPAnswerForm: Sendable {
-    /// The status.
     public let status: UInt16
-    /// When it comes.
+    /// When this response is sent.
     public let meaning: String
-    /// The header fields that it has.
+    /// The names of its header fields.
     public let fields: [String]
-    /// The type of the body; nil if there is none.
+    /// The media type of the body; nil if there is no body.
     public let type: String?
-    /// What the body may look like; null stands for any value.
+    /// An example body, in which null stands for any value.
     public let example: String?
 
-    /// Makes the description of an answer: one with a JSON object, unless another type is named. Errors are
-    /// `application/problem+json`.
+    /// For errors, any non-nil `type` is replaced by `application/problem+json`.
     public init(
         _ status: UInt16, _ meaning: String, _ example: String? = nil, fields: [String] = [],
         type: String? = "application/json"
@@ -143,21 +138,19 @@ public struct HTTPAnswerForm: Sendable {
     }
 }
 
-/// What is known when the answer of a service goes out over HTTP.
+/// What an edge needs, besides a service's answer, to build the HTTP response.
 public struct AnswerContext {
-    /// What was asked.
+    /// The command or query that was answered.
     public var request: ServiceMessage
-    /// The node answered without asking another one.
+    /// True if the node answered from a local read, without contacting another node.
     public var isAlone: Bool
-    /// The member that leads.
     public var leader: NodeID?
-    /// The members that this node can reach, and itself, ascending.
+    /// The reachable nodes, including this one, in ascending order.
     public let live: [NodeID]
-    /// The fingerprint of the answer, for a client who wants to wait for another one; 0 unless its edge
-    /// has an `indexedQuery`.
+    /// The fingerprint of the answer, which a client can send back to wait for a change; 0 unless
+    /// the edge has an `indexedQuery`.
     public let index: UInt64
 
-    /// Makes a context.
     public init(
         request: ServiceMessage, isAlone: Bool, leader: NodeID?, live: [NodeID], index: UInt64
     ) {
@@ -171,24 +164,26 @@ public struct AnswerContext {
 
 /// The routes of all services.
 public enum ServiceRoutes {
-    /// A route and the service that it leads to.
+    /// A route and the edge of its service.
     public typealias Element = (route: HTTPRoute, edge: any ServiceEdge.Type)
 
-    /// All of them, in the order of the services.
+    /// In the order of `serviceEdges`.
     public static let all: [Element] = serviceEdges.flatMap { edge in edge.routes.map { ($0, edge) }
     }
 
-    /// By the first segment of their paths. A route for HEAD comes before one that reads.
+    /// The routes by first path segment. HEAD routes come first, because GET routes also match
+    /// HEAD.
     private static let table: [String: [Element]] = Dictionary(grouping: all) { $0.route.start }
         .mapValues { $0.sorted { $0.route.method == .head && $1.route.method != .head } }
 
-    /// The routes that may lead to a target.
+    /// The routes that share the target's first segment.
     static func near(_ target: HTTPTarget) -> [Element] {
         target.segments.first.flatMap { table[$0] } ?? []
     }
 
-    /// What a request asks of a service; if nothing, the methods that its path takes. An operation of a batch
-    /// may say more about itself beside its path and body.
+    /// Finds the service request for an HTTP request. If no route matches, returns the methods that
+    /// the path allows. `operation` has the members of a batch operation other than its method,
+    /// path and body.
     public static func ask(
         _ request: HTTPRequest, _ target: HTTPTarget, _ reader: JSONReader,
         _ operation: [SaidName] = []
@@ -196,7 +191,8 @@ public enum ServiceRoutes {
         let routes = near(target)
         for (route, edge) in routes where route.method.answers(request.method) {
             guard let key = route.key(in: target.segments) else { continue }
-            // What earlier versions stored under an invalid name can be removed.
+            // DELETE is exempt, so that what earlier versions stored under an invalid name can be
+            // removed.
             guard route.method == .delete || !TextRules.hasASCIIControl(key),
                 key.utf8.count <= route.longestName
             else {
@@ -214,10 +210,11 @@ public enum ServiceRoutes {
         )
     }
 
-    /// What to do about a path that leads nowhere, if a name with slashes is the reason; else nil.
+    /// A hint for an unmatched path, if the likely cause is a name with unescaped slashes;
+    /// otherwise nil.
     public static func advice(_ method: HTTPMethod, _ target: HTTPTarget) -> String? {
         let routes = near(target).map(\.route).filter { $0.method.answers(method) }
-        // That with the most words of its own fits best: `/queue/{name}/ack` before `/queue/{name}`.
+        // Try the most specific route first: `/queue/{name}/ack` before `/queue/{name}`.
         let paths = routes.sorted { $0.path.utf8.count > $1.path.utf8.count }
         guard let path = paths.lazy.compactMap({ $0.path(ofNameIn: target.segments) }).first else {
             return nil
@@ -227,7 +224,7 @@ public enum ServiceRoutes {
 }
 
 extension HTTPMethod {
-    /// Who reads may leave out the body.
+    /// True if a route with this method serves `method`. GET routes also serve HEAD.
     public func answers(_ asked: HTTPMethod) -> Bool {
         self == asked || self == .get && asked == .head
     }

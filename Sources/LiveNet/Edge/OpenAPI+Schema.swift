@@ -1,8 +1,9 @@
 extension OpenAPI {
     /// JSON Schemas for parameters and bodies.
     ///
-    /// A parameter has the same type on every route, so its name decides. The schema of a body follows from the route's
-    /// example, except for what one example cannot show. `DescriptionTests` validates real exchanges against the result.
+    /// A parameter has the same type on every route, so its name determines its schema. A body's
+    /// schema is inferred from the route's example, with overrides for what one example cannot
+    /// show. `DescriptionTests` validates real exchanges against the result.
     enum Schema {
         static let string = "{type: string}"
         static let object = "{type: object}"
@@ -22,12 +23,12 @@ extension OpenAPI {
             }
         }
 
-        /// True for a header field without which the request is refused.
+        /// True for a required header field.
         static func isRequired(_ name: String) -> Bool {
             name == "Upload-Length" || name == "Upload-Offset"
         }
 
-        /// The routes whose body may be left out.
+        /// The routes whose body is optional.
         static let optionalBodies = ["image.begin", "member.add"]
 
         /// The schema of a request body with the fields of this example.
@@ -88,7 +89,7 @@ extension OpenAPI {
 
         private static let nullableString = #"{type: [string, "null"]}"#
 
-        /// The fields whose example is only one of their forms.
+        /// Schemas for the fields that have more forms than their example shows.
         private static let fixed: [String: String] = [
             "data": "{}", "message": "{}", "owner": nullableString, "leader": nullableString,
             "released_by": nullableString, "node": nullableString,

@@ -1,4 +1,4 @@
-/// The description of routes as OpenAPI has it.
+/// Generates the OpenAPI description of the routes.
 public enum OpenAPI {
     /// One operation of the API.
     public struct Call: Sendable {
@@ -10,9 +10,9 @@ public enum OpenAPI {
         let fields: KeyValuePairs<String, String>
         let body: HTTPBody
         let answers: [HTTPAnswerForm]
-        /// True for a service's query, which a node may answer from its own copy.
+        /// True for a service query, which a node may answer from its local state.
         private(set) var isQuestion = false
-        /// True for a service's command, which the cluster can remember by a key.
+        /// True for a service command that accepts an `Idempotency-Key`.
         private(set) var takesKey = false
 
         /// Describes an operation that does not belong to a service.
@@ -42,7 +42,7 @@ public enum OpenAPI {
         }
     }
 
-    /// A document of version 3.1, in YAML: the services' routes, and others.
+    /// An OpenAPI 3.1 document in YAML, with the services' routes and `others`.
     public static func text(and others: [Call]) -> String {
         let calls = ServiceRoutes.all.map { Call($0.route) } + others
         var text = """
@@ -96,7 +96,7 @@ public enum OpenAPI {
         return text + "        default: {$ref: \"#/components/responses/Refused\"}\n"
     }
 
-    /// The name of each parameter, its place and its meaning.
+    /// The name, location and description of each parameter.
     private static func parameters(of call: Call) -> [(String, String, String)] {
         var parameters = call.path.split(separator: "/").filter { $0.hasPrefix("{") }.map {
             (String($0.dropFirst().dropLast()), "path", "1 to 255 bytes; a slash is written %2F")
@@ -148,7 +148,7 @@ public enum OpenAPI {
         return "{\(parts.joined(separator: ", "))}"
     }
 
-    /// The schema of a body that is not JSON. Programs that generate clients need a schema for every body.
+    /// The schema of a body that is not JSON. Client generators need a schema for every body.
     private static func bytes(_ type: String) -> String {
         let isText = type.hasPrefix("text/") || type.hasSuffix("yaml")
         return "{schema: {type: string\(isText ? "" : ", format: binary")}}"

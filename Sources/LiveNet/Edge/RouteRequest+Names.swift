@@ -1,9 +1,9 @@
-/// A name in a client's request, and its value in JSON.
+/// A name in a client's request, and its value as JSON.
 public struct SaidName {
     let name: String
     let value: [UInt8]
 
-    /// The members of an object. Nil if the text is no object.
+    /// The members of a JSON object; nil if the input is not an object.
     static func all(in text: [UInt8]) -> [SaidName]? {
         var scanner = JSONScanner(text)
         guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return nil }
@@ -13,7 +13,7 @@ public struct SaidName {
     /// Null counts as absent, unless it is a value to be stored.
     var isNull: Bool { value == Array("null".utf8) }
 
-    /// True if a text is an object with some of these names and no others, each once.
+    /// True if the input is an object whose member names are distinct and all in `names`.
     static func isPlain(_ text: [UInt8], _ names: [String]) -> Bool {
         var scanner = JSONScanner(text)
         guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return false }
@@ -23,28 +23,29 @@ public struct SaidName {
             }
     }
 
-    /// The value as it would stand in a query.
+    /// The value as it would appear in a query string.
     var text: String {
         value.first == UInt8(ascii: "\"")
             ? JSONScanner.string(value[...]) : String(decoding: value, as: UTF8.self)
     }
 }
 
-/// The unknown names that were ignored, for the answer.
+/// Collects the ignored names, for the response.
 final class IgnoredNames {
     var list: [String] = []
 }
 
-/// Clients send the same parameter in the query, in a header field or in the body, and write its name in
-/// many ways. This moves each parameter to the place where the routes look for it.
+/// Clients send the same parameter in the query, a header field or the body, and spell its name in
+/// many ways. This extension normalizes each name, and moves the parameter to where the routes
+/// expect it.
 extension RouteRequest {
-    /// Header fields that may stand in the body as well.
+    /// Header fields that may also be sent in the body.
     private static let headerFields = [
         "if_match": "If-Match", "if_none_match": "If-None-Match",
         "idempotency_key": "Idempotency-Key", "lock_token": "Lock-Token",
     ]
 
-    /// Reads all names in the request. Throws if one that matters is not understood.
+    /// Normalizes all parameters of the request. Throws if a significant name is unknown.
     mutating func read(_ operation: [SaidName], of route: HTTPRoute) throws(HTTPProblem) {
         if request.body.starts(with: [0xEF, 0xBB, 0xBF]) { request.body.removeFirst(3) }
         if !target.query.isEmpty { try readQuery(of: route) }
@@ -61,7 +62,7 @@ extension RouteRequest {
         }
     }
 
-    /// Checks that the parameters of a watch fit together.
+    /// Checks that the parameters of a watch are consistent.
     func checkWatch() throws(HTTPProblem) {
         guard self["index"] != nil else { return ignore("wait") }
         guard self["consistency"] != "stale" else {
@@ -71,7 +72,7 @@ extension RouteRequest {
 
     // MARK: The query
 
-    /// Names that begin with `_` are skipped: clients add them only to get past caches.
+    /// Names that start with `_` are skipped: clients add them only to bypass caches.
     private mutating func readQuery(of route: HTTPRoute) throws(HTTPProblem) {
         let known = route.queryNames
         for parameter in target.query where parameter.name.utf8.first != UInt8(ascii: "_") {
@@ -102,7 +103,7 @@ extension RouteRequest {
 
     // MARK: Conditions
 
-    /// Throws if a change has a condition that its route would ignore.
+    /// Throws if a write has a condition that its route would ignore.
     private func checkConditions(of route: HTTPRoute) throws(HTTPProblem) {
         guard route.method != .get, route.method != .head else { return }
         for name in ["If-Match", "If-None-Match"] where request.fields[name] != nil {
@@ -115,7 +116,7 @@ extension RouteRequest {
         var (field, value) = (name, said.text)
         if field == "If-Match" {
             let digits = value.filter { $0 != "\"" }
-            // Version 0 is that of a value that was never written.
+            // Version 0 means that the value was never written.
             (field, value) = digits == "0" ? ("If-None-Match", "*") : (field, "\"\(digits)\"")
         }
         if let other = request.fields[field], other != value {
@@ -126,7 +127,7 @@ extension RouteRequest {
 
     // MARK: The body
 
-    /// `ttl=60&owner=ann`, as `curl -d` sends it.
+    /// The body as a URL-encoded form, such as `ttl=60&owner=ann` from `curl -d`.
     private var form: [SaidName]? {
         guard request.fields.mediaType == "application/x-www-form-urlencoded",
             let text = String(validating: request.body, as: UTF8.self),
@@ -157,7 +158,8 @@ extension RouteRequest {
         request.body = writer.bytes
     }
 
-    /// Moves each part to the place where it belongs, and returns those that belong in the body.
+    /// Moves parameters into the query or the header fields, and returns those that stay in the
+    /// body.
     private mutating func take(
         _ said: [SaidName], of route: HTTPRoute, isOperation: Bool = false
     ) throws(HTTPProblem) -> [SaidName] {

@@ -1,14 +1,13 @@
-/// A request that a route has taken.
+/// A request that has matched a route.
 public struct RouteRequest {
-    /// The request; its fields and body have what the route looks for.
+    /// The request, with its header fields and body normalized for the route.
     public internal(set) var request: HTTPRequest
-    /// Path and query.
     public let target: HTTPTarget
     /// The name in the path, for example that of a lock.
     public let key: String
-    /// Reads bodies.
+    /// Parses the body.
     public let reader: JSONReader
-    /// The names that were not understood.
+    /// The unknown names that were ignored.
     let names: IgnoredNames
     /// The parameters by their documented names. The client may have sent them in the query or in the body.
     var parameters: [(name: String, value: String)] = []
@@ -18,8 +17,8 @@ public struct RouteRequest {
         parameters.first { $0.name == parameter }?.value
     }
 
-    /// The version that a value must have, by `If-Match` or `If-None-Match`; nil if the client does not
-    /// care, 0 if there must be no value.
+    /// The version required by `If-Match` or `If-None-Match`: nil if the request is unconditional,
+    /// 0 if the value must not exist.
     func expectedVersion() throws(HTTPProblem) -> UInt64? {
         if let tag = request.fields["if-match"] {
             guard request.fields["if-none-match"] == nil else {
@@ -40,7 +39,8 @@ public struct RouteRequest {
         return 0
     }
 
-    /// The body as a JSON object, in the reader.
+    /// Parses the body into `reader`. Throws unless it is a JSON object; `form` describes the
+    /// expected one.
     func parseObject(_ form: String) throws(HTTPProblem) {
         do throws(JSONError) {
             try reader.parse(request.body)
@@ -52,7 +52,7 @@ public struct RouteRequest {
         }
     }
 
-    /// Why the body is not JSON, in words that help the client.
+    /// Explains to the client why the body is not JSON.
     private func fault(_ error: JSONError) -> String {
         let type = request.fields.mediaType ?? ""
         if request.body.allSatisfy({ $0 <= 0x20 }) { return "it is empty" }
@@ -71,7 +71,7 @@ public struct RouteRequest {
         }
     }
 
-    /// Throws if the body says something: this route reads only the query, and would ignore it.
+    /// Throws if there is a body with content, which this route would ignore.
     func expectNoBody() throws(HTTPProblem) {
         let body = request.body.filter { $0 > 0x20 }
         guard body.isEmpty || body == Array("{}".utf8) || body == Array("null".utf8) else {
@@ -79,7 +79,7 @@ public struct RouteRequest {
         }
     }
 
-    /// A parameter that is a number of seconds, perhaps with a fraction.
+    /// Parses a parameter as a number of seconds, possibly fractional.
     func seconds(
         _ name: String, _ usual: Interval, _ bounds: ClosedRange<Interval>
     ) throws(HTTPProblem) -> Interval {
@@ -95,7 +95,7 @@ public struct RouteRequest {
         return .milliseconds(Int64(value * 1_000))
     }
 
-    /// A parameter that is true or false; false if it is missing.
+    /// Parses a Boolean parameter; false if it is missing.
     func flag(_ name: String) throws(HTTPProblem) -> Bool {
         switch self[name]?.lowercased() {
         case "true", "1": return true
@@ -104,10 +104,10 @@ public struct RouteRequest {
         }
     }
 
-    /// Has the response list those of these parameters that were sent: they have no effect on this request.
+    /// Marks these parameters as having no effect. The response lists those that were sent.
     func ignore(_ parameters: String...) { names.list += parameters.filter { self[$0] != nil } }
 
-    /// A parameter that is a whole number.
+    /// Parses an integer parameter.
     func number(
         _ name: String, _ usual: Int, _ bounds: ClosedRange<Int>
     ) throws(HTTPProblem) -> Int {
@@ -122,7 +122,8 @@ public struct RouteRequest {
 }
 
 extension JSONSyntax {
-    /// What is wrong with the Unicode in a document, in words that help the client; nil if that is not its fault.
+    /// Explains a Unicode error in a document to the client; nil if there is none, or another error
+    /// comes first.
     static func unicodeFault(in bytes: [UInt8]) -> String? {
         switch fault(in: bytes) {
         case .notUTF8?: "it is not UTF-8; save or send the text as UTF-8"
@@ -134,7 +135,7 @@ extension JSONSyntax {
     }
 }
 
-/// Seconds, with the fraction if there is one.
+/// Formats an interval as seconds, with a fraction only if needed.
 func secondsText(_ span: Interval) -> String {
     let milliseconds = span.milliseconds
     guard milliseconds % 1_000 != 0 else { return "\(milliseconds / 1_000)" }

@@ -1,4 +1,5 @@
-/// The WebSocket messages of a service that defines none of its own. Only the simulator's clients and tests use them.
+/// The default WebSocket messages, for services that define none. Only simulated clients and tests
+/// use them.
 ///
 /// ```
 /// {"type": "lock", "data": {"message": "<a ServiceMessage in hexadecimal>"}}
@@ -6,7 +7,6 @@
 /// {"type": "lock_error", "data": {"key": "report", "error": "...", "error_code": "..."}}
 /// ```
 extension ServiceEdge {
-    /// Reads a request.
     public static func request(
         _ type: String, _ fields: ChatJSON.Fields
     ) throws(ChatJSON.Refusal) -> ClientRequest? {
@@ -24,13 +24,11 @@ extension ServiceEdge {
         return .service(request, request: numbering)
     }
 
-    /// Appends an answer.
     public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {
         out.text(#"{"type":"#, name + "_answer")
         out.text(#","data":{"message":"#, hexText(answer.encoded()))
     }
 
-    /// Appends an error.
     public static func encode(
         failure text: String, _ error: RequestError, _ key: String?, into out: inout [UInt8]
     ) {
@@ -40,13 +38,11 @@ extension ServiceEdge {
         out.text(#","error_code":"#, error.code)
     }
 
-    /// Appends a request, for clients.
     public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
         out.text(#"{"type":"#, name)
         out.text(#","data":{"message":"#, hexText(request.encoded()))
     }
 
-    /// Reads an answer or an error, for clients.
     public static func message(
         _ type: String, _ reader: JSONReader
     ) throws(ChatJSON.Unreadable) -> ServerMessage? {

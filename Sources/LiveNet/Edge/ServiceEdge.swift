@@ -4,10 +4,8 @@ public let serviceEdges: [any ServiceEdge.Type] = [
     ImageEdge.self, MemberEdge.self, RevocationEdge.self,
 ]
 
-/// How clients reach one service: over HTTP as a resource, and over WebSocket by messages of its own
-/// types.
+/// Translates between one service and its clients, over HTTP and WebSocket.
 public protocol ServiceEdge: Sendable {
-    /// The service's number.
     static var service: UInt8 { get }
 
     /// The name of its messages over WebSocket, such as `lock`.
@@ -15,37 +13,38 @@ public protocol ServiceEdge: Sendable {
 
     // MARK: HTTP
 
-    /// The HTTP requests that the service answers.
     static var routes: [HTTPRoute] { get }
-    /// The answer of the service as an HTTP response.
+    /// Encodes the service's answer as an HTTP response.
     static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
-    /// The query whose fingerprint the response to this answer of a query shows; nil if it shows none.
+    /// For the answer to a query: the query whose fingerprint is the response's `index`; nil if the
+    /// response has no index.
     static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage?
-    /// The HTTP request that asks for this; nil if no route takes it.
+    /// Encodes a command or query as an HTTP request, for clients; nil if it has no route.
     static func httpRequest(for message: ServiceMessage) -> HTTPRequest?
 
-    // MARK: WebSocket: the usual forms are in ServiceEdge+Binary.swift
+    // MARK: WebSocket (default implementations are in ServiceEdge+Binary.swift)
 
-    /// Reads a request of this type; nil if the type belongs to another service.
+    /// Decodes a request; nil if the type belongs to another service.
     static func request(
         _ type: String, _ fields: ChatJSON.Fields
     ) throws(ChatJSON.Refusal) -> ClientRequest?
-    /// Appends the answer as a message without its two closing brackets. So do the next two functions.
+    /// Appends the answer as a message without its two closing braces, as do the next two
+    /// functions.
     static func encode(answer: ServiceMessage, into out: inout [UInt8])
-    /// Appends a message that says why nothing was done; `key` is nil if the request had none.
+    /// Appends an error message; `key` is nil if the request had none.
     static func encode(
         failure text: String, _ error: RequestError, _ key: String?, into out: inout [UInt8])
     /// Appends a request, for clients.
     static func encode(request: ServiceMessage, into out: inout [UInt8])
-    /// Reads a node's message of this type, for clients; nil if the type belongs to another service.
+    /// Decodes a node's message, for clients; nil if the type belongs to another service.
     static func message(_ type: String, _ reader: JSONReader) throws(ChatJSON.Unreadable)
         -> ServerMessage?
 }
 
 extension ServiceEdge {
-    /// Our own clients do not use the service over HTTP.
+    /// By default, Parley's own clients do not use the service over HTTP.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? { nil }
-    /// Responses show no index.
+    /// By default, responses have no index.
     public static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage? { nil }
 }
 
@@ -60,7 +59,7 @@ private let edgesByNumber = (0...UInt8.max).map { number in
     serviceEdges.first { $0.service == number }
 }
 
-/// The edge of a service that is in the list.
+/// The edge of a service, which must be in `serviceEdges`.
 func edge(of service: UInt8) -> any ServiceEdge.Type {
     guard let edge = edgesByNumber[Int(service)] else {
         preconditionFailure("service \(service) has no edge")
@@ -69,11 +68,10 @@ func edge(of service: UInt8) -> any ServiceEdge.Type {
 }
 
 extension HTTPProblem {
-    /// The response.
     public var response: HTTPResponse { response { _ in } }
 
-    /// The challenge if the problem is about the token (RFC 6750, 3). Other 403s, such as for a foreign
-    /// page, have none.
+    /// The challenge for a token error (RFC 6750, 3). Other 403s, such as for a cross-origin page,
+    /// have none.
     private var challenge: String? {
         let scheme = #"Bearer realm="parley""#
         if status.code == 401 { return lacksToken ? scheme : scheme + #", error="invalid_token""# }
@@ -81,7 +79,7 @@ extension HTTPProblem {
         return scheme + #", error="insufficient_scope""#
     }
 
-    /// The response, with further fields that help the caller.
+    /// The response, with the additional fields that `more` writes.
     func response(_ more: (inout JSONWriter) -> Void) -> HTTPResponse {
         var writer = JSONWriter()
         writer.beginObject()
@@ -102,7 +100,7 @@ extension HTTPProblem {
 }
 
 extension HTTPRequest {
-    /// The response to a body that cannot be read, for example because it is compressed; nil if it can be read.
+    /// The 415 response to a body with a content coding, such as gzip; nil if it has none.
     public var codingProblem: HTTPResponse? {
         let codings = fields.tokens(of: "content-encoding").filter { $0 != "identity" }
         guard !codings.isEmpty, ![.get, .head, .options].contains(method) else { return nil }
@@ -125,7 +123,7 @@ extension JSONWriter {
 }
 
 extension HTTPResponse {
-    /// Makes a response with one JSON object.
+    /// A 200 response whose body is one JSON object.
     public static func json(_ body: (inout JSONWriter) -> Void) -> HTTPResponse {
         var writer = JSONWriter()
         writer.beginObject()

@@ -1,5 +1,5 @@
 extension ServiceRequest {
-    /// Makes a request from the message that a route has read. Throws if its `Idempotency-Key`,
+    /// Wraps the message that a route produced. Throws if the request's `Idempotency-Key`,
     /// `consistency` or `index` is invalid.
     init(
         _ message: ServiceMessage, _ edge: any ServiceEdge.Type, _ request: RouteRequest
@@ -20,7 +20,7 @@ extension ServiceRequest {
                 waits: waits, ignored: ignored)
             return
         }
-        // Bytes that are not UTF-8 have become U+FFFD, so that different keys could look the same.
+        // Invalid UTF-8 was replaced by U+FFFD, which could make different keys collide.
         guard (1...255).contains(key.utf8.count), !key.unicodeScalars.contains("\u{FFFD}"),
             Services.traits(of: message).patience == .zero
         else {

@@ -1,12 +1,14 @@
-/// The web pages that may use all services of a node and read its answers (CORS). The console needs this to go on
-/// at another node, and so does each page with the JavaScript library.
+/// The origins whose pages may use all services of a node and read its responses (CORS). The
+/// console needs this to fail over to another node, as does any page that uses the JavaScript
+/// library.
 public enum WelcomePages: Equatable, Sendable {
-    /// All pages, because the node demands tokens. A browser adds none by itself.
+    /// Any origin. This is safe if the node requires tokens, because a browser never adds one
+    /// itself.
     case all
-    /// Pages on these hosts, and on the host by which the browser reaches the node.
+    /// Origins on these hosts, and on the host that the browser uses to reach the node.
     case on(hosts: [String])
 
-    /// True for a page whose `Origin` is this, in a request with this `Host`.
+    /// True if a request with this `Origin` and `Host` is allowed.
     public func contains(_ origin: String, asking host: String) -> Bool {
         guard case .on(let hosts) = self else { return true }
         // Files and sandboxed frames have the origin "null".
@@ -16,13 +18,13 @@ public enum WelcomePages: Equatable, Sendable {
             || Self.addresses(hosts, asking: host).contains { Self.name(in: $0) == page }
     }
 
-    /// Those of the nodes' addresses that hold for a browser that sends this `Host`. For a browser on another
-    /// machine, a loopback address leads to its own programs.
+    /// The node addresses that are usable by a browser that sends this `Host`. For a remote
+    /// browser, a loopback address would lead to its own machine.
     public static func addresses(_ all: [String], asking host: String) -> [String] {
         name(in: host) == "localhost" ? all : all.filter { name(in: $0) != "localhost" }
     }
 
-    /// The host of an address, without scheme and port. The names of the own machine are all one.
+    /// The host of an address, without scheme and port. Loopback addresses become `localhost`.
     private static func name(in address: String) -> String {
         let place = address.split(separator: "/").last ?? ""
         let end: Character = place.hasPrefix("[") ? "]" : ":"
@@ -30,7 +32,7 @@ public enum WelcomePages: Equatable, Sendable {
         return ["127.0.0.1", "[::1"].contains(name) ? "localhost" : name
     }
 
-    /// Header fields of all answers to such a page.
+    /// The header fields of all responses to an allowed origin.
     static let fields: HTTPFields = [
         "Access-Control-Allow-Origin": "*", "Vary": "Origin",
         "Access-Control-Expose-Headers": "ETag, Age, Retry-After, Location, WWW-Authenticate",
@@ -39,8 +41,8 @@ public enum WelcomePages: Equatable, Sendable {
     /// The request headers that every route allows. The wildcard does not cover Authorization.
     static let allowedHeaders = "Authorization, *"
 
-    /// Allows what a browser asks for before a request; nil for another `OPTIONS`. It is allowed for each path, so
-    /// that the page can read why a request is refused.
+    /// The response to a CORS preflight; nil for any other `OPTIONS` request. Every path is
+    /// allowed, so that the page can read why the actual request is refused.
     static func answer(toPreflight request: HTTPRequest) -> HTTPResponse? {
         guard request.fields["access-control-request-method"] != nil else { return nil }
         return HTTPResponse(

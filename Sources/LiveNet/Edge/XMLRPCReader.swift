@@ -6,7 +6,6 @@ import CExpat
 /// refused, so the only entities are the five of XML itself. The encodings are those that expat supports:
 /// UTF-8, UTF-16, ISO-8859-1 and US-ASCII.
 public enum XMLRPCReader {
-    /// Reads one document.
     public static func document(
         _ bytes: [UInt8], limits: RPCLimits = .call
     ) throws(RPCParseError) -> RPCDocument {
@@ -15,7 +14,6 @@ public enum XMLRPCReader {
         return try reading.run(bytes)
     }
 
-    /// Reads a call.
     public static func call(
         _ bytes: [UInt8], limits: RPCLimits = .call
     ) throws(RPCParseError) -> RPCCall {
@@ -25,7 +23,6 @@ public enum XMLRPCReader {
         return call
     }
 
-    /// Reads an answer.
     public static func reply(
         _ bytes: [UInt8], limits: RPCLimits = .reply
     ) throws(RPCParseError) -> RPCReply {
@@ -37,7 +34,7 @@ public enum XMLRPCReader {
 }
 
 extension RPCPlan {
-    /// Plans what a request asks for; a body that is no call is answered with a fault.
+    /// Plans the calls in a request body. A body that is not a valid call gets a fault.
     public init(reading body: [UInt8]) {
         do throws(RPCParseError) {
             self.init(try XMLRPCReader.call(body))
@@ -47,7 +44,7 @@ extension RPCPlan {
     }
 }
 
-/// One document under way: what expat's callbacks share.
+/// The state that expat's callbacks share while one document is parsed.
 private final class Reading {
     private var builder: RPCBuilder
     private var error: RPCParseError?

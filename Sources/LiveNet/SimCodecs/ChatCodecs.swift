@@ -2,7 +2,7 @@ import EdgeCodecs
 import Protocols
 import SimNet
 
-/// The codecs for byte mode: what a program or a test hands to a `World`.
+/// The real codecs, which a program or a test passes to a `World` for byte mode.
 public let chatCodecs: ByteCodecs? = {
     var codecs = webSocketCodecs
     codecs.http = httpCodecs
@@ -46,7 +46,8 @@ private let httpCodecs = HTTPCodecs(
     },
     errand: { request in
         let (errand, subject, _) = HTTPEntrance.errand(of: request, at: SimulatedHost())
-        // A node draws the id and reads the clock for a new image, and equal seeds must have equal ones.
+        // A real node gives a new image a random id and the current time. Replace both, to keep
+        // runs deterministic.
         guard case .ask(let asked) = errand, let id = request.fields[idField],
             case .make(var new)? = asked.message.command(to: Images.self)
         else { return (errand, subject) }
@@ -67,7 +68,7 @@ private let httpCodecs = HTTPCodecs(
     },
     problem: { $0.response },
     error: { response in
-        // An answer to HEAD has only a status.
+        // A response to HEAD has only a status.
         guard !response.body.isEmpty else {
             return RequestError.allCases.first { HTTPProblem($0).status == response.status }
         }
@@ -82,7 +83,7 @@ private let httpCodecs = HTTPCodecs(
 private struct SimulatedHost: HTTPHost {
     let reader = JSONReader()
 
-    // The simulated node judges the rights of its clients itself.
+    // The simulated node authorizes its clients itself.
     let wantsTokens = false
     let pages = WelcomePages.on(hosts: [])
     func access(knownBy field: String) -> Access? { nil }

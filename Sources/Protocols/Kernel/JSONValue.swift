@@ -1,6 +1,6 @@
 /// A type that can be written as one JSON value.
 public protocol JSONValue {
-    /// Appends its text (RFC 8259).
+    /// Appends the value's JSON encoding (RFC 8259).
     func appendJSON(to json: inout [UInt8])
 }
 
@@ -63,10 +63,10 @@ extension [UInt8] {
         literal.withUTF8Buffer { append(contentsOf: $0) }
     }
 
-    /// Appends a string with its quotes (RFC 8259, 7); the text is UTF-8.
+    /// Appends UTF-8 bytes as a quoted, escaped string (RFC 8259, 7).
     fileprivate mutating func appendQuoted(_ text: UnsafeBufferPointer<UInt8>) {
         if text.count <= 254, Self.endOfPlainRun(text, from: 0) == text.count {
-            // One append instead of three, each of which costs more than the copy.
+            // One append instead of three, because the overhead of each exceeds the extra copy.
             return withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 256) { out in
                 (out[0], out[text.count + 1]) = (0x22, 0x22)
                 _ = out[1...].initialize(fromContentsOf: text)
@@ -85,7 +85,7 @@ extension [UInt8] {
         append(0x22)
     }
 
-    /// The position of the first byte that needs an escape. Checks eight bytes at a time.
+    /// The offset of the first byte that needs escaping. Checks eight bytes at a time.
     private static func endOfPlainRun(
         _ text: UnsafeBufferPointer<UInt8>, from start: Int
     ) -> Int {
@@ -95,8 +95,8 @@ extension [UInt8] {
         var position = start
         while position + 8 <= raw.count {
             let word = raw.loadUnaligned(fromByteOffset: position, as: UInt64.self)
-            // In each term the highest bit of a byte is set when that byte is below 0x20, a quote
-            // or a backslash; a borrow may set it for a byte after such a one, which does no harm.
+            // Each term sets the high bit of a byte that is below 0x20, a quote or a backslash. A
+            // borrow may also set it in a later byte, which is harmless.
             let control = (word &- ones &* 0x20) & ~word
             let quote = word ^ ones &* 0x22
             let slash = word ^ ones &* 0x5C

@@ -1,9 +1,9 @@
-/// Appends one JSON text to a byte array.
+/// Writes one JSON document to a byte array.
 ///
 /// The writer adds the commas. The caller must match each `begin` with an `end`, and write a key before
 /// each value of an object.
 public struct JSONWriter: Sendable {
-    /// The text so far.
+    /// The output so far.
     public private(set) var bytes: [UInt8] = []
     private var needsComma = false
 
@@ -18,16 +18,12 @@ public struct JSONWriter: Sendable {
         return writer.bytes
     }
 
-    /// Opens an object.
     public mutating func beginObject() { open(UInt8(ascii: "{")) }
-    /// Closes an object.
     public mutating func endObject() { close(UInt8(ascii: "}")) }
-    /// Opens an array.
     public mutating func beginArray() { open(UInt8(ascii: "[")) }
-    /// Closes an array.
     public mutating func endArray() { close(UInt8(ascii: "]")) }
 
-    /// Writes the key of the next value, which must need no escapes.
+    /// Writes the key of the next value. The key must not need escaping.
     public mutating func key(_ key: StaticString) {
         let length = key.utf8CodeUnitCount
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: length + 4) { text in
@@ -40,29 +36,26 @@ public struct JSONWriter: Sendable {
         needsComma = false
     }
 
-    /// Writes the key of the next value.
+    /// Writes the key of the next value, escaping it as needed.
     public mutating func key(_ key: String) {
         value(key)
         bytes.append(UInt8(ascii: ":"))
         needsComma = false
     }
 
-    /// Writes a value.
     public mutating func value(_ value: some JSONValue) {
         separate()
         value.appendJSON(to: &bytes)
     }
 
-    /// Writes `null`.
     public mutating func null() { value(String?.none) }
 
-    /// Writes a value that is JSON text already.
+    /// Writes a value that is already encoded as JSON.
     public mutating func raw(_ json: [UInt8]) {
         separate()
         bytes.append(contentsOf: json)
     }
 
-    /// Writes a key and a value.
     public mutating func field(_ key: StaticString, _ value: some JSONValue) {
         self.key(key)
         self.value(value)

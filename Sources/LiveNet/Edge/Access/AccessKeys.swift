@@ -1,21 +1,22 @@
 import COpenSSL
 
-/// Decides whether a token is genuine, and returns the rights that it gives.
+/// Verifies tokens and returns the permissions that they grant.
 ///
 /// ## Overview
-/// A token is a JWT (RFC 7519). A backend signs with a key that is derived from the cluster's key and
-/// the backend's name; an identity provider signs with its private key, and the node has the public
-/// ones. The issuer that the token names decides the key, and the key decides the algorithm; the
-/// token's header only selects among the issuer's keys (RFC 8725, 3.1).
+/// A token is a JWT (RFC 7519). A backend signs with a key derived from the cluster key and the
+/// backend's name; an identity provider signs with its private key, and the node has the public
+/// keys. The token's issuer determines the key, and the key determines the algorithm. The token's
+/// header only selects among the issuer's keys (RFC 8725, 3.1).
 ///
 /// ## Function
-/// Verified tokens are remembered until a provider's keys change. Equal tokens give the same `Access`. Not thread-safe.
+/// Verified tokens are cached until a provider's keys change. Equal tokens give the same `Access`.
+/// Not thread-safe.
 public final class AccessKeys {
-    /// The length of the longest token, in bytes.
+    /// The maximum length of a token, in bytes.
     public static let maximumLength = 16 << 10
-    /// The number of entries that `read` and `write` may have each.
+    /// The maximum number of entries in each of `read` and `write`.
     public static let maximumEntries = 100
-    /// What the `aud` of a token must name, unless its issuer has another audience.
+    /// The required `aud` of a token, unless its issuer is configured with another audience.
     public static let audience = "parley"
 
     private let cluster: EncryptionKey?
@@ -23,22 +24,22 @@ public final class AccessKeys {
     public let issuers: [String: Issuer]
     private let reader = JSONReader(maximumBytes: maximumLength)
     private var remembered = RememberedTokens()
-    /// The sum of the providers' `keyVersion` when `remembered` was begun.
+    /// The sum of the providers' `keyVersion` when `cache` was last cleared.
     private var keyVersions = 0
 
-    /// Takes the cluster's key, and the identity providers by their `iss`. `EncryptionKey.none`
-    /// is no key: everybody knows it.
+    /// `issuers` maps `iss` to the identity provider. `EncryptionKey.none` counts as no cluster
+    /// key, because it is public.
     public init(cluster: EncryptionKey?, issuers: [String: Issuer] = [:]) {
         self.cluster = cluster == EncryptionKey.none ? nil : cluster
         self.issuers = issuers
     }
 
-    /// The rights that a token gives, if it is genuine and valid at this time.
+    /// The permissions that a token grants. Throws unless it is authentic and valid at `now`.
     public func access(in token: String, at now: WallTime) throws(TokenError) -> Access {
         try access(in: Array(token.utf8), at: now)
     }
 
-    /// The rights that a token gives, if it is genuine and valid at this time.
+    /// The permissions that a token grants. Throws unless it is authentic and valid at `now`.
     public func access(in token: [UInt8], at now: WallTime) throws(TokenError) -> Access {
         guard token.count <= Self.maximumLength else { throw .tooLong }
         let versions = issuers.values.reduce(0) { $0 + $1.keyVersion }
@@ -87,14 +88,14 @@ public final class AccessKeys {
             throw name.contains("://")
                 ? .unknownIssuer(name, similar: similarIssuer(to: name)) : .signature(issuer: name)
         }
-        // The key of a backend is only for this service, so its tokens need no audience.
+        // A backend's key is specific to Parley, so its tokens need no audience.
         if reader.kind("aud") != .missing { try checkAudience([Self.audience]) }
         return try access(
             issuer: name, user: try text("sub"), write: try scopes("write"),
             read: try scopes("read"), at: now)
     }
 
-    /// Reads the claims of a provider's token whose signature is right.
+    /// Reads the claims of a provider's token whose signature has been verified.
     private func access(
         of issuer: Issuer, _ claims: JSONObject, at now: WallTime
     ) throws(TokenError) -> Access {
@@ -116,11 +117,11 @@ public final class AccessKeys {
         if let start = try time("nbf"), start.milliseconds > latest {
             throw .early(from: start, now: now)
         }
-        // An `iat` that cannot be right counts as missing, so that it does not evade a revocation.
+        // An invalid or future `iat` counts as missing, so that it cannot evade a revocation.
         let issued = (try? time("iat")).flatMap { $0.milliseconds <= latest ? $0 : nil }
         let access = Access(
             issuer: issuer, user: user, issued: issued, expires: expires, write: write, read: read)
-        // Callers can be revoked by their names, which have to fit.
+        // Callers are revoked by name, so the name must fit in a revocation's key.
         guard access.caller.utf8.count <= TextRules.maximumName else {
             throw .invalid(
                 "iss", mustBe: "at most \(TextRules.maximumName) bytes long together with `sub`")
@@ -151,7 +152,7 @@ public final class AccessKeys {
         return json
     }
 
-    /// A claim that is a text; nil if it is absent or empty.
+    /// A string claim; nil if it is absent or empty.
     private func text(_ claim: StaticString) throws(TokenError) -> String? {
         guard reader.kind(claim) != .missing else { return nil }
         guard let text = reader.string(claim) else {
@@ -160,8 +161,8 @@ public final class AccessKeys {
         return text.unlessEmpty
     }
 
-    /// A claim that is a time: seconds since 1970, perhaps with a fraction (RFC 7519, section 2). A
-    /// year beyond 9999 is refused, because it comes from milliseconds.
+    /// A time claim: seconds since 1970, possibly fractional (RFC 7519, section 2). A year beyond
+    /// 9999 is rejected, because it means that the issuer wrote milliseconds.
     private func time(_ claim: StaticString) throws(TokenError) -> WallTime? {
         guard reader.kind(claim) != .missing else { return nil }
         guard let seconds = reader.double(claim), (0..<253_402_300_800).contains(seconds) else {
@@ -170,8 +171,8 @@ public final class AccessKeys {
         return WallTime(milliseconds: Int64(seconds * 1000))
     }
 
-    /// The entries of `read` or `write`: a list, or one text with spaces between them, as identity
-    /// providers write it. Entries that cannot be understood give no right.
+    /// The entries of `read` or `write`: an array, or one space-separated string, as identity
+    /// providers write it. Unparsable entries grant nothing.
     private func scopes(_ claim: StaticString) throws(TokenError) -> [Scope] {
         var entries: [String] = []
         switch reader.kind(claim) {
@@ -193,15 +194,15 @@ public final class AccessKeys {
 
     // MARK: Signing
 
-    /// The key with which an issuer signs (HS256): 64 hexadecimal digits. The text itself is the key,
-    /// not the bytes that it stands for, because any JWT library takes a text.
+    /// An issuer's HS256 signing key: 64 hexadecimal digits. The key is the string itself, not the
+    /// bytes that it encodes, because every JWT library accepts a string.
     public static func key(of issuer: String, cluster: EncryptionKey) -> String {
         hexText(
             hkdfSHA256(
                 key: cluster.bytes, salt: [], info: Array("access \(issuer)".utf8), length: 32))
     }
 
-    /// Makes a token and signs it for an issuer.
+    /// Creates a token signed with the issuer's derived key.
     public static func token(
         issuer: String, user: String? = nil, read: [Scope] = [], write: [Scope] = [],
         issued: WallTime? = nil, expires: WallTime, cluster: EncryptionKey
@@ -218,7 +219,7 @@ public final class AccessKeys {
         return token(claims: claims.bytes, key: key(of: issuer, cluster: cluster))
     }
 
-    /// Signs claims, a JSON object, with the key of an issuer (HS256).
+    /// Signs a JSON object of claims with an issuer's key (HS256).
     public static func token(claims: [UInt8], key: String) -> String {
         let header = Array(#"{"alg":"HS256","typ":"JWT"}"#.utf8)
         let signed = "\(Base64URL.encode(header)).\(Base64URL.encode(claims))"

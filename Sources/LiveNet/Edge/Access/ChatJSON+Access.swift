@@ -1,4 +1,4 @@
-/// How clients show their tokens over WebSocket. In an address the token would end up in logs.
+/// Authentication over WebSocket. The token is sent in a message because URLs end up in logs.
 ///
 /// ```
 /// {"type": "authenticate", "data": {"token": "eyJ..."}}
@@ -6,13 +6,13 @@
 /// {"type": "authenticate_error", "data": {"error": "...", "error_code": "UNAUTHENTICATED"}}
 /// ```
 extension ChatJSON {
-    /// The token in the message that was parsed last; nil if that is another message.
+    /// The token in the most recently parsed message; nil if that is not `authenticate`.
     public static func token(in reader: JSONReader) -> String? {
         guard reader.string("type") == "authenticate" else { return nil }
         return reader.string("data", "token") ?? reader.string("token") ?? ""
     }
 
-    /// The answer to a token that counts; nil for a node that wants none.
+    /// The reply to a valid token. `access` is nil if the node does not require tokens.
     public static func authenticated(_ access: Access?, at now: WallTime) -> [UInt8] {
         let rest = access.map { max(0, $0.expires.milliseconds - now.milliseconds) / 1_000 }
         var text: [UInt8] = []
@@ -22,7 +22,7 @@ extension ChatJSON {
         return text
     }
 
-    /// The answer to a token that does not count.
+    /// The reply to a rejected token.
     public static func notAuthenticated(_ why: String) -> [UInt8] {
         var text: [UInt8] = []
         text.text(#"{"type":"authenticate_error","data":{"error":"#, why)

@@ -1,11 +1,9 @@
-/// The token that came with a request, as it was sent.
+/// The unverified token of a request.
 public struct HTTPToken: Equatable, Sendable {
-    /// The token.
     public let text: String
-    /// It stood in the address, which ends up in logs and histories.
+    /// True if it came in the URL, which ends up in logs and browser histories.
     public let isInAddress: Bool
 
-    /// Makes a token.
     public init(text: String, isInAddress: Bool) {
         self.text = text
         self.isInAddress = isInAddress
@@ -19,13 +17,13 @@ extension HTTPRequest {
         return request.takeToken()
     }
 
-    /// The token of a request; nil if there is none. One in the address is taken out of it, because it says nothing
-    /// about what is asked for.
+    /// Returns the request's token, if any. A token in the URL is removed from it, so that routing
+    /// does not see it as a parameter.
     ///
     /// ```
     /// Authorization: Bearer TOKEN            programs (RFC 6750)
     /// Authorization: Basic base64(x:TOKEN)   URLs with a password, as for Python's ServerProxy (RFC 7617)
-    /// GET /images/1?access_token=TOKEN       pages: their images come without header fields
+    /// GET /images/1?access_token=TOKEN       web pages: <img> cannot set header fields
     /// ```
     mutating func takeToken() -> HTTPToken? {
         let inAddress = takeTokenInAddress()
@@ -54,7 +52,7 @@ extension HTTPRequest {
         return HTTPToken(text: String(token), isInAddress: true)
     }
 
-    /// True for what a node tells everybody: whether it serves, what can be asked, and its console.
+    /// True for requests that need no token: health checks, the API description and the console.
     public var isForEverybody: Bool {
         if method == .options { return true }
         guard method == .get || method == .head else { return false }

@@ -1,30 +1,28 @@
 import Synchronization
 
-/// An identity provider as token verification sees it: its name, its policy and its current keys.
+/// An identity provider: its name, its policy and its current keys.
 ///
-/// All threads share one. Another thread may replace the keys at any time.
+/// All threads share one instance, and its keys may be replaced at any time.
 public final class Issuer: Sendable {
     /// The `iss` of its tokens, and its name in logs and revocations.
     public let name: String
-    /// What its tokens must say, and what they allow.
+    /// The claims that its tokens must have, and the permissions that they grant.
     public let policy: IssuerPolicy
-    /// `isCurrent` is false before the first load, and after one that failed.
+    /// `isCurrent` is false before the first load, and after a failed one.
     private let state = Mutex<(keys: [IssuerKey], isCurrent: Bool)>(([], false))
     private let version = Atomic(0)
 
-    /// Makes an issuer that has no keys yet.
     public init(name: String, policy: IssuerPolicy = IssuerPolicy()) {
         self.name = name
         self.policy = policy
     }
 
-    /// How many keys it has now.
     public var keyCount: Int { state.withLock { $0.keys.count } }
 
-    /// Grows whenever the keys change.
+    /// Incremented whenever the keys change.
     var keyVersion: Int { version.load(ordering: .acquiring) }
 
-    /// Replaces the keys. `isCurrent` is false if some are old, because their source has failed.
+    /// Replaces the keys. `isCurrent` is false if some are stale because their source failed.
     public func setKeys(_ sets: [KeySet], isCurrent: Bool = true) {
         let keys = sets.flatMap(\.keys)
         let old = state.withLock { state in
@@ -34,7 +32,7 @@ public final class Issuer: Sendable {
         if keys != old { version.add(1, ordering: .releasing) }
     }
 
-    /// Throws unless one of the keys has made the signature.
+    /// Throws unless one of the keys verifies the signature.
     func verify(
         _ signed: ArraySlice<UInt8>, _ signature: [UInt8], algorithm: String?, keyID: String?
     ) throws(TokenError) {

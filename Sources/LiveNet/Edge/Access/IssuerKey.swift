@@ -1,38 +1,34 @@
 import COpenSSL
 
-/// Why a file or a JWKS URL gives no key of an identity provider, and what would be right.
+/// Why a file or a JWKS URL yields no key of an identity provider. The raw value is the message.
 public enum IssuerKeyError: String, Error, Equatable, Sendable, CustomStringConvertible {
     /// Neither PEM nor JSON with keys.
     case missing =
         "holds neither a JWK set nor a public key in PEM, which begins with -----BEGIN PUBLIC KEY-----"
-    /// A certificate.
     case certificate =
         "holds a certificate: take the key out with openssl x509 -pubkey -noout -in FILE"
     /// A private key, which only the identity provider may have.
     case secret = "holds a private key: take the public one with openssl pkey -pubout -in FILE"
-    /// A JWK with private parameters, or a symmetric one.
+    /// A JWK with private parameters, or a symmetric key.
     case secretJWK = "holds a JWK with a secret: only public keys belong here"
-    /// Another kind of key.
     case unsupported =
         "must be an Ed25519 key (EdDSA), a P-256 key (ES256) or an RSA key of 2048 bits or more (RS256)"
-    /// A key that cannot be decoded.
     case damaged = "holds a key that is damaged or cut off"
-    /// It begins like JSON.
+    /// It starts like JSON but does not parse.
     case notJSON = "is not valid JSON, as a JWK set must be"
-    /// A JWK set without a key for signatures.
     case empty = "is a JWK set without a key for signatures"
     /// The provider's metadata (OpenID Connect Discovery, section 3).
     case discovery = "is a discovery document: use the URL in its jwks_uri"
     /// More than `KeySet.maximumCount`.
     case tooMany = "holds more than 100 keys"
 
-    /// What is wrong, to be written after the name of the file.
+    /// The message, phrased to follow the name of the file.
     public var description: String { rawValue }
 }
 
-/// The public key of an identity provider. The kind of key decides the algorithm (RFC 8725, 3.1).
+/// The public key of an identity provider. The key type determines the algorithm (RFC 8725, 3.1).
 final class IssuerKey: Equatable, @unchecked Sendable {
-    /// What the header of a token must name as `alg` (RFC 7518, RFC 8037).
+    /// The `alg` that a token's header must have (RFC 7518, RFC 8037).
     enum Algorithm: String {
         case eddsa = "EdDSA"
         case es256 = "ES256"
@@ -42,7 +38,7 @@ final class IssuerKey: Equatable, @unchecked Sendable {
     /// The `kid`. A key without one, such as a key from PEM, is tried for every token.
     let id: String?
     let algorithm: Algorithm
-    /// Never changed, so that threads may share it.
+    /// Immutable, so threads may share it.
     private let raw: OpaquePointer
 
     /// Reads one block of a PEM file.
@@ -69,7 +65,7 @@ final class IssuerKey: Equatable, @unchecked Sendable {
     }
 
     private init(owning key: OpaquePointer?, id: String?) throws(IssuerKeyError) {
-        // The queue belongs to the thread: an error left in it would fail an unrelated TLS connection.
+        // The error queue is per thread: a leftover error would fail an unrelated TLS connection.
         defer { ERR_clear_error() }
         guard let key else { throw .damaged }
         guard let algorithm = Self.algorithm(of: key) else {
@@ -96,7 +92,7 @@ final class IssuerKey: Equatable, @unchecked Sendable {
         return hasGroup && strcmp(group, "prime256v1") == 0 ? .es256 : nil
     }
 
-    /// True if the signature of a token is that of `bytes` with this key.
+    /// True if `signature` is a valid signature of `bytes` under this key.
     func signed(_ bytes: ArraySlice<UInt8>, _ signature: [UInt8]) -> Bool {
         guard let signature = algorithm == .es256 ? Self.der(signature) : signature else {
             return false
@@ -106,7 +102,7 @@ final class IssuerKey: Equatable, @unchecked Sendable {
             EVP_MD_CTX_free(context)
             ERR_clear_error()
         }
-        // Ed25519 hashes by itself.
+        // Ed25519 does its own hashing.
         let hash = algorithm == .eddsa ? nil : Algorithms.sha256
         return EVP_DigestVerifyInit(context, nil, hash, nil, raw) == 1
             && bytes.withUnsafeBufferPointer {
@@ -114,24 +110,24 @@ final class IssuerKey: Equatable, @unchecked Sendable {
             } == 1
     }
 
-    /// Both numbers of an ES256 signature as OpenSSL takes them. In a token they stand side by side,
-    /// with 32 bytes each (RFC 7518, 3.4).
+    /// Converts an ES256 signature to the DER form that OpenSSL expects. A token has the two
+    /// integers concatenated, 32 bytes each (RFC 7518, 3.4).
     private static func der(_ signature: [UInt8]) -> [UInt8]? {
         guard signature.count == 64 else { return nil }
         return DER.sequence(DER.integer(signature[..<32]) + DER.integer(signature[32...]))
     }
 }
 
-/// Writes the few values of ASN.1 that keys and signatures consist of (X.690).
+/// Encodes the few ASN.1 types that keys and signatures need (X.690).
 enum DER {
     static func sequence(_ content: [UInt8]) -> [UInt8] { value(0x30, content) }
 
     static func bitString(_ bytes: [UInt8]) -> [UInt8] { value(3, [0] + bytes) }
 
-    /// A number that is not negative, from its big-endian bytes.
+    /// A non-negative integer, from its big-endian bytes.
     static func integer(_ bytes: some Collection<UInt8>) -> [UInt8] {
         let digits = Array(bytes.drop { $0 == 0 })
-        // A number that begins with a set bit would be negative.
+        // Without a leading zero, a set top bit would make it negative.
         return value(2, digits.first ?? 0xFF >= 0x80 ? [0] + digits : digits)
     }
 
@@ -153,7 +149,8 @@ public func hmacSHA256(key: [UInt8], _ bytes: some Collection<UInt8>) -> [UInt8]
     }
 }
 
-/// Base64 as tokens have it: `-` and `_` for `+` and `/`, and no padding (RFC 4648, section 5).
+/// URL-safe Base64, as in tokens: `-` and `_` for `+` and `/`, and no padding (RFC 4648, section
+/// 5).
 enum Base64URL {
     static func encode(_ bytes: [UInt8]) -> String {
         let text = Base64.encode(bytes).utf8.compactMap { character -> UInt8? in
@@ -167,7 +164,7 @@ enum Base64URL {
         return String(decoding: text, as: UTF8.self)
     }
 
-    /// The bytes; nil if `encode` would write them in another way.
+    /// Returns nil unless the input is the canonical encoding of its bytes.
     static func decode(_ text: ArraySlice<UInt8>) -> [UInt8]? {
         let plain = text.map { character -> UInt8 in
             switch character {

@@ -4,21 +4,22 @@ public struct IssuerPolicy: Sendable {
     public var aliases: [String] = []
     /// A token's `aud` must name one of these, because providers sign tokens for many services.
     public var audiences = [AccessKeys.audience]
-    /// The claim that names the user. With nil it is `sub`, which may be missing.
+    /// The claim that names the user. If nil, it is `sub`, which may be missing.
     public var userClaim: String?
-    /// A token gets the permissions of all rules that apply. With nil, it gets those in its own `read` and `write`.
+    /// A token gets the permissions of all matching rules. If nil, it gets those in its own `read`
+    /// and `write` claims.
     public var rules: [Rule]?
 
-    /// Makes the policy of a provider whose tokens are made for Parley.
+    /// The default policy, for a provider that issues tokens specifically for Parley.
     public init() {}
 
-    /// Gives permissions to the tokens that meet all conditions.
+    /// Grants permissions to the tokens that meet all conditions.
     public struct Rule: Sendable {
         let conditions: [Condition]
         let write: [Scope]
         let read: [Scope]
 
-        /// Makes a rule. Without conditions it applies to every token.
+        /// A rule without conditions applies to every token.
         public init(when conditions: [Condition], write: [Scope], read: [Scope]) {
             self.conditions = conditions
             self.write = write
@@ -26,12 +27,13 @@ public struct IssuerPolicy: Sendable {
         }
     }
 
-    /// Demands that a claim, or one of its elements, matches one of the patterns.
+    /// Requires that a claim, or one of its elements, matches one of the patterns.
     public struct Condition: Sendable {
         let path: [String]
         let patterns: [String]
 
-        /// `path` is the claim's name, followed by those inside it. A pattern that ends with `*` is a prefix.
+        /// `path` is the claim's name, followed by the names of nested members. A pattern that ends
+        /// with `*` matches a prefix.
         public init(path: [String], patterns: [String]) {
             precondition(!path.isEmpty, "a condition names a claim")
             self.path = path
@@ -41,7 +43,8 @@ public struct IssuerPolicy: Sendable {
         func isMet(by claims: JSONObject) -> Bool {
             let parent = path.dropLast().reduce(Optional(claims)) { $0?.object($1) }
             var values = parent?.values(path[path.count - 1]) ?? []
-            // Only scopes are lists with spaces (RFC 8693, 4.2). Users may choose other claims, such as a name.
+            // Only scopes are space-separated lists (RFC 8693, 4.2). Splitting other claims would
+            // be unsafe, because users may choose them, as with a name.
             if path == ["scope"] || path == ["scp"] {
                 values = values.flatMap { $0.split(separator: " ").map(String.init) }
             }
@@ -66,7 +69,7 @@ public struct IssuerPolicy: Sendable {
         return user
     }
 
-    /// What the rules give a token; nil if there are no rules. Throws if none applies.
+    /// The permissions that the rules grant; nil if there are no rules. Throws if none matches.
     func permissions(
         for claims: JSONObject
     ) throws(TokenError) -> (write: [Scope], read: [Scope])? {
@@ -86,7 +89,7 @@ public struct IssuerPolicy: Sendable {
         return (applying.flatMap(\.write), applying.flatMap(\.read))
     }
 
-    /// Anybody can enter any address at some providers (OpenID Connect Core, 5.1).
+    /// Some providers let anybody enter any email address (OpenID Connect Core, 5.1).
     private static func hasUnverifiedEmail(_ claims: JSONObject) -> Bool {
         claims.has("email_verified") && claims.values("email_verified") != ["true"]
     }

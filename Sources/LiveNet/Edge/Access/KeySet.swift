@@ -4,10 +4,10 @@ public struct KeySet: Equatable, Sendable {
     static let maximumCount = 100
 
     private(set) var keys: [IssuerKey] = []
-    /// One sentence for each key that cannot be used. It does not invalidate the others (RFC 7517, section 5).
+    /// A message for each unusable key. Such keys do not invalidate the others (RFC 7517, section
+    /// 5).
     public private(set) var skipped: [String] = []
 
-    /// Makes a set without keys.
     public init() {}
 
     /// Reads the content of a file or a response. Throws if it has no usable key.
@@ -25,7 +25,7 @@ public struct KeySet: Equatable, Sendable {
             add("PEM block \(index + 1)") { () throws(IssuerKeyError) in try IssuerKey(pem: block) }
         }
         if blocks.isEmpty {
-            // Providers publish their keys for encryption in the same set.
+            // Providers publish their encryption keys in the same set.
             for (index, jwk) in try Self.jwks(in: text).enumerated() where Self.isForSignatures(jwk)
             {
                 add("key \(jwk.string("kid")?.debugDescription ?? "\(index + 1)")") {

@@ -1,20 +1,19 @@
 import COpenSSL
 import Glibc
 
-/// Tokens that were verified, because every HTTP request brings one.
+/// A cache of verified tokens, because every HTTP request carries one.
 ///
-/// There are two generations. When the young one is full, it becomes the old one, and the old one is
-/// forgotten. A token that is found in the old one moves to the young one.
+/// There are two generations. When the young one is full, it replaces the old one. A token found in
+/// the old generation moves to the young one.
 struct RememberedTokens {
-    /// Half of what may be remembered.
+    /// The limits of one generation.
     private static let most = (tokens: 5000, bytes: 4 << 20)
 
     private var young: [Token: Access] = [:]
     private var old: [Token: Access] = [:]
-    /// The approximate memory of the young ones.
+    /// The approximate memory used by the young generation.
     private var bytes = 0
 
-    /// The rights that a token gave; nil if it is not remembered.
     mutating func access(in token: [UInt8]) -> Access? {
         let token = Token(bytes: token)
         if let access = young[token] { return access }
@@ -36,18 +35,18 @@ struct RememberedTokens {
     }
 
     private struct Token: Hashable {
-        /// The last characters; in an HS256 token they are the signature.
+        /// The length of an HS256 signature, which is the end of the token.
         private static let secret = 43
 
         let bytes: [UInt8]
 
-        /// The signature is as good as random, so that a part of it is enough.
+        /// The signature is effectively random, so hashing part of it is enough.
         func hash(into hasher: inout Hasher) {
             bytes.withUnsafeBytes { hasher.combine(bytes: .init(rebasing: $0.suffix(16))) }
         }
 
-        /// Comparing takes equally long for every wrong signature, so that nobody can guess one
-        /// character by character.
+        /// Compares the signature in constant time, so that it cannot be guessed one character at a
+        /// time.
         static func == (a: Token, b: Token) -> Bool {
             let count = a.bytes.count
             guard count == b.bytes.count, count >= secret else { return false }

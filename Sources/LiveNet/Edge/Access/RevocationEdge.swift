@@ -2,17 +2,14 @@
 ///
 /// ```
 /// GET    /access/revoked             {"revoked": [{"name": "web/ann"}]}
-/// POST   /access/revoked/web%2Fann   the tokens of ann count no more
-///                                    with ?issued_before=now, only those that exist already
-/// DELETE /access/revoked/web%2Fann   they count again
+/// POST   /access/revoked/web%2Fann   revokes the tokens of ann
+///                                    with ?issued_before=now, only those issued so far
+/// DELETE /access/revoked/web%2Fann   lifts the revocation
 /// ```
 public enum RevocationEdge: ServiceEdge {
-    /// The number of the service.
     public static var service: UInt8 { Revocations.number }
-    /// The name of its messages over WebSocket.
     public static var name: String { "revocation" }
 
-    /// Operators list, make and take back revocations.
     public static let routes = [
         HTTPRoute(
             "access.list", .get, "/access/revoked", "The callers whose tokens do not count",
@@ -52,9 +49,9 @@ public enum RevocationEdge: ServiceEdge {
         return .revokeIssued(before: WallTime(milliseconds: Int64((seconds * 1_000).rounded())))
     }
 
-    /// Throws if the name cannot be that of a caller, whichever issuers there are.
+    /// Throws if no caller can have this name, regardless of the configured issuers.
     private static func checkName(_ name: String) throws(HTTPProblem) {
-        // A user's name may be anything that its issuer has signed, and must be revocable.
+        // A user name is whatever the issuer signed, and any such name must be revocable.
         let last = name.utf8.contains(UInt8(ascii: "/")) ? nil : name.unicodeScalars.last
         let ends = [name.unicodeScalars.first, last].compactMap { $0 }
         let reason: String
@@ -72,7 +69,8 @@ public enum RevocationEdge: ServiceEdge {
         throw matchesNobody(name, reason)
     }
 
-    /// The problem if a message revokes a URL that belongs to none of these identity providers; else nil.
+    /// The error for a message that revokes a URL that belongs to none of these identity providers;
+    /// otherwise nil.
     public static func problem(
         with message: ServiceMessage, issuers: [String: Issuer]
     ) -> HTTPProblem? {
@@ -86,10 +84,10 @@ public enum RevocationEdge: ServiceEdge {
                     || name.utf8.starts(with: (base + "/").utf8) && name != base + "/"
             }
             let known = Set(issuers.values.map(\.name)).sorted()
-            // The user of a backend may be a URL, too: web/spiffe://example.org/job.
+            // A backend's user may be a URL, too: web/spiffe://example.org/job.
             let scheme = name.utf8.prefix { $0 != UInt8(ascii: "/") }.dropLast()
             let isURL = name.utf8.dropFirst(scheme.count).starts(with: "://".utf8)
-            // Any other name may be that of a backend, and nodes have no list of those.
+            // Any other name may be a backend's, and nodes have no list of backends.
             guard !known.contains(where: belongs),
                 isURL || issuers.keys.contains(where: belongs)
             else { continue }
@@ -105,7 +103,6 @@ public enum RevocationEdge: ServiceEdge {
         .invalid("name", "No token can match \(name.debugDescription): \(reason).")
     }
 
-    /// The HTTP request for a message.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         switch message.command(to: Revocations.self) {
         case .revoke?: return HTTPRequest(.post, "access", "revoked", message.key)
@@ -118,7 +115,6 @@ public enum RevocationEdge: ServiceEdge {
         }
     }
 
-    /// The list, or the answer to a change.
     public static func response(
         _ answer: ServiceMessage, in context: AnswerContext
     ) -> HTTPResponse {

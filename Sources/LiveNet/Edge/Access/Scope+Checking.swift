@@ -1,17 +1,16 @@
 extension Scope {
-    /// The kinds that a permission can be about.
+    /// The kinds of resources that a scope can refer to.
     public static let kinds = [
         "room", "lock", "queue", "cache", "register", "image", Images.ownScope, Images.byIDScope,
         "peer", "user", "node",
     ]
 
-    /// Why an entry would give no permission, and what would be right.
+    /// Why an entry would grant nothing, and how to correct it.
     public struct Mistake: Error, CustomStringConvertible {
-        /// One line.
         public let description: String
     }
 
-    /// Reads an entry that an operator has written. In a token, one without a meaning is ignored.
+    /// Strictly parses an entry written by an operator. In a token, invalid entries are ignored.
     public init(checking text: String) throws(Mistake) {
         let forms =
             "give lock:a for one, lock*:a for all that begin with a, lock*: for all, or * for "

@@ -1,37 +1,38 @@
-/// Why a token gives no access: one line for the caller. It never shows the token.
+/// Why a token is rejected. The description is one line for the caller, and never includes the
+/// token.
 public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The text does not consist of three parts with a JSON object in the first two.
+    /// The token is not three parts of which the first two are JSON objects.
     case malformed
     /// A token with quotes, white space or another `Bearer` around it.
     case wrapped
     /// Longer than `AccessKeys.maximumLength`.
     case tooLong
-    /// The header names another algorithm than that of the issuer's key, or none.
+    /// The header's algorithm is missing, or is not that of the issuer's key.
     case algorithm(expected: String)
-    /// The header demands an extension (`crit`, RFC 7515, 4.1.11).
+    /// The header requires an extension (`crit`, RFC 7515, 4.1.11).
     case critical
-    /// A claim that every token must have.
+    /// A required claim is missing.
     case missing(String)
-    /// A claim that is not what it must be.
+    /// A claim has the wrong type or value.
     case invalid(String, mustBe: String)
-    /// The token is not in the name of a configured identity provider, and cannot be that of a backend. `similar` is a
-    /// provider whose name differs only in letter case, scheme or a final slash.
+    /// The issuer is not a configured identity provider, and cannot be a backend. `similar` is a
+    /// provider whose name differs only in case, scheme or a trailing slash.
     case unknownIssuer(String, similar: String?)
-    /// The token may be that of a backend, but there is no key to derive the backend's from.
+    /// The issuer may be a backend, but there is no cluster key to derive its key from.
     case noClusterKey(issuer: String)
-    /// No key of the provider has the token's `kid`, and none without an id fits. Newer keys might.
+    /// No key of the provider has the token's `kid`, and no key without an id verifies it. Newer
+    /// keys might.
     case unknownKey(issuer: String, id: String?)
-    /// The same, while the provider's keys cannot be loaded: the token may be valid.
+    /// Like `unknownKey`, but the provider's keys cannot be loaded, so the token may be valid.
     case keysUnavailable(issuer: String)
-    /// No rule of the provider applies. `lacksGroups`: the provider has left the groups out of the token.
+    /// No rule of the provider matches. `lacksGroups` is true if the provider omitted the groups
+    /// from the token.
     case noRule(lacksGroups: Bool)
-    /// The signature is not that of the issuer.
     case signature(issuer: String)
     /// The token is for other services.
     case audience(expected: [String])
-    /// Its time has not come.
+    /// The token's `nbf` is in the future.
     case early(from: WallTime, now: WallTime)
-    /// Its time is over.
     case expired(WallTime, now: WallTime)
 
     /// The provider whose latest keys might verify the token; nil if no key would help.
@@ -42,7 +43,6 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// One line that says what is wrong and what would be right.
     public var description: String {
         switch self {
         case .malformed: "this is not a signed JWT, which has three parts with dots between them"
@@ -83,7 +83,7 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// A name from a token that may be anybody's: short, and without control characters.
+    /// Quotes an untrusted name from a token: truncated, with control characters escaped.
     private static func quoted(_ name: String) -> String {
         String(name.unicodeScalars.prefix(160)).debugDescription
     }

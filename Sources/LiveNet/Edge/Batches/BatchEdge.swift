@@ -1,4 +1,4 @@
-/// Several requests over HTTP that are done together or not at all.
+/// Atomic batches over HTTP: either all operations are applied, or none.
 ///
 /// ```
 /// POST /batch
@@ -8,15 +8,13 @@
 ///     {"method": "POST", "path": "/queue/jobs/ack", "body": {"receipt": "8-9"}}]}
 /// ```
 ///
-/// This batch does nothing if the lock has another owner by now, if the value was written meanwhile, or
+/// This batch does nothing if the lock has changed owner, if the value has been written since, or
 /// if another worker has the message.
 public enum BatchEdge: ServiceEdge {
-    /// The number of requests for several commands.
+    /// Batches use service number 0.
     public static var service: UInt8 { 0 }
-    /// The name of its messages over WebSocket.
     public static var name: String { "batch" }
 
-    /// There is one route.
     public static let routes = [
         HTTPRoute(
             "batch", .post, "/batch",
@@ -30,7 +28,8 @@ public enum BatchEdge: ServiceEdge {
             ], request: commands)
     ]
 
-    /// The most operations of a batch that take locks or messages (`Batch.isSound`).
+    /// The maximum number of operations in a batch that acquire locks or receive messages
+    /// (`Batch.isValid`).
     private static let mostTaking = 8
 
     private static func commands(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
@@ -62,8 +61,8 @@ public enum BatchEdge: ServiceEdge {
         return ServiceMessage(Batch(commands))
     }
 
-    /// Reads one operation as if it were a request of its own. Besides `method`, `path` and `body` it may
-    /// have conditions and parameters.
+    /// Routes one operation as if it were a separate request. Besides `method`, `path` and `body`,
+    /// it may have conditions and parameters.
     private static func command(
         _ text: [UInt8], _ place: Int, _ asked: RouteRequest
     ) throws(HTTPProblem) -> ServiceMessage {
@@ -75,7 +74,7 @@ public enum BatchEdge: ServiceEdge {
         for part in SaidName.all(in: text) ?? [] where !part.isNull {
             let meaning = FieldNames.meaning(of: part.name, among: ["method", "path", "body"])
             guard case .known(let name) = meaning else {
-                // `headers` has what would be the header fields of a request of its own.
+                // `headers` holds what would be the header fields of a separate request.
                 let fields = part.name == "headers" ? SaidName.all(in: part.value) : nil
                 others += fields ?? [part]
                 continue
@@ -112,7 +111,6 @@ public enum BatchEdge: ServiceEdge {
         return found.message
     }
 
-    /// The HTTP request for a message.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         guard let batch = message.batch else { return nil }
         var writer = JSONWriter()
@@ -167,7 +165,7 @@ public enum BatchEdge: ServiceEdge {
                 $0.beginArray()
                 for (place, answer) in answers.enumerated() {
                     let body = single(answer, place).body
-                    // The response to the removal of an image is 204, without a body.
+                    // Deleting an image returns 204, without a body.
                     if body.isEmpty { $0.null() } else { $0.raw(body) }
                 }
                 $0.endArray()

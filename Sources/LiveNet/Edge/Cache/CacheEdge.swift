@@ -5,12 +5,9 @@
 /// GET  /cache/page                             200 ETag: "17" {"data": "hello", ...}
 /// ```
 public enum CacheEdge: ServiceEdge {
-    /// The number of the cache.
     public static var service: UInt8 { Cache.number }
-    /// The name of its messages over WebSocket.
     public static var name: String { "cache" }
 
-    /// Values are read, written and removed.
     public static let routes = [
         HTTPRoute(
             "cache.get", .get, "/cache/{key}", "Read a value", fields: HTTPRoute.known,
@@ -59,7 +56,6 @@ public enum CacheEdge: ServiceEdge {
         },
     ]
 
-    /// The HTTP request for a message.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         switch message.command(to: Cache.self) {
         case .put(let value, let version, let life)?:

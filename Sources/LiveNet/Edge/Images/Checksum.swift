@@ -1,6 +1,6 @@
 import COpenSSL
 
-/// The checksum of a request's bytes, and the one that the client expects.
+/// Computes the checksum of a request body and compares it with the client's.
 public final class Checksum {
     /// The algorithms, as tus names them.
     public static let names = ["sha1", "sha256", "md5"]
@@ -8,8 +8,8 @@ public final class Checksum {
     private let expected: [UInt8]
     private let context: OpaquePointer
 
-    /// Reads the value of `Upload-Checksum`, such as `sha1 Kq5sNclPz7QV2+lfQIuc6R7oRu0=`; nil if it
-    /// is none.
+    /// Parses the value of `Upload-Checksum`, such as `sha1 Kq5sNclPz7QV2+lfQIuc6R7oRu0=`; nil if
+    /// it is invalid.
     public init?(_ text: String) {
         let parts = text.split(separator: " ")
         guard parts.count == 2, Self.names.contains(String(parts[0])),
@@ -39,10 +39,9 @@ public final class Checksum {
 
     deinit { EVP_MD_CTX_free(context) }
 
-    /// Adds the next bytes.
     public func add(_ bytes: [UInt8]) { EVP_DigestUpdate(context, bytes, bytes.count) }
 
-    /// True if the bytes are the expected ones. Read it once, after the last bytes.
+    /// True if the checksum matches. Read it only once, after adding the last bytes.
     public var isRight: Bool {
         var length: UInt32 = 0
         let digest = [UInt8](unsafeUninitializedCapacity: 64) { bytes, count in

@@ -10,16 +10,13 @@ import Glibc
 /// GET    /images/3f2a                                     200 the bytes
 /// ```
 ///
-/// `Conversation` handles the bodies of PATCH and GET, which are transferred in parts.
+/// `Conversation` streams the bodies of PATCH and GET.
 public enum ImageEdge: ServiceEdge {
-    /// The number of images.
     public static var service: UInt8 { Images.number }
-    /// The name of its messages over WebSocket.
     public static var name: String { "image" }
     /// The version of tus that the server supports.
     public static let version = "1.0.0"
 
-    /// Clients begin, inspect and end uploads.
     public static let routes = [
         HTTPRoute(
             "image.begin", .post, "/images",
@@ -63,7 +60,6 @@ public enum ImageEdge: ServiceEdge {
         },
     ]
 
-    /// What a client sends.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let id = message.key
         switch message.command(to: Images.self) {
@@ -86,10 +82,10 @@ public enum ImageEdge: ServiceEdge {
         }
     }
 
-    /// The content type of bytes of an image.
+    /// The content type of image bytes in an upload.
     static let bytesType = "application/offset+octet-stream"
 
-    /// True if a request's content type says that its body has bytes of an image. Then the body arrives in parts.
+    /// True if the request's content type announces image bytes. Such a body is streamed.
     public static func hasBytes(_ fields: HTTPFields) -> Bool {
         fields.mediaType == bytesType
     }
@@ -97,7 +93,7 @@ public enum ImageEdge: ServiceEdge {
     private static func make(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
         let fields = asked.request.fields
         if !hasBytes(fields) {
-            // Some clients send an empty object where there is nothing to send.
+            // Some clients send an empty object instead of no body.
             guard (try? asked.expectNoBody()) != nil else {
                 throw HTTPProblem(
                     .unsupportedMediaType, "Another type",
@@ -106,7 +102,7 @@ public enum ImageEdge: ServiceEdge {
             }
         }
         _ = try Checksum.read(fields)
-        // Each upload has a new id and its own time, so a repeated request would not be recognised.
+        // Each upload gets a new id and timestamp, so a retried request would not be recognized.
         guard fields["idempotency-key"] == nil else {
             throw .invalid(
                 "Idempotency-Key",
@@ -142,7 +138,6 @@ public enum ImageEdge: ServiceEdge {
                     length: length, name: String(name.prefix(200)), metadata: metadata, at: .now)))
     }
 
-    /// Says how far an upload has come, or what became of it.
     public static func response(
         _ answer: ServiceMessage, in context: AnswerContext
     ) -> HTTPResponse {
@@ -156,7 +151,7 @@ public enum ImageEdge: ServiceEdge {
                     "Upload-Expires": date(in: Images.life),
                 ])
         case .state(let view)?:
-            // Only HEAD asks for this. For a complete image it gets the header fields of GET.
+            // Only HEAD sends this query. For a complete image it gets the header fields of GET.
             var response =
                 view.isWhole ? view.head(range: nil, known: nil).0 : HTTPResponse(.ok, fields: [:])
             response.fields.append("Cache-Control", "no-store")
@@ -197,7 +192,7 @@ public enum ImageEdge: ServiceEdge {
         }
     }
 
-    /// The time after this interval, in the format of HTTP.
+    /// The current time plus `interval`, as an HTTP date.
     public static func date(in interval: Interval) -> String {
         var time = time(nil) + Int(interval.milliseconds / 1_000)
         var parts = tm()
@@ -212,15 +207,15 @@ public enum ImageEdge: ServiceEdge {
         request.target.hasPrefix("/images")
     }
 
-    /// What a request is about, as far as its answers depend on it.
+    /// Classifies a request for the header fields of its responses.
     static func subject(of request: HTTPRequest) -> HTTPSubject {
         guard isMeant(by: request) else { return .other }
         let isUpload = request.method == .head && request.fields["tus-resumable"] != nil
         return isUpload ? .upload : .images
     }
 
-    /// Header fields of all answers about images: the version of tus, and the permission for pages of
-    /// other sites to read them.
+    /// The header fields of all image responses: the tus version, and CORS headers that let any
+    /// page read them.
     public static let fields: HTTPFields = [
         "Tus-Resumable": version, "Tus-Version": version, "Access-Control-Allow-Origin": "*",
         "Access-Control-Expose-Headers": "Location, ETag, Upload-Offset, Upload-Length, "
@@ -228,7 +223,7 @@ public enum ImageEdge: ServiceEdge {
             + "Tus-Max-Size, Tus-Checksum-Algorithm, Age, Retry-After, WWW-Authenticate",
     ]
 
-    /// What the server can do, for OPTIONS.
+    /// The server's capabilities, for OPTIONS.
     public static var abilities: KeyValuePairs<String, String> {
         [
             "Access-Control-Allow-Methods": "GET, HEAD, POST, PATCH, DELETE, OPTIONS",
@@ -242,7 +237,7 @@ public enum ImageEdge: ServiceEdge {
 }
 
 extension HTTPErrand {
-    /// The errand of a request for the bytes of an image; nil if the request is about something else.
+    /// The action for a request that uploads or downloads image bytes; nil for any other request.
     static func ofImage(_ request: HTTPRequest) throws(HTTPProblem) -> HTTPErrand? {
         guard ImageEdge.isMeant(by: request) else { return nil }
         if let version = request.fields["tus-resumable"], version != ImageEdge.version,
@@ -254,7 +249,7 @@ extension HTTPErrand {
         guard let target = try? HTTPTarget(request.target), target.segments.first == "images",
             request.method == .patch || request.method == .get
         else { return nil }
-        // A slash at the end changes nothing.
+        // A trailing slash is ignored.
         let names = target.segments.dropFirst().filter { !$0.isEmpty }
         guard names.count == 1, let id = names.first else { return nil }
         guard request.method == .patch else {

@@ -1,13 +1,12 @@
-/// Why a connection with frames is closed.
+/// Why a connection that uses the framed upload protocol is closed.
 public enum UploadFrameError: Error, CustomStringConvertible {
-    /// The frame's length is not possible.
+    /// The frame's length is out of range.
     case length(Int)
-    /// The frame was sealed with another key, or changed.
+    /// The frame was sealed with a different key, or modified.
     case key
-    /// The text in the frame is not a message.
+    /// The frame's content is not a valid message.
     case text
 
-    /// One line for the log.
     public var description: String {
         switch self {
         case .length(let count): "a frame of \(count) bytes cannot be"
@@ -17,36 +16,35 @@ public enum UploadFrameError: Error, CustomStringConvertible {
     }
 }
 
-/// Reads the frames of clients that speak neither HTTP nor TLS (`wire-upload.md` names them):
+/// Decodes the framed upload protocol, whose clients speak neither HTTP nor TLS
+/// (docs/Protocols.md):
 ///
 /// ```
 /// length (4 bytes) │ nonce (12) │ AES-256-GCM of {"EncryptRequest": {"image_bytes": [137, 80, ...
 /// ```
 ///
-/// Each byte of an image takes about 3.6 bytes of the text, so the numbers are converted as they arrive,
-/// and only the image is kept. Nothing is used before the tag at the frame's end was checked.
+/// Each image byte takes about 3.6 bytes of JSON, so the numbers are converted as they arrive, and
+/// only the image is kept. Nothing is used until the tag at the end of the frame has been verified.
 public final class UploadFrames {
-    /// The longest frame.
+    /// The maximum length of a frame, in bytes.
     public static let longest = 100 << 20
     private static let ends = 12 + 16
 
     private let cipher: MessageCipher
     private let reader = JSONReader()
-    /// The bytes of the head, or of the tag, that have arrived.
+    /// The received part of the header or of the tag.
     private var part: [UInt8] = []
-    /// The bytes of ciphertext that are still missing; nil before the head is complete.
+    /// The number of ciphertext bytes still to come; nil until the header is complete.
     private var left: Int?
     private var scanner = NumberScanner()
 
-    /// Opens frames that were sealed with this key.
     public init(_ key: EncryptionKey) { cipher = MessageCipher(key: key.bytes, seals: false) }
 
-    /// The memory that an unfinished frame takes.
+    /// The memory used by the partial frame.
     public var heldBytes: Int { scanner.numbers.count + scanner.text.count }
-    /// True if a frame has begun and not ended.
     public var isUnfinished: Bool { left != nil || !part.isEmpty }
 
-    /// Takes bytes as they arrive, and returns the messages that are complete.
+    /// Processes received bytes, and returns the messages that they complete.
     public func receive(
         _ bytes: UnsafeRawBufferPointer
     ) throws(UploadFrameError) -> [UploadMessage] {
@@ -61,7 +59,7 @@ public final class UploadFrames {
                 left = count - taken
                 continue
             }
-            // The head and the tag have 16 bytes each.
+            // The header and the tag have 16 bytes each.
             let taken = rest.prefix(16 - part.count)
             part += taken
             rest = rest.dropFirst(taken.count)
@@ -104,7 +102,7 @@ public final class UploadFrames {
                 address: reader.string("EncryptRequest", "client_addr"), bytes: scanned.numbers))
     }
 
-    /// One frame with this text.
+    /// Encrypts a message as one frame.
     public static func sealed(_ text: [UInt8], with key: EncryptionKey) -> [UInt8] {
         let nonce = randomBytes(12)
         let cipher = MessageCipher(key: key.bytes, seals: true)
@@ -121,12 +119,11 @@ public final class UploadFrames {
     }
 }
 
-/// Takes the numbers of `image_bytes` out of a JSON text as it arrives. The name cannot match inside a
-/// string, because the quotation marks there are escaped.
+/// Extracts the numbers of `image_bytes` from streamed JSON. The name cannot match inside a string,
+/// because quotation marks are escaped there.
 private struct NumberScanner {
-    /// The text without the numbers.
+    /// The JSON without the numbers.
     private(set) var text: [UInt8] = []
-    /// The numbers.
     private(set) var numbers: [UInt8] = []
     /// True if the array has something other than numbers from 0 to 255, or if the rest of the text is too long.
     private(set) var isWrong = false
@@ -134,7 +131,7 @@ private struct NumberScanner {
     private var number: Int?
 
     private static let name = Array("\"image_bytes\":".utf8)
-    /// The limit for the text without the numbers; there are only a few names.
+    /// The limit for the JSON without the numbers, which has only a few fields.
     private static let longestText = 64 << 10
 
     mutating func take(_ bytes: [UInt8]) {

@@ -6,12 +6,9 @@
 /// DELETE /lock/report?token=17                     200 {"status": "lock released", ...}
 /// ```
 public enum LockEdge: ServiceEdge {
-    /// The number of locks.
     public static var service: UInt8 { Locks.number }
-    /// The name of its messages over WebSocket.
     public static var name: String { "lock" }
 
-    /// A lock is taken, renewed, given back and looked at.
     public static let routes = [
         HTTPRoute(
             "lock.acquire", .post, "/lock/{name}", "Take a lock",
@@ -73,7 +70,6 @@ public enum LockEdge: ServiceEdge {
         HTTPAnswerForm(409, "it is not held with this token any more"),
     ]
 
-    /// The lease if the client sends no `ttl`.
     private static let usualLease = Interval.seconds(60)
 
     private static func wish(_ asked: RouteRequest) throws(HTTPProblem) -> LockWish {
@@ -115,7 +111,6 @@ public enum LockEdge: ServiceEdge {
         return fence
     }
 
-    /// The HTTP request for a message.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let name = message.key
         switch message.command(to: Locks.self) {
@@ -140,12 +135,11 @@ public enum LockEdge: ServiceEdge {
 
     // MARK: Answers
 
-    /// The state of a lock comes with an index.
+    /// The response with a lock's state includes an `index`, for watches.
     public static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage? {
         .locks(.state, answer.key)
     }
 
-    /// Says what became of a lock.
     public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
     {
         let name = answer.key
@@ -251,7 +245,7 @@ extension JSONWriter {
         places(in: view)
     }
 
-    /// Leaves out `status` and `type`, because a problem has its own.
+    /// Omits `status` and `type`, because a problem object has fields with those names.
     fileprivate mutating func places(in view: LockView) {
         field("owners", names(view.holders.map(\.owner)))
         field("owner_count", view.holderCount)
@@ -262,5 +256,5 @@ extension JSONWriter {
     }
 }
 
-/// Owners without a name are called anonymous.
+/// Replaces empty owner names with "anonymous".
 private func names(_ owners: [String]) -> [String] { owners.map { $0.unlessEmpty ?? "anonymous" } }

@@ -1,19 +1,16 @@
-/// The members of the cluster over HTTP. A request says what is wanted, and the leader changes the
-/// members step by step. `GET /cluster` shows the progress.
+/// Cluster membership over HTTP. A request sets the desired state, and the leader changes the
+/// membership step by step. `GET /cluster` shows the progress.
 ///
 /// ```
 /// GET    /members                                     all members, and nodes that ask to join
-/// PUT    /members/node3.2  {"replaces": "node3"}      node3.2 is to be a member in node3's place
-/// DELETE /members/node2                               node2 is to leave for good
-/// POST   /members/node2/lead                          node2 is to lead
+/// PUT    /members/node3.2  {"replaces": "node3"}      adds node3.2 in place of node3
+/// DELETE /members/node2                               removes node2 permanently
+/// POST   /members/node2/lead                          transfers leadership to node2
 /// ```
 public enum MemberEdge: ServiceEdge {
-    /// The number of the service.
     public static var service: UInt8 { Members.number }
-    /// The name of its messages over WebSocket.
     public static var name: String { "member" }
 
-    /// Operators list, add and remove members, and choose a leader.
     public static let routes = [
         HTTPRoute(
             "member.list", .get, "/members",
@@ -62,7 +59,6 @@ public enum MemberEdge: ServiceEdge {
         return .member(try node(asked.key), .add(replacing: replaced))
     }
 
-    /// The list of members, or the answer to a change.
     public static func response(
         _ answer: ServiceMessage, in context: AnswerContext
     ) -> HTTPResponse {

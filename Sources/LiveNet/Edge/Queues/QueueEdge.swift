@@ -6,12 +6,9 @@
 /// POST /queue/jobs/ack  {"receipt": "8-9"}          200 {"status": "message acknowledged", ...}
 /// ```
 public enum QueueEdge: ServiceEdge {
-    /// The number of queues.
     public static var service: UInt8 { Queues.number }
-    /// The name of its messages over WebSocket.
     public static var name: String { "queue" }
 
-    /// Messages are sent, taken, and acknowledged.
     public static let routes = [
         HTTPRoute(
             "queue.send", .post, "/queue/{name}", "Send a message, any JSON object",
@@ -38,7 +35,7 @@ public enum QueueEdge: ServiceEdge {
         ) { .queues(.state, $0.key) },
         HTTPRoute("queue.purge", .delete, "/queue/{name}", "Remove all messages") {
             asked throws(HTTPProblem) in
-            // A client that names one message must not lose all.
+            // A client that names one message in the body must not purge all of them.
             try asked.expectNoBody()
             return .queue(asked.key, .purge)
         },
@@ -185,7 +182,6 @@ public enum QueueEdge: ServiceEdge {
         return receipt
     }
 
-    /// The HTTP request for a message.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let name = message.key
         func about(_ receipts: [QueueReceipt], _ action: String, _ field: String, _ time: Interval?)
@@ -236,7 +232,6 @@ public enum QueueEdge: ServiceEdge {
 
     // MARK: Answers
 
-    /// Says what became of a message, or how much is in a queue.
     public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
     {
         let name = answer.key
@@ -306,17 +301,17 @@ public enum QueueEdge: ServiceEdge {
 }
 
 extension ServiceMessage {
-    /// True if it asks for one message and not for several.
+    /// True for a receive command that requests a single message.
     fileprivate var takesOne: Bool {
         if case .receive(let wish)? = command(to: Queues.self) { wish.count == 1 } else { false }
     }
 }
 
 extension QueueReceipt {
-    /// The text that clients get.
+    /// The form that clients see, such as `8-9`.
     var text: String { "\(message)-\(delivery)" }
 
-    /// Reads the text.
+    /// Parses the form of `text`.
     init?(_ text: Substring) {
         let parts = text.split(separator: "-", omittingEmptySubsequences: false)
         guard parts.count == 2, let message = UInt64(parts[0]), let delivery = UInt64(parts[1])
@@ -348,7 +343,8 @@ extension JSONWriter {
     }
 }
 
-/// A queue's name in a token. Encoding the token for a path does not change it: `a:b` is `a~3Ab`.
+/// Escapes a queue name for an ack token, such that percent-encoding leaves it unchanged: `a:b`
+/// becomes `a~3Ab`.
 private func tokenPart(_ queue: String) -> String {
     escaped(queue, by: "~")
 }
@@ -357,10 +353,11 @@ private func queue(ofTokenPart part: Substring) -> String? {
     try? HTTPTarget(String(part.replacing("~", with: "%"))).segments.first
 }
 
-/// The text as one segment of a path, percent-encoded.
+/// Percent-encodes a string as one path segment.
 public func pathSegment(_ text: String) -> String { escaped(text, by: "%") }
 
-/// The text with `mark` and two digits in place of `mark` itself and of each byte that a URL reserves (RFC 3986, 2.3).
+/// Replaces `escape`, and each byte that is not unreserved in a URL (RFC 3986, 2.3), with `escape`
+/// and two hexadecimal digits.
 private func escaped(_ text: String, by mark: Unicode.Scalar) -> String {
     func isPlain(_ byte: UInt8) -> Bool {
         switch byte {

@@ -5,11 +5,10 @@
 /// 200                   ETag: "4"      {"key": "color", "version": 4}
 /// ```
 public enum RegisterEdge: ServiceEdge {
-    /// The number of registers.
     public static var service: UInt8 { Registers.number }
-    /// Not used: registers have messages of their own.
+    /// Unused: registers have their own WebSocket message types.
     public static var name: String { "register" }
-    /// A register is read or replaced, never removed.
+    /// Registers can be read and replaced, but not deleted.
     public static let routes = [
         HTTPRoute(
             "register.get", .get, "/registers/{key}", "Read a register", fields: HTTPRoute.known,
@@ -32,7 +31,6 @@ public enum RegisterEdge: ServiceEdge {
             ], request: write),
     ]
 
-    /// The HTTP request for a message.
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         func write(_ value: [UInt8]) -> HTTPRequest {
             var body = Array("{\"value\":".utf8)
@@ -90,7 +88,6 @@ public enum RegisterEdge: ServiceEdge {
 
 /// Registers over WebSocket: `register_get`, `register_set` and `register_cas`.
 extension RegisterEdge {
-    /// Reads a request of one of the three types.
     public static func request(
         _ type: String, _ fields: ChatJSON.Fields
     ) throws(ChatJSON.Refusal) -> ClientRequest? {
@@ -173,7 +170,6 @@ extension RegisterEdge {
 
     // MARK: For clients
 
-    /// Appends a request.
     public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
         switch request.command(to: Registers.self) {
         case nil: out.text(#"{"type":"register_get","data":{"key":"#, request.key)
@@ -187,7 +183,6 @@ extension RegisterEdge {
         }
     }
 
-    /// Reads an answer.
     public static func message(
         _ type: String, _ reader: JSONReader
     ) throws(ChatJSON.Unreadable) -> ServerMessage? {

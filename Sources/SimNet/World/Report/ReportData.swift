@@ -1,13 +1,13 @@
 extension World {
-    /// One HTML page that shows the run: complete in itself, it loads nothing.
+    /// Renders the run as a self-contained HTML page.
     ///
-    /// The world must have been recorded from its start, see `beginRecording`. The same run gives
-    /// the same bytes.
+    /// The world must have been recorded from its start; see `beginRecording`. Equal runs give
+    /// equal bytes.
     ///
     /// - Parameters:
-    ///   - command: the command that repeats the run.
+    ///   - command: the command that replays the run.
     ///   - commit: the commit of the sources.
-    ///   - template: the page with `@data@` where the run belongs.
+    ///   - template: the page, with `@data@` as the placeholder for the data.
     public func reportPage(command: String, commit: String, template: [UInt8]) -> [UInt8] {
         let mark = Array("@data@".utf8)
         let place = template.indices.first { template[$0...].starts(with: mark) }
@@ -17,17 +17,17 @@ extension World {
     }
 }
 
-/// Says what a report's page draws, as one JSON object of compact arrays.
+/// Encodes the data of a report page as one JSON object of compact arrays.
 ///
-/// Times are microseconds since the run's start, -1 where there is none. Texts stand once, in
-/// `strings`, and are named by position. Equal runs give equal bytes.
+/// Times are microseconds since the start of the run, or -1 for none. Each string is stored once,
+/// in `strings`, and referenced by index. Equal runs give equal bytes.
 struct ReportData {
     private let world: World
     private var book: Recorder
     private let command: String
     private let commit: String
 
-    /// Takes what the recorder of a world gathered; the world must have one.
+    /// The world must have a recorder.
     init(_ world: World, command: String, commit: String) {
         guard let book = world.recorder else {
             preconditionFailure("the world was not recorded")
@@ -38,7 +38,6 @@ struct ReportData {
         self.commit = commit
     }
 
-    /// The object.
     mutating func json() -> [UInt8] {
         var json = JSONWriter()
         json.beginObject()
@@ -68,7 +67,7 @@ struct ReportData {
                 $0.host, Int(book.intern($0.text)), Int(book.intern($0.result)),
             ]
         }
-        // Last, for operations add to them.
+        // Written last, because encoding the operations interns more strings.
         json.list("strings", book.strings)
         json.endObject()
         return json.bytes
@@ -110,9 +109,9 @@ struct ReportData {
         json.list("outcomes", Operations.Outcome.allCases)
     }
 
-    /// Messages in columns, in order of sending: `t` the time since the message before, `d` how
-    /// long it was under way or -1, `p` sender and receiver, `k` kind, fate and copy, `r` the
-    /// term, `s` the text.
+    /// Writes the messages as columns, in send order: `t` is the time since the previous message,
+    /// `d` the time in transit or -1, `p` the sender and receiver, `k` the kind, fate and duplicate
+    /// flag, `r` the term, and `s` the index of the description.
     private func messages(_ json: inout JSONWriter) {
         var last = 0
         json.key("messages")
@@ -135,7 +134,7 @@ struct ReportData {
     private func micro(_ time: Int64) -> Int { time < 0 ? -1 : Int(time / 1_000) }
 }
 
-/// A JSON string that cannot end the `script` element around it, because `<` is escaped.
+/// A JSON string that escapes `<`, so that it cannot close the enclosing `script` element.
 struct ScriptSafeString: JSONValue {
     private let text: String
 

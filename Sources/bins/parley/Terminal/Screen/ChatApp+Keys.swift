@@ -1,6 +1,6 @@
 import Protocols
 
-/// What keys do; docs/Terminal.md lists them.
+/// Key bindings; docs/Terminal.md lists them.
 extension ChatApp {
     mutating func onFormKey(_ key: Key) {
         switch key {
@@ -19,7 +19,7 @@ extension ChatApp {
 
     // MARK: - Rooms
 
-    /// So long nobody pauses while typing.
+    /// A gap between keys this long means that the user has stopped typing.
     static let pause = Interval.seconds(1)
 
     mutating func onListKey(_ key: Key) {
@@ -53,7 +53,7 @@ extension ChatApp {
         }
     }
 
-    /// A key while the name of a new room is typed.
+    /// Handles a key while the name of a new room is being typed.
     private mutating func onNameKey(_ key: Key) {
         switch key {
         case .escape: list.newRoom = nil
@@ -69,21 +69,21 @@ extension ChatApp {
         }
     }
 
-    /// Shows a room and asks the session to go there.
+    /// Switches to the chat screen, and passes `input` to the session to enter the room.
     mutating func enterRoom(_ name: String, _ way: ChatSession.Input) {
         place = .room
         room = ChatScreen(name: name)
         feed(way)
     }
 
-    /// Asks for the list again, if it is shown.
+    /// Reloads the list of rooms, if it is shown.
     mutating func refresh() {
         guard place == .rooms else { return }
         list.isLoading = true
         feed(.list)
     }
 
-    /// Back to the form.
+    /// Disconnects and returns to the connect form.
     private mutating func leaveNodes() {
         form = ConnectScreen(nodes: settings.nodes, user: settings.user)
         if let session {
@@ -104,7 +104,7 @@ extension ChatApp {
         case .enter:
             room.log.scrollToEnd()
             guard let session, session.lines.count < Self.lineLimit else {
-                // What is pasted stays apart.
+                // Keep the line breaks of pasted text.
                 _ = room.input.take(.text("\n"))
                 return say("\(Self.lineLimit) lines are not acknowledged; wait a moment")
             }
@@ -128,7 +128,7 @@ extension ChatApp {
         }
     }
 
-    /// Says a line or does what it commands.
+    /// Sends a line, or runs it if it is a command.
     private mutating func onLine(_ line: String) {
         if line.isEmpty { return }
         if line.hasPrefix("//") { return feed(.say(String(line.dropFirst()))) }
@@ -147,7 +147,7 @@ extension ChatApp {
     private static let commands =
         "there are /members, /delete, /leave, /quit and /help; //text says /text"
 
-    /// True when nothing is lost, or the person was told and means it.
+    /// True if leaving loses no lines, or if the user was warned and has confirmed.
     private mutating func mayLeave() -> Bool {
         let count = session?.lines.count ?? 0
         if count == 0 || room.mayLoseLines { return true }
@@ -156,7 +156,6 @@ extension ChatApp {
         return false
     }
 
-    /// Puts a notice into the room's log.
     mutating func say(_ text: String) { room.log.add(.notice(text), columns: logColumns) }
 
     private mutating func leaveRoom() {

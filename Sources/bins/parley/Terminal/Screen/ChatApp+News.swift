@@ -1,6 +1,6 @@
 import Protocols
 
-/// What the screens make of what the session tells.
+/// Updates the screens from the session's notifications.
 extension ChatApp {
     mutating func hear(_ news: ChatSession.News) {
         switch news {
@@ -28,7 +28,7 @@ extension ChatApp {
             tell(news.text)
             refresh()
         case .roomDeleted: backToRooms(news.text)
-        // Who comes and goes in a large room would push out what was said.
+        // In a large room, join and leave notices would crowd out the messages.
         case .memberJoined where (session?.members.count ?? 0) > 100,
             .memberLeft where (session?.members.count ?? 0) > 100:
             break
@@ -37,7 +37,7 @@ extension ChatApp {
         }
     }
 
-    /// Shows a notice where the person looks.
+    /// Shows a notice on the current screen.
     private mutating func tell(_ text: String) {
         switch place {
         case .form: form.notice = text
@@ -71,7 +71,7 @@ extension ChatApp {
         if place != .rooms { tell("\(node.authority): \(why); \(plan)") }
     }
 
-    /// The session has ended.
+    /// Returns to the connect form after the session has ended.
     private mutating func backToForm(_ why: String) {
         if place != .form { form = ConnectScreen(nodes: settings.nodes, user: settings.user) }
         place = .form
@@ -81,7 +81,7 @@ extension ChatApp {
         status = ""
     }
 
-    /// From a room that the person is not in any more to the list, which says why.
+    /// Returns to the list after the user has lost the room, and shows the reason.
     private mutating func backToRooms(_ why: String) {
         guard place == .room else { return }
         place = .rooms
@@ -100,12 +100,12 @@ extension ChatApp {
                 : "joined \(room.name) on \(node.authority), \(reply.members.count) in the room")
     }
 
-    /// What a node could not do before, it does now.
+    /// Replaces a stale error in the status line once the node responds again.
     private mutating func showConnection() {
         if let session, session.isOpen { status = "connected to \(session.node.authority)" }
     }
 
-    /// The time of the day, hours and minutes.
+    /// Formats the local time of day as HH:MM.
     private func clock(_ time: WallTime) -> String {
         let minutes = time.milliseconds / 60_000 + Int64(settings.utcOffset)
         let ofDay = Int((minutes % 1440 + 1440) % 1440)

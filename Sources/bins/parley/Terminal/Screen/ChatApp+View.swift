@@ -1,13 +1,13 @@
 import Protocols
 
-/// What the terminal shows.
+/// Rendering.
 extension ChatApp {
-    /// The narrowest terminal in which a room shows its members beside the log.
+    /// The minimum terminal width at which the member pane is shown beside the log.
     static let paneColumns = 60
-    /// The columns of the members and the line before them.
+    /// The width of the member pane, including its divider.
     private static let paneWidth = 20
 
-    /// The whole screen as it should be; depends on nothing but the value.
+    /// Renders the whole screen. The result depends only on this value.
     public func render() -> Frame {
         var frame = Frame(size)
         switch place {
@@ -32,7 +32,7 @@ extension ChatApp {
 
     // MARK: - Rooms
 
-    /// Rows of rooms on the screen.
+    /// The number of rows available for the list of rooms.
     var listHeight: Int { max(1, size.rows - 4) }
 
     private func drawList(_ frame: inout Frame) {
@@ -75,10 +75,9 @@ extension ChatApp {
 
     // MARK: - Chat
 
-    /// Rows of the log.
     var logHeight: Int { max(0, size.rows - 3) }
 
-    /// Columns of the log; the members may take the rest.
+    /// The width of the log; the member pane, if shown, takes the rest.
     var logColumns: Int {
         size.columns >= Self.paneColumns ? size.columns - Self.paneWidth : size.columns
     }

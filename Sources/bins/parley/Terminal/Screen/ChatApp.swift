@@ -1,34 +1,33 @@
 import Protocols
 
-/// The whole terminal client as a value: keys and news from nodes go in, requests come out, and
-/// `render` says what the terminal shows.
+/// The terminal client as a state machine: keys and connection events go in, requests come out, and
+/// `render` returns the screen.
 ///
 /// ## Overview
 ///     connect ──Enter──► rooms ──Enter──► chat
 ///        ▲  ◄───Escape─────┘  ◄──Escape────┘
 ///
 /// ## Function
-/// The nodes are a `ChatSession`'s matter; the screens know only what it tells. Keys that mean
-/// nothing on a screen do nothing.
+/// `ChatSession` deals with the nodes; the screens see only its notifications. Keys without a
+/// binding on the current screen are ignored.
 public struct ChatApp: Equatable, Sendable {
-    /// What the program was told.
+    /// The startup options.
     public struct Settings: Equatable, Sendable {
-        /// Addresses with commas between them.
+        /// Comma-separated addresses.
         public var nodes: String
-        /// Who the person is; may be empty.
+        /// May be empty.
         public var user: String
         /// The room to enter first; may be empty.
         public var room = ""
-        /// The first room may be made if there is none.
+        /// Whether to create the first room if it does not exist.
         public var createsRoom = true
-        /// Nothing is missing: connect without asking.
+        /// Skips the connect form, because the settings are complete.
         public var connectsAtOnce = false
-        /// Minutes from UTC to the time of the day that is shown.
+        /// The offset of displayed times from UTC, in minutes.
         public var utcOffset = 0
-        /// Differs between clients; see `ChatSession`.
+        /// Must differ between clients; see `ChatSession`.
         public var seed: UInt64
 
-        /// Makes settings.
         public init(nodes: String, user: String, seed: UInt64) {
             self.nodes = nodes
             self.user = user
@@ -36,32 +35,30 @@ public struct ChatApp: Equatable, Sendable {
         }
     }
 
-    /// What can happen.
+    /// The input of `step`.
     public enum Event: Equatable, Sendable {
-        /// The screen is there: connect at once if the settings say so. Comes first.
+        /// The first event, sent when the screen is ready. Connects if `connectsImmediately` is
+        /// set.
         case start
-        /// A key was pressed.
         case key(Key)
-        /// The terminal has this size now.
         case resized(ScreenSize)
-        /// Something happened on the connection, or time has passed.
+        /// A connection event or a tick.
         case link(ChatSession.Input)
-        /// The process is to end with this code.
+        /// A request to exit with this code.
         case quit(Int32)
     }
 
-    /// What is to be done.
+    /// The output of `step`.
     public enum Effect: Equatable, Sendable {
-        /// For the connection; never `tell`.
+        /// An effect for the connection; never `notify`.
         case link(ChatSession.Effect)
-        /// End with this code.
+        /// Exit with this code.
         case quit(Int32)
     }
 
-    /// Which screen the person sees.
     enum Place: Equatable, Sendable { case form, rooms, room }
 
-    /// Lines beyond so many that are not acknowledged are not taken.
+    /// The maximum number of unacknowledged lines. Further lines are refused.
     static let lineLimit = 10_000
 
     let settings: Settings
@@ -71,16 +68,15 @@ public struct ChatApp: Equatable, Sendable {
     var list = RoomsScreen()
     var room = ChatScreen(name: "")
     var size: ScreenSize
-    /// What goes on between the client and the nodes.
+    /// The connection status, as shown in the status line.
     var status = ""
-    /// The first room, until it was asked for.
+    /// The room to enter on connecting; empty once it has been requested.
     var firstRoom: String
     private var sessions: UInt64 = 0
-    /// When the present step happens, and what is to be done so far.
+    /// The time and the accumulated effects of the current step.
     private(set) var now = Instant.zero
     private var out: [Effect] = []
 
-    /// Makes a client.
     public init(_ settings: Settings, size: ScreenSize) {
         self.settings = settings
         self.size = size
@@ -88,10 +84,10 @@ public struct ChatApp: Equatable, Sendable {
         form = ConnectScreen(nodes: settings.nodes, user: settings.user)
     }
 
-    /// The earliest time at which a `tick` is wanted.
+    /// When the next `tick` is due.
     public var deadline: Instant? { session?.deadline }
 
-    /// Decides what `event` changes and appends what is to be done to `out`.
+    /// Handles an event and appends the resulting effects to `out`.
     public mutating func step(_ event: Event, at now: Instant, into out: inout [Effect]) {
         self.now = now
         switch event {
@@ -112,7 +108,7 @@ public struct ChatApp: Equatable, Sendable {
 
     // MARK: - The session
 
-    /// Begins a session with what the form says.
+    /// Starts a session with the values in the form.
     mutating func connect() {
         guard session == nil, let (nodes, user) = form.check() else { return }
         form.isConnecting = true
@@ -123,7 +119,7 @@ public struct ChatApp: Equatable, Sendable {
         feed(.connect)
     }
 
-    /// Gives the session something and acts on what it tells.
+    /// Steps the session and handles its effects.
     mutating func feed(_ input: ChatSession.Input) {
         var effects: [ChatSession.Effect] = []
         session?.step(input, at: now, into: &effects)
@@ -139,7 +135,7 @@ public struct ChatApp: Equatable, Sendable {
         status = ""
     }
 
-    /// Ends the program; lines that were not acknowledged make a success a failure.
+    /// Exits. Code 0 becomes 1 if there are unacknowledged lines.
     mutating func quit(_ code: Int32) {
         let hasLost = session?.lines.isEmpty == false
         disconnect()

@@ -1,6 +1,6 @@
 import Protocols
 
-/// What was said and what happened in a room, as lines for a width; scrolls.
+/// The scrollable log of a room's messages and notices, wrapped to a given width.
 struct ChatLog: Equatable, Sendable {
     enum Entry: Equatable, Sendable {
         case message(time: String, user: String, text: String)
@@ -9,16 +9,16 @@ struct ChatLog: Equatable, Sendable {
 
     /// Older entries are dropped.
     static let limit = 2_000
-    /// The columns of a time and the space behind it.
+    /// The width of a timestamp and the space after it.
     private static let margin = 6
 
     private(set) var entries: [Entry] = []
-    /// How many lines the view stands above the end; 0 follows what comes.
+    /// How many lines the view is scrolled up from the end. At 0 it follows new entries.
     private(set) var scroll = 0
 
     var isAtEnd: Bool { scroll == 0 }
 
-    /// Adds an entry. A view that stands above the end stays on what it shows.
+    /// Adds an entry. A view that is scrolled up keeps showing the same lines.
     mutating func add(_ entry: Entry, columns: Int) {
         entries.append(entry)
         if entries.count > Self.limit { entries.removeFirst(entries.count - Self.limit) }
@@ -34,8 +34,8 @@ struct ChatLog: Equatable, Sendable {
 
     mutating func scrollToEnd() { scroll = 0 }
 
-    /// The lines to be shown; fewer than `height` when there are not more. `pending` is what was
-    /// said here and is not acknowledged; it stands at the end.
+    /// The visible lines, at most `height`. `pending` holds the user's unacknowledged messages,
+    /// which are shown last.
     func view(height: Int, columns: Int, pending: [String] = []) -> [[Span]] {
         guard height > 0 else { return [] }
         let waiting = pending.flatMap {
@@ -43,12 +43,12 @@ struct ChatLog: Equatable, Sendable {
         }
         let shown = isAtEnd ? waiting.suffix(max(1, height / 2)) : []
         let lines = lastLines(scroll + height - shown.count, columns: columns)
-        // After the window grew there may be less above than the view was scrolled up.
+        // After the window grows, the scroll offset may reach past the first line.
         let end = max(lines.count - scroll, min(lines.count, height))
         return lines[..<end].suffix(height - shown.count) + shown
     }
 
-    /// The last lines of all, `count` if there are so many, or a few more.
+    /// At least the last `count` lines, or all of them if there are fewer.
     private func lastLines(_ count: Int, columns: Int) -> [[Span]] {
         var parts: [[[Span]]] = []
         var found = 0

@@ -1,49 +1,43 @@
 /// Rows and columns of a terminal.
 public struct ScreenSize: Equatable, Sendable {
-    /// Lines.
     public var rows: Int
-    /// Characters a line.
     public var columns: Int
 
-    /// Makes a size; a terminal that says 0 has one.
+    /// Clamps both to at least 1, because some terminals report 0.
     public init(rows: Int, columns: Int) {
         self.rows = max(1, rows)
         self.columns = max(1, columns)
     }
 }
 
-/// How a piece of text looks; every terminal can show these. In the order of `screen_style`.
+/// Text styles that every terminal supports. The order matches `screen_style`.
 public enum Style: UInt32, Equatable, Sendable {
     case plain, bold, dim, reverse
 }
 
-/// A piece of a row in one look.
+/// A run of text in one style.
 public struct Span: Equatable, Sendable {
-    /// Safe text; see `SafeText`.
+    /// Sanitized text; see `SafeText`.
     public var text: String
-    /// Its look.
     public var style: Style
 
-    /// Makes a piece.
     public init(_ text: String, _ style: Style = .plain) {
         self.text = text
         self.style = style
     }
 }
 
-/// What a terminal is to show; no row is longer than the screen.
+/// The content of the whole screen. No row is wider than the screen.
 public struct Frame: Equatable, Sendable {
-    /// The pieces of each row, from the top and from the left.
+    /// The spans of each row, top to bottom and left to right.
     public private(set) var rows: [[Span]]
-    /// Where the cursor stands; hidden when `nil`.
+    /// The cursor is hidden if this is `nil`.
     public var cursor: Cursor?
     let size: ScreenSize
 
-    /// A place on the screen, from 0.
+    /// A zero-based position, from the top left corner.
     public struct Cursor: Equatable, Sendable {
-        /// From the top.
         public var row: Int
-        /// From the left.
         public var column: Int
     }
 
@@ -52,7 +46,7 @@ public struct Frame: Equatable, Sendable {
         rows = Array(repeating: [], count: size.rows)
     }
 
-    /// The rows as text, without spaces at their ends.
+    /// The rows as plain text, without trailing spaces.
     public var text: [String] {
         rows.map { row in
             var text = row.map(\.text).joined()
@@ -61,7 +55,7 @@ public struct Frame: Equatable, Sendable {
         }
     }
 
-    /// Puts a row; what is outside of the screen is cut off.
+    /// Sets a row, clipped to the screen.
     mutating func put(_ row: Int, _ spans: [Span]) {
         guard rows.indices.contains(row) else { return }
         var left = size.columns
@@ -73,12 +67,11 @@ public struct Frame: Equatable, Sendable {
         }
     }
 
-    /// Puts a row in one look.
     mutating func put(_ row: Int, _ text: String, _ style: Style = .plain) {
         put(row, [Span(text, style)])
     }
 
-    /// Puts a bar over the whole width, with something at its right end where there is room.
+    /// Draws a full-width bar, with `right` at its right end if there is room.
     mutating func putBar(_ row: Int, _ left: String, right: String = "") {
         let room = size.columns - TextWidth.columns(of: right)
         guard room > 8, !right.isEmpty else {
@@ -88,7 +81,7 @@ public struct Frame: Equatable, Sendable {
         put(row, TextLayout.padded(left, to: room) + right, .reverse)
     }
 
-    /// Puts a line of input behind a label, and the cursor into it if it is the one that is typed in.
+    /// Draws a label and an input line. If the line is active, it gets the cursor.
     mutating func putInput(_ row: Int, label: String, _ line: LineEditor, isActive: Bool) {
         let start = TextWidth.columns(of: label)
         let window = line.window(columns: size.columns - start)

@@ -1,12 +1,12 @@
 import Protocols
 
-/// The form that asks for nodes and a name.
+/// The form that asks for nodes and a user name.
 struct ConnectScreen: Equatable, Sendable {
-    /// Addresses with commas between them.
+    /// Comma-separated addresses.
     var nodes: LineEditor
     var user: LineEditor
     var isAtUser: Bool
-    /// What is wrong, or what goes on.
+    /// An error or a progress message.
     var notice = ""
     var isConnecting = false
 
@@ -16,7 +16,7 @@ struct ConnectScreen: Equatable, Sendable {
         isAtUser = true
     }
 
-    /// What was typed, checked; the problem is put into `notice`.
+    /// Validates the input. On failure, sets `notice` and returns nil.
     mutating func check() -> (nodes: [WebSocketURL], user: String)? {
         let parts = NodeAddresses.list(nodes.text)
         if let wrong = parts.first(where: { NodeAddresses.webSocket($0) == nil }) {
@@ -43,14 +43,15 @@ struct ConnectScreen: Equatable, Sendable {
 struct RoomsScreen: Equatable, Sendable {
     var rooms: [RoomSummary] = []
     var selected = 0
-    /// The name of a room to make, while it is typed.
+    /// The name of a new room, while it is being typed.
     var newRoom: LineEditor?
-    /// The room that is deleted if the person says so.
+    /// The room whose deletion awaits confirmation.
     var doomed: RoomSummary?
     var isLoading = false
-    /// The answer to something that the person asked for.
+    /// The result of the user's last action.
     var notice = ""
-    /// Keys mean nothing before this: the person was typing in a room that is gone, and may not have seen it.
+    /// Keys are ignored until this time: the user may still be typing into a room that has just
+    /// disappeared.
     var deafUntil = Instant.zero
 
     var chosen: RoomSummary? { rooms.indices.contains(selected) ? rooms[selected] : nil }
@@ -69,12 +70,12 @@ struct RoomsScreen: Equatable, Sendable {
     }
 }
 
-/// One room.
+/// The state of the chat screen.
 struct ChatScreen: Equatable, Sendable {
     var name: String
     var log = ChatLog()
-    /// It takes more than a message may have: the end of a long text that was pasted must not vanish.
+    /// Holds more than the message limit, so that a long paste is not silently truncated.
     var input = LineEditor(limit: 4 * TextRules.maximumContent)
-    /// The person was told that lines would be lost, and may leave nevertheless.
+    /// True once the user has been warned that leaving drops unacknowledged lines.
     var mayLoseLines = false
 }

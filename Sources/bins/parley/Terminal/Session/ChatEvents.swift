@@ -2,99 +2,94 @@ import EdgeCodecs
 import Protocols
 
 extension ChatSession {
-    /// What can happen to a session.
+    /// The input of `step`.
     public enum Input: Equatable, Sendable {
-        /// Begin: connect to the first node.
+        /// Start by connecting to the first node.
         case connect
-        /// The connection that was asked for is open.
+        /// The requested connection is open.
         case opened
-        /// The connection that was asked for, or that was open, is no more.
+        /// The connection attempt failed, or the open connection was closed.
         case ended(why: String)
-        /// The node said something.
         case received(ServerMessage)
-        /// The node said something that this client cannot read.
+        /// The node sent a message that this client cannot decode.
         case unreadable(String)
-        /// The node wants another token than the one it got, or any. Asking again would not help.
+        /// The token is missing or was rejected. Retrying would not help.
         case noAccess(why: String)
-        /// The person wants to be in the room of this name; it may be made if there is none.
+        /// Enter the room with this name. If it does not exist and `creates` is set, create it.
         case enter(name: String, creates: Bool)
-        /// The person wants to be in a room of a list.
+        /// Enter a room from a list.
         case join(RoomSummary)
-        /// The person wants to be in no room; what was not acknowledged is dropped.
+        /// Leave the room, dropping unacknowledged lines.
         case leaveRoom
-        /// The person says something; 1 to 5,000 characters.
+        /// Send a message of 1 to 5,000 characters.
         case say(String)
-        /// The person wants to see the rooms.
+        /// List the rooms.
         case list
-        /// The person wants a room to be deleted.
         case delete(room: UniqueID)
-        /// Nothing more will be said: leave when all is acknowledged and was seen to come back.
+        /// End of input: close once every line has been acknowledged and echoed back.
         case finish
-        /// Time has passed; when the connection was last heard of, if there is one.
+        /// A timer fired. The payload is when the connection last received bytes, if there is one.
         case tick(lastHeard: Instant?)
     }
 
-    /// What a session wants done; in this order.
+    /// The output of `step`. Effects must be performed in order.
     public enum Effect: Equatable, Sendable {
-        /// Connect to a node; whatever connection there was is forgotten.
+        /// Connect to a node, discarding any previous connection.
         case connect(WebSocketURL)
-        /// Send a request.
         case send(ChatRequest)
-        /// Say goodbye to the node; `ended` comes then.
+        /// Close the connection gracefully; `ended` follows.
         case close
-        /// Cut the connection; `ended` comes then.
+        /// Abort the connection; `ended` follows.
         case abandon(why: String)
-        /// Show the person something.
         case tell(News)
     }
 
-    /// What a person hears from a session.
+    /// What a session reports to the user interface.
     public enum News: Equatable, Sendable {
-        /// A node serves.
         case connected(WebSocketURL)
-        /// The connection is lost or was not made; the next node is tried after a wait.
+        /// The connection was lost or could not be opened. `next` is tried after `wait`.
         case lost(WebSocketURL, why: String, next: WebSocketURL, wait: Interval)
-        /// Nobody serves, and the session stops.
+        /// No node is usable, and the session has stopped.
         case gaveUp(why: String)
-        /// The session is over in good order.
+        /// The session has ended normally.
         case over
-        /// The node cannot do it just now; it is asked again by itself.
+        /// The request failed temporarily and will be retried automatically.
         case waiting(RequestError)
-        /// The room cannot be entered, or is gone; the person is in no room.
+        /// The room cannot be entered, or no longer exists. The user is in no room.
         case refused(room: String, RequestError)
-        /// A request failed for good.
+        /// A request failed permanently.
         case failed(RequestError)
-        /// The rooms, as asked.
+        /// The requested list of rooms.
         case rooms([RoomSummary])
-        /// The person is in the room; `isBack` after a loss of the connection.
+        /// The user is in the room. `isRejoin` is true if they had been in it before, as after a
+        /// reconnect.
         case joined(JoinReply, node: WebSocketURL, isBack: Bool)
-        /// Messages that were missed are no longer kept, or did not come.
+        /// These messages are no longer in the history, or never arrived.
         case missed(ClosedRange<UInt64>)
-        /// Somebody said something; in order, each once.
+        /// A chat message. Messages are reported in order, once each.
         case message(ChatMessage)
-        /// Another user became a member.
+        /// Another user joined the room.
         case memberJoined(String)
-        /// A user is a member no more.
         case memberLeft(String, LeaveReason)
-        /// The person has left the room and is in none.
+        /// The user has left the room and is in none.
         case left
-        /// A room is about to be deleted, by this user if it is another.
+        /// A room's deletion has started. `by` is the initiator, if that is another user.
         case deletionBegun(by: String?)
-        /// The room that the person wanted to be deleted is gone.
+        /// The deletion that the user requested has succeeded.
         case deleted
-        /// It is not deleted; `reason` says more where there is more to say.
+        /// The deletion failed. `reason` has details, if any.
         case notDeleted(RequestError, reason: String?)
-        /// The room in which the person was is gone; they are in none.
+        /// The user's current room was deleted, so they are in none.
         case roomDeleted(String)
-        /// A line was refused and will not be said.
+        /// A line was refused and will not be retried.
         case notSent(String, RequestError)
-        /// The node says something that this client cannot read.
+        /// The node sent a message that this client cannot decode.
         case unreadable(String)
     }
 }
 
 extension ChatSession.News {
-    /// What it says to the person; empty for what is more than words.
+    /// The message for the user; empty for notifications that the interface renders itself.
     public var text: String {
         switch self {
         case .waiting(let error), .failed(let error): "\(error.explanation)"

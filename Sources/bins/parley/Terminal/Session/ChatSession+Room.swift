@@ -6,11 +6,11 @@ extension RequestError {
         [.unavailable, .outcomeUnknown, .overloaded, .rateLimited].contains(self)
     }
 
-    /// What the error means if no room was to be deleted: two errors have the code UNAUTHORIZED.
+    /// The error's meaning outside of a deletion: two errors share the code UNAUTHORIZED.
     var unlessDeleting: RequestError { self == .unauthorized ? .forbidden : self }
 }
 
-/// In and out of rooms, and what nodes say.
+/// Entering and leaving rooms, and handling messages from the node.
 extension ChatSession {
     mutating func setGoal(_ goal: Goal) {
         precondition(self.goal == nil, "a room is left before another is entered")
@@ -19,10 +19,10 @@ extension ChatSession {
         if link == .open { enter() }
     }
 
-    /// How many messages a person sees who comes into a room.
+    /// The number of past messages requested on first joining a room.
     static let firstHistory: UInt64 = 100
 
-    /// Asks for the room: by id if it is known, else by name.
+    /// Joins the target room if its id is known, and otherwise looks it up by name.
     mutating func enter() {
         guard let goal else { return }
         if let room = goal.id {
@@ -36,7 +36,8 @@ extension ChatSession {
         }
     }
 
-    /// Looks up the wanted room, or else begins the wanted list, unless a request for rooms is under way.
+    /// Looks up the target room, or else starts a requested listing. Does nothing while a room
+    /// query is in flight.
     mutating func askForRooms() {
         guard roomQuery == nil else { return }
         if phase == .finding, let goal {
@@ -63,7 +64,7 @@ extension ChatSession {
         }
     }
 
-    /// The person is in no room and wants to be in none.
+    /// Clears the target room and all state that belongs to it.
     mutating func forgetRoom() {
         goal = nil
         phase = .lobby
@@ -73,7 +74,6 @@ extension ChatSession {
         if link == .open { outSince = nil }
     }
 
-    /// What a node says.
     mutating func onMessage(_ message: ServerMessage) {
         if case .failed(let error) = message { return onFailed(error) }
         guard case .chat(let reply) = message else { return }
@@ -86,7 +86,7 @@ extension ChatSession {
         case .createFailed(let error, let room):
             guard phase == .creating else { return }
             if let room {
-                // Somebody was faster, or the list was too long to name the room.
+                // Another client created it first, or the list was too long to include it.
                 goal?.id = room
                 enter()
             } else if error == .nameTaken {
@@ -104,8 +104,8 @@ extension ChatSession {
                 onRefused(error)
             }
         case .left, .leaveFailed:
-            // If it failed: not a member, or nobody leads; the node forgets the member with the
-            // connection.
+            // A failure means that the user was not a member, or that there is no leader. The node
+            // removes the user anyway when the connection ends.
             if goal == nil { tell(.left) }
         case .newMessage(let room, let message): onNewMessage(room, message)
         case .messageSent(let room, _, let sequence, _, let id):
@@ -134,7 +134,7 @@ extension ChatSession {
         }
     }
 
-    /// Stands for a room that a node could not name.
+    /// The placeholder id in a reply that has no room.
     private static let unnamed = UniqueID(high: 0, low: 0)
 
     private mutating func onRooms(_ rooms: [RoomSummary], next: String?) {
@@ -166,7 +166,7 @@ extension ChatSession {
         }
     }
 
-    /// The room cannot be entered: now, or ever.
+    /// Handles a failure to enter the room, whether temporary or permanent.
     private mutating func onRefused(_ error: RequestError) {
         if error.isTransient {
             onTransient(error)
@@ -183,7 +183,7 @@ extension ChatSession {
         for name in reply.members { members[name] = true }
         self.goal?.name = reply.room.name
         self.goal?.wasEntered = true
-        // A room that is gone later on is not made again behind everybody's back.
+        // If the room is deleted later, do not silently recreate it.
         self.goal?.creates = false
         let before = reply.historyFrom - min(reply.historyFrom, 1)
         tell(.joined(reply, node: node, isBack: goal.wasEntered))
@@ -193,7 +193,7 @@ extension ChatSession {
             tell(.missed(max(goal.lastSeen, History.origin(of: before - 1)) + 1...before))
             self.goal?.lastSeen = before
         } else if before != goal.lastSeen {
-            // The cluster began anew from a backup, and all messages come again.
+            // The cluster was restored from a backup, and all messages are sent again.
             self.goal?.lastSeen = before
             self.goal?.lastOwn = min(goal.lastOwn, before)
         }
@@ -219,9 +219,9 @@ extension ChatSession {
     private mutating func onMemberLeft(_ user: String, _ reason: LeaveReason) {
         if user == self.user {
             switch reason {
-            // The end of a former connection of this person; only the last one is this client's.
+            // This refers to one of the user's earlier connections, not to the current one.
             case .disconnected, .nodeUnreachable: return
-            // The node removes members who only listen. The person never asked to leave.
+            // The node removes idle users, but this one never asked to leave: rejoin.
             case .inactive: return enter()
             case .requested: break
             }
@@ -244,8 +244,9 @@ extension ChatSession {
         }
     }
 
-    /// The node cannot do it just now. If it has tried for long it reaches no leader, which others may. One
-    /// that refuses at once would do so anywhere: a room's own cluster is away, for example.
+    /// Handles a temporary failure. A slow failure means that the node cannot reach a leader, so
+    /// fail over. An immediate one would happen on any node, for example if the room's host cluster
+    /// is down, so retry here.
     private mutating func onTransient(_ error: RequestError) {
         let hasTried = now >= sentAt + Self.trialLimit
         if hasTried, error == .unavailable || error == .outcomeUnknown {
@@ -273,7 +274,7 @@ extension ChatSession {
         }
     }
 
-    /// The oldest line is dealt with.
+    /// Removes the oldest line once it is acknowledged or refused, and sends the next.
     private mutating func dropFirstLine() {
         lines.removeFirst()
         retryAt = nil

@@ -1,6 +1,6 @@
 import Protocols
 
-/// One person over several nodes: in no room or in one, whatever node serves.
+/// One user's chat session. It is in at most one room, and fails over between nodes.
 ///
 /// ## Overview
 ///     connecting ──► open: no room ──► finding or making it ──► joining ──► in the room
@@ -8,19 +8,18 @@ import Protocols
 ///         └── waiting ◄────┴────────────────────┴─ connection lost ┴────────────┘
 ///
 /// ## Function
-/// Lines are sent one at a time, each with an id of its own and again until it is acknowledged, so
-/// that they stand in the room once and in the order in which they were said. After a new
-/// connection only what came after the last message seen is asked for. A lost connection, or a node
-/// that reaches no leader, is followed by the next node: once around without a wait, then with waits
-/// that double up to 2 s, of which a random half is left out so that clients do not come back all at
-/// once.
+/// Lines are sent one at a time, each with its own id, and resent until acknowledged, so they
+/// appear in the room exactly once and in order. After a reconnect, the session requests only the
+/// messages after the last one seen. If the connection is lost or the node cannot reach a leader,
+/// it tries the next node: one round without delay, then with exponential backoff up to 2 s. Jitter
+/// removes up to half of each delay, so that clients do not all reconnect at once.
 public struct ChatSession: Equatable, Sendable {
     /// When a session gives up.
     public enum Patience: Equatable, Sendable {
-        /// When no node could be connected to at the start; once connected, never.
+        /// When every node has failed once before the first connection; never after that.
         case oneRound
-        /// When no room could be entered for so long at the start, or, once `finish` came, the
-        /// lines could not be delivered for so long.
+        /// When the room cannot be entered within this time at the start, or when no line can be
+        /// delivered for this long after `finish`.
         case time(Interval)
     }
 
@@ -33,7 +32,7 @@ public struct ChatSession: Equatable, Sendable {
         case closing
     }
 
-    /// How far the person is on the present connection.
+    /// The progress toward the target room on the current connection.
     enum Phase: Equatable, Sendable {
         case lobby
         case finding
@@ -42,59 +41,58 @@ public struct ChatSession: Equatable, Sendable {
         case inRoom
     }
 
-    /// The room to be in.
+    /// The room that the user wants to be in.
     struct Goal: Equatable, Sendable {
         var name: String
         var id: UniqueID?
         var creates: Bool
-        /// It was entered once, so a join comes after a loss.
+        /// True after the first join. Later joins resume from `lastSeen`.
         var wasEntered = false
         var lastSeen: UInt64 = 0
-        /// The highest number given to a line of this person.
+        /// The highest sequence number assigned to one of this user's lines.
         var lastOwn: UInt64 = 0
     }
 
-    /// Something said that is not acknowledged.
+    /// A message that is not acknowledged yet.
     public struct Line: Equatable, Sendable {
-        /// The client's own id for it.
+        /// Its `client_message_id`.
         public let id: String
-        /// What was said.
         public let text: String
         var isInFlight = false
     }
 
-    /// A request that is not answered for so long means that the node is as good as dead.
+    /// A node that leaves a request unanswered for this long is considered dead.
     static let answerLimit = Interval.seconds(12)
-    /// Nodes try for 5 s to reach a leader before they say that they cannot do it.
+    /// A failure that takes this long means that the node has no leader: nodes try to reach one for
+    /// 5 s.
     static let trialLimit = Interval.seconds(3)
-    /// Nodes ping after 25 s of silence; twice that without a byte is a dead connection.
+    /// Nodes ping after 25 s of silence, so twice that without a byte means a dead connection.
     static let silenceLimit = Interval.seconds(50)
-    /// How long the end waits for own lines to come back once all are acknowledged.
+    /// How long a finishing session waits for the echo of its acknowledged lines.
     static let echoLimit = Interval.seconds(3)
-    /// The longest wait before the next node is tried.
+    /// The maximum delay before the next node is tried.
     public static let longestWait = Interval.seconds(2)
 
     /// The nodes, in the order in which they are tried.
     public let nodes: [WebSocketURL]
-    /// Who the person is.
     public let user: String
     private let patience: Patience
     private let seed: UInt64
     /// Lines that are not acknowledged, oldest first.
     public internal(set) var lines: [Line] = []
-    /// Who is in the room, by name; empty outside.
+    /// The users in the room, by name; empty outside a room.
     public internal(set) var members: SortedMap<String, Bool> = [:]
-    /// The node of the connection, or the one tried last.
+    /// The connected node, or the one tried last.
     public private(set) var node: WebSocketURL
 
     var link = Link.idle
     var phase = Phase.lobby
     var goal: Goal?
     var isListing = false
-    /// The request for rooms that is not answered. There is one at a time, because answers do not say which they
-    /// belong to.
+    /// The room query in flight. There is only one at a time, because replies do not identify their
+    /// query.
     var roomQuery: RoomQuery?
-    /// The earlier pages of the list that is being read.
+    /// The pages of the room list received so far.
     var listedRooms: [RoomSummary] = []
     var retryAt: Instant?
     private var prng: Prng
@@ -102,21 +100,21 @@ public struct ChatSession: Equatable, Sendable {
     private var hasOpened = false
     var failures = 0
     private var lineCount = 0
-    /// Since when the person is not where they want to be, or at the end no line was delivered; `nil` while
-    /// all is well.
+    /// Since when the session has been outside the target room or, when finishing, has delivered no
+    /// line; `nil` while all is well.
     var outSince: Instant?
     private(set) var sentAt = Instant.zero
     private var lastHeard = Instant.zero
     private(set) var isEnding = false
-    /// When the present step happens, and what it wants done so far.
+    /// The time and the accumulated effects of the current step.
     private(set) var now = Instant.zero
     var out: [Effect] = []
 
-    /// Makes a session that waits for `connect`.
+    /// Creates a session that waits for `connect`.
     ///
     /// - Parameters:
-    ///   - nodes: one at the least.
-    ///   - seed: makes the ids of lines and the waits differ between clients.
+    ///   - nodes: must not be empty.
+    ///   - seed: makes line ids and delays differ between clients.
     public init(nodes: [WebSocketURL], user: String, patience: Patience, seed: UInt64) {
         precondition(!nodes.isEmpty, "a session needs a node")
         self.nodes = nodes
@@ -127,14 +125,13 @@ public struct ChatSession: Equatable, Sendable {
         prng = Prng(seed: seed)
     }
 
-    /// True while a node is connected.
     public var isOpen: Bool { link == .open }
-    /// The room in which the person is or wants to be; `nil` as long as only its name is known.
+    /// The id of the target room; `nil` while only its name is known.
     public var room: UniqueID? { goal?.id }
-    /// True while what is said goes out at once.
+    /// True while lines can be sent immediately.
     public var isInRoom: Bool { link == .open && phase == .inRoom }
 
-    /// Decides what `input` changes and appends what should happen to `out`.
+    /// Handles an input and appends the resulting effects to `out`.
     public mutating func step(_ input: Input, at now: Instant, into out: inout [Effect]) {
         self.now = now
         take(input)
@@ -186,7 +183,7 @@ public struct ChatSession: Equatable, Sendable {
         }
     }
 
-    /// The earliest time at which the session wants a tick.
+    /// When the next tick is due.
     public var deadline: Instant? {
         var times: [Instant?] = [retryAt, givesUpAt]
         switch link {
@@ -250,7 +247,7 @@ public struct ChatSession: Equatable, Sendable {
         tell(.lost(node, why: why, next: next, wait: wait))
     }
 
-    /// No wait until every node was tried; then twice as long each time, less a random half.
+    /// No delay until every node has been tried, then exponential backoff with up to 50% jitter.
     private mutating func drawWait() -> Interval {
         let more = failures - nodes.count
         guard more > 0 else { return .zero }
@@ -260,7 +257,7 @@ public struct ChatSession: Equatable, Sendable {
 
     // MARK: - Time
 
-    /// When the session's patience ends, if it does.
+    /// When the session gives up, if a timeout applies.
     private var givesUpAt: Instant? {
         guard case .time(let limit) = patience, let outSince, link != .idle,
             goal?.wasEntered != true || isEnding
@@ -276,7 +273,7 @@ public struct ChatSession: Equatable, Sendable {
         }
     }
 
-    /// All is acknowledged and the end waits for it to come back.
+    /// True while a finishing session waits for the echo of its acknowledged lines.
     private var waitsForEcho: Bool { isEnding && lines.isEmpty && phase == .inRoom }
 
     private mutating func onTick() {
@@ -313,21 +310,19 @@ public struct ChatSession: Equatable, Sendable {
 
     // MARK: - Requests
 
-    /// Shows the person something.
     mutating func tell(_ news: News) { out.append(.tell(news)) }
 
-    /// Sends a request.
     mutating func ask(_ request: ChatRequest) {
         sentAt = now
         out.append(.send(request))
     }
 
-    /// Tries what failed again in a moment.
+    /// Schedules a retry of the failed request.
     mutating func retryLater() {
         retryAt = now + prng.interval(from: .milliseconds(200), to: .milliseconds(400))
     }
 
-    /// Sends the oldest line that is not acknowledged, if it is not on its way.
+    /// Sends the oldest unacknowledged line, unless it is in flight.
     mutating func sendNext() {
         guard isInRoom, let room = goal?.id else { return }
         guard let line = lines.first else {
@@ -341,12 +336,12 @@ public struct ChatSession: Equatable, Sendable {
                 room: room, user: user, content: line.text, clientMessageID: line.id))
     }
 
-    // MARK: - The end
+    // MARK: - Finishing
 
     private mutating func onFinish() {
         guard !isEnding else { return }
         isEnding = true
-        // The time to get the lines out counts from here.
+        // The timeout for delivering the remaining lines starts now.
         if outSince != nil || !lines.isEmpty { outSince = now }
         if lines.isEmpty, !isInRoom {
             if link == .open {
@@ -360,7 +355,8 @@ public struct ChatSession: Equatable, Sendable {
         }
     }
 
-    /// Closes when every line is acknowledged and was seen to come back, and no list of rooms is awaited.
+    /// Closes a finishing session once every line is acknowledged and echoed, and no listing is
+    /// pending.
     mutating func leaveWhenDone() {
         guard isEnding, lines.isEmpty, !isListing, isInRoom, let goal,
             goal.lastSeen >= goal.lastOwn

@@ -1,24 +1,25 @@
 import Protocols
 
-/// The lines of a text that comes in parts, such as the standard input; `SavedText` does the same with a whole file.
+/// Splits streamed input, such as standard input, into lines. `TextFile` does the same for a whole
+/// file.
 ///
 /// ## Overview
-/// A line is given out as soon as its end has come, so a program can follow a log. A byte order mark is no part of the
-/// text, UTF-16 with its mark is understood, and a line ends with LF, CR LF or CR.
+/// A line is returned as soon as it is terminated, so a program can follow a log. A byte order mark
+/// is stripped, and selects UTF-16 if it says so. Lines end with LF, CR LF or CR.
 ///
 /// ## Function
-/// What is no text is not repaired: the line is refused, with its number, and the others are good.
+/// Invalid input is not repaired: the line is rejected with its number, and other lines are
+/// unaffected.
 public struct InputLines: Sendable {
-    /// One line.
+    /// A decoded or rejected line.
     public struct Line: Equatable, Sendable {
-        /// Its number, from 1.
+        /// Starts at 1.
         public let number: Int
-        /// What it says, without its end; nil if that is no text.
+        /// The content without the line terminator; nil if the line is rejected.
         public let text: String?
-        /// Why it is refused; nil if it is not.
+        /// Why the line is rejected; nil if it is valid.
         public let fault: String?
 
-        /// True if there is nothing to see in it.
         public var isBlank: Bool { text?.allSatisfy(\.isWhitespace) == true }
     }
 
@@ -26,23 +27,23 @@ public struct InputLines: Sendable {
 
     private let limit: Int
     private var form: Form?
-    /// The number of the line that comes next.
+    /// The number of the next line.
     public private(set) var number = 1
-    /// The line that has not ended.
+    /// The code units of the unterminated line.
     private var units: [UInt16] = []
-    /// How many units the line has, also those that are not kept.
+    /// The length of that line, including units dropped beyond the limit.
     private var length = 0
-    /// The first bytes as long as they may be a mark, and half a unit of UTF-16.
+    /// Undecoded bytes: a possible prefix of a byte order mark, or half of a UTF-16 code unit.
     private var rest: [UInt8] = []
     private var endedWithCR = false
 
-    /// Makes a reader of lines with at most so many bytes.
+    /// `limit` is the maximum length of a line in code units, which are bytes for UTF-8.
     public init(limit: Int) { self.limit = limit }
 
-    /// Takes the next part; returns the lines that have ended.
+    /// Adds input, and returns the lines that it completes.
     public mutating func take(_ part: [UInt8]) -> [Line] {
         rest += part
-        // One byte may begin any mark, and two that of UTF-8.
+        // Wait while the bytes could still be the start of a byte order mark.
         if form == nil, rest.count < 3,
             Self.marks.contains(where: { $0.bytes.starts(with: rest) && $0.bytes != rest })
         {
@@ -51,7 +52,7 @@ public struct InputLines: Sendable {
         return read()
     }
 
-    /// The last line, if it has no end.
+    /// Ends the input, and returns the last line if it was unterminated.
     public mutating func end() -> [Line] {
         var lines = read()
         if !rest.isEmpty {

@@ -1,26 +1,25 @@
-/// A key as a person means it.
+/// A decoded key press.
 public enum Key: Equatable, Sendable {
-    /// A character that is written.
+    /// A printable character.
     case text(Unicode.Scalar)
-    /// Control with a letter, in lower case.
+    /// Control plus a letter, given in lower case.
     case control(Character)
     case enter, escape, tab, backTab, backspace, delete
     case left, right, up, down, home, end, pageUp, pageDown
 }
 
-/// What a terminal library reads: characters, and the keys that it knows by their sequences.
+/// Input from the terminal library: a character, or a key whose escape sequence it recognized.
 public enum RawKey: Equatable, Sendable {
-    /// A character, control characters among them.
+    /// A character, possibly a control character.
     case scalar(Unicode.Scalar)
-    /// A key that the library knows.
     case known(Key)
-    /// A key that the library knows and this program does not.
+    /// A key that the library recognizes but this program does not use.
     case other
 }
 
 extension Key {
-    /// The keys of what was read at once. An escape sequence that the library does not know is left
-    /// out as a whole: its first character is no Escape and the rest is no text.
+    /// Decodes the input of one read. An escape sequence that the library does not recognize is
+    /// dropped entirely, instead of being read as Escape followed by text.
     public static func keys(of raw: [RawKey]) -> [Key] {
         var result: [Key] = []
         var rest = raw[...]
@@ -35,7 +34,7 @@ extension Key {
                 } else if rest.first == .scalar("O"), rest.count > 1 {
                     rest.removeFirst(2)
                 } else if let next = rest.first, next != .scalar("\u{1B}") {
-                    // Alt with a key, which is neither Escape nor text.
+                    // Alt plus a key, which is neither Escape nor text.
                     rest.removeFirst()
                 } else {
                     result.append(.escape)

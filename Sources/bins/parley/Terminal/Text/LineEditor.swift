@@ -1,28 +1,27 @@
-/// One line of input with a cursor; a value.
+/// An editable line of input with a cursor.
 public struct LineEditor: Equatable, Sendable {
-    /// What stands before the cursor.
+    /// The text before the cursor.
     public private(set) var before: String
-    /// What stands at and after the cursor.
+    /// The text from the cursor on.
     public private(set) var after = ""
-    /// The most scalars; more are not taken.
+    /// The maximum number of Unicode scalars. Further input is ignored.
     public let limit: Int
 
-    /// Makes a line with the cursor at its end.
+    /// The cursor starts at the end.
     public init(_ text: String = "", limit: Int) {
         before = text
         self.limit = limit
     }
 
-    /// The whole line.
     public var text: String { before + after }
 
-    /// Replaces the line; the cursor stands at its end.
+    /// Replaces the text and moves the cursor to its end.
     public mutating func set(_ text: String) {
         before = text
         after = ""
     }
 
-    /// Does what a key means to a line; false when it means nothing there.
+    /// Applies an editing key. Returns false for any other key.
     public mutating func take(_ key: Key) -> Bool {
         switch key {
         case .text(let scalar):
@@ -47,12 +46,12 @@ public struct LineEditor: Equatable, Sendable {
         while let last = before.last, last != " " { before.removeLast() }
     }
 
-    /// The part that is shown in so many columns, and the cursor's column in it.
+    /// The part of the line that is visible in `columns`, and the cursor's column in it.
     public func window(columns: Int) -> (text: String, cursor: Int) {
         let shown = SafeText.line(text)
         let cursor = min(TextWidth.columns(of: SafeText.line(before)), TextWidth.columns(of: shown))
         guard columns > 1 else { return ("", 0) }
-        // The cursor needs a column of its own, also behind the end.
+        // The cursor needs its own column, even past the end of the text.
         var skipped = 0
         var rest = shown[...]
         while cursor - skipped > columns - 1, let first = rest.popFirst() {

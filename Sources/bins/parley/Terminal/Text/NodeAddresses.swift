@@ -1,35 +1,36 @@
 import Protocols
 
-/// Addresses of nodes as people copy them: from a browser, a setting or a chat.
+/// Parses node addresses in the forms that people paste from a browser, a setting or a chat.
 public enum NodeAddresses {
-    /// The addresses of a list with commas, semicolons or white space between them.
+    /// Splits a list at commas, semicolons and white space.
     public static func list(_ text: some StringProtocol) -> [String] {
         text.split(whereSeparator: { $0 == "," || $0 == ";" || $0.isWhitespace }).map { String($0) }
     }
 
-    /// Where a chat client connects; `http` and `https` mean the same node. Nil if it is no address.
+    /// The WebSocket URL for an address, which may also use `http` or `https`; nil if it is
+    /// invalid.
     public static func webSocket(_ text: String) -> WebSocketURL? {
         let (scheme, rest) = split(text) ?? ("http", text)
         guard let own = ["http": "ws", "https": "wss"][scheme] else {
             return WebSocketURL("\(scheme)://\(rest)")
         }
-        // The path is a prefix, and a node's WebSocket is at the slash below it.
+        // The path is a prefix, and the node's WebSocket is at `/` under it.
         let isPrefix = !rest.hasSuffix("/") && !rest.contains { "?#".contains($0) }
         return WebSocketURL("\(own)://\(rest)\(isPrefix ? "/" : "")")
     }
 
-    /// Where a client of HTTP connects.
+    /// The address of a node for an HTTP client.
     public struct HTTPPlace: Equatable, Sendable {
         /// The host and the port.
         public let authority: String
-        /// What the scheme says; nil without one.
+        /// Whether the scheme uses TLS; nil if there is no scheme.
         public let isEncrypted: Bool?
-        /// The path under which a proxy serves the node, without a slash at its end; mostly empty.
+        /// The path under which a proxy serves the node, without a trailing slash; usually empty.
         public let prefix: String
     }
 
-    /// Where a client of HTTP connects; `ws` and `wss` mean the same node. Nil if the address has another scheme, or
-    /// a user, a query or a fragment, which would be left out.
+    /// Parses an address for an HTTP client; `ws` and `wss` are accepted too. Returns nil for any
+    /// other scheme, and if there is a user, a query or a fragment, which would be lost.
     public static func http(_ text: String) -> HTTPPlace? {
         let parts = split(text)
         let rest = parts?.rest ?? text
@@ -43,7 +44,7 @@ public enum NodeAddresses {
         }
         guard let isEncrypted = ["http": false, "ws": false, "https": true, "wss": true][scheme]
         else { return nil }
-        // The port of an address in brackets stands behind them.
+        // In an IPv6 address, the port follows the closing bracket.
         let end = authority.split(separator: "]", omittingEmptySubsequences: false).last
         let hasPort = end?.contains(":") == true
         return HTTPPlace(

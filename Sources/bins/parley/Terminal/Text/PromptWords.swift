@@ -1,9 +1,9 @@
-/// The words of a line that was typed at a prompt, as a shell has them.
+/// Splits a line typed at a prompt into words, as a shell does.
 public enum PromptWords {
-    /// Splits a line at its spaces; nil if a quote does not end.
+    /// Splits a line at white space; nil if a quote is not closed.
     ///
-    /// Terminals paste the name of a file as `'my cat.gif'` or `my\ cat.gif`. Inside a word a quote is an ordinary
-    /// character, unless the word begins with one: `it's.png` needs no care.
+    /// Terminals paste a file name as `'my cat.gif'` or `my\ cat.gif`. A quote inside a word is
+    /// literal unless the word starts with one, so `it's.png` needs no escaping.
     public static func split(_ line: String) -> [String]? {
         var words: [String] = []
         var word: String?

@@ -1,10 +1,10 @@
-/// Makes other people's text harmless to a terminal.
+/// Sanitizes untrusted text for display in a terminal.
 public enum SafeText {
-    /// Marks on one character beyond so many are left out; text can pile up hundreds of them.
+    /// The maximum number of combining marks kept on one character; text can stack hundreds.
     private static let mostMarks = 3
 
-    /// One line: what would steer the terminal is replaced by U+FFFD, line ends and tabs by a space;
-    /// invisible characters, among them those that turn the direction of writing, are left out.
+    /// Sanitizes text as one line. Line breaks and tabs become spaces, and other control characters
+    /// U+FFFD. Invisible characters, including bidirectional controls, are removed.
     public static func line(_ text: some StringProtocol) -> String {
         var result = String.UnicodeScalarView()
         var marks = 0
@@ -20,7 +20,8 @@ public enum SafeText {
             case .format, .surrogate: break
             case .nonspacingMark, .enclosingMark:
                 marks += 1
-                // Without a character of its own a mark would be drawn onto what stands before.
+                // Without a base character, a mark would combine with whatever is printed before
+                // it.
                 if marks <= mostMarks, !result.isEmpty, !isSelector(scalar) {
                     result.append(scalar)
                 }
@@ -32,7 +33,7 @@ public enum SafeText {
         return String(result)
     }
 
-    /// The lines of a text, each as `line` has it; a text without line ends is one line.
+    /// Splits text at line breaks, and sanitizes each line.
     public static func lines(_ text: String) -> [String] {
         text.split(omittingEmptySubsequences: false) { $0.isNewline }.map { line($0) }
     }
@@ -41,7 +42,7 @@ public enum SafeText {
         (0x09...0x0D).contains(scalar.value) || scalar.value == 0x85
     }
 
-    /// Asks for another look of the character before it, which may have another width.
+    /// True for a variation selector, which may change the width of the preceding character.
     private static func isSelector(_ scalar: Unicode.Scalar) -> Bool {
         (0xFE00...0xFE0F).contains(scalar.value) || (0xE0100...0xE01EF).contains(scalar.value)
     }

@@ -1,21 +1,21 @@
-/// Fits safe text into columns.
+/// Fits sanitized text into terminal columns.
 public enum TextLayout {
-    /// As much of the text's beginning as fits; with an ellipsis when something is left out.
+    /// The longest prefix that fits, with an ellipsis if the text is truncated.
     public static func clipped(_ text: String, to columns: Int) -> String {
         guard TextWidth.columns(of: text) > columns else { return text }
         guard columns > 0 else { return "" }
         return prefix(text[...], columns: columns - 1) + "…"
     }
 
-    /// The text, clipped or filled with spaces to exactly so many columns.
+    /// The text, clipped or padded with spaces to exactly `columns`.
     public static func padded(_ text: String, to columns: Int) -> String {
         let text = clipped(text, to: columns)
         let missing = max(0, columns - TextWidth.columns(of: text))
         return text + String(repeating: " ", count: missing)
     }
 
-    /// The widths of a table's columns in so many columns of a terminal, with two spaces between them: the widest ones
-    /// give way, down to eight.
+    /// Fits the column widths of a table into `columns`, with two spaces between them. The widest
+    /// ones shrink first, to no less than eight.
     public static func widths(_ wanted: [Int], in columns: Int) -> [Int] {
         let place = columns - 2 * (wanted.count - 1)
         var most = wanted.max() ?? 0
@@ -23,8 +23,8 @@ public enum TextLayout {
         return wanted.map { min($0, most) }
     }
 
-    /// The text in lines of at most so many columns, broken at spaces where that is possible. All
-    /// lines but the first begin with `indent` spaces.
+    /// Wraps text to `columns`, at spaces where possible. All lines but the first start with
+    /// `indent` spaces.
     public static func wrapped(_ text: String, columns: Int, indent: Int) -> [String] {
         let indent = indent < columns / 2 ? indent : 0
         let margin = String(repeating: " ", count: indent)
@@ -50,7 +50,7 @@ public enum TextLayout {
         return lines
     }
 
-    /// The longest beginning that takes at most so many columns, in whole characters.
+    /// The longest prefix of whole characters that fits in `columns`.
     static func prefix(_ text: Substring, columns: Int) -> String {
         var width = 0
         var end = text.startIndex

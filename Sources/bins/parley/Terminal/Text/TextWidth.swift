@@ -1,20 +1,19 @@
-/// How many columns of a terminal a text takes (Unicode Standard Annex 11).
+/// The display width of text in a terminal (Unicode Standard Annex 11).
 public enum TextWidth {
-    /// Columns of one scalar: 0 for what is drawn onto the character before it, 2 for the wide ones
-    /// of East Asia and emoji, else 1. Control characters are 1; see `SafeText`.
+    /// The width of a scalar: 0 for combining and format characters, 2 for wide East Asian
+    /// characters and emoji, otherwise 1. Control characters count as 1; see `SafeText`.
     public static func columns(of scalar: Unicode.Scalar) -> Int {
         if scalar.value < 0x300 { return scalar.value == 0xAD ? 0 : 1 }
         switch scalar.properties.generalCategory {
         case .nonspacingMark, .enclosingMark, .format: return 0
         default: break
         }
-        // The vowels and final consonants of Hangul are drawn into the syllable.
+        // Hangul vowels and final consonants combine into the syllable.
         if (0x1160...0x11FF).contains(scalar.value) { return 0 }
         if scalar.properties.isEmojiPresentation { return 2 }
         return isWide(scalar.value) ? 2 : 1
     }
 
-    /// Columns of a text.
     public static func columns(of text: some StringProtocol) -> Int {
         text.unicodeScalars.reduce(0) { $0 + columns(of: $1) }
     }
