@@ -1,16 +1,15 @@
 import CUV
 import Glibc
 
-/// Why there is no connection.
+/// Why a connection attempt failed.
 public enum ConnectError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The resolver does not know the name; a libuv code.
+    /// The host name did not resolve; a libuv error code.
     case unknownHost(Int32)
     /// No address of the host accepted the connection; the libuv code of the last attempt.
     case refused(Int32)
     /// Resolving the name or connecting took too long.
     case timedOut
 
-    /// A short text for the log.
     public var description: String {
         switch self {
         case .unknownHost(let code): "unknown host: \(uvReason(code))"
@@ -20,35 +19,38 @@ public enum ConnectError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Opens one TCP connection: resolves the name, then tries its addresses one after the other. Each of the
-/// two steps has its own time limit.
+/// Opens one TCP connection: resolves the name, then tries its addresses in order. Each of the two
+/// steps has its own timeout.
 ///
-/// A numeric address skips the resolver: libuv runs only two lookups at a time, so a silent name server
-/// delays all lookups behind them.
+/// A numeric address skips the resolver: libuv runs only two lookups at a time, so an unresponsive
+/// name server delays all queued lookups.
 ///
-/// It keeps itself alive until it calls the completion. That happens once, in a later turn of the loop,
-/// and never after `cancel`.
+/// The connector keeps itself alive until it calls the completion. It calls it once, in a later
+/// loop iteration, and never after `cancel`.
 public final class Connector {
     private let loop: Loop
     private let timer: Timer
     private var completion: ((Result<Stream, ConnectError>) -> Void)?
     private let source: sockaddr_storage?
     private let limit: Int64
-    /// The host and the port.
+    /// `host:port`.
     private let name: String
-    /// The lookup that waits for the resolver, if there is one.
+    /// The pending DNS lookup, if any.
     private(set) var lookup: UnsafeMutablePointer<uv_getaddrinfo_t>?
     private var addresses: [sockaddr_storage] = []
     private let avoided: [String]
-    /// The IP addresses that were tried, in order. The last one is that of the connection, if there is one.
+    /// The IP addresses tried so far, in order. If connected, the last one is the connected
+    /// address.
     public private(set) var tried: [String] = []
     private var attempt: Stream?
     private var lastError = UV_ECONNREFUSED.rawValue
 
-    /// Starts to connect to `host`, a name or a numeric address. `source` is a numeric address of this
-    /// machine to connect from: each one has its own range of ports, so more addresses allow more
-    /// connections. The lookup may take `limitMilliseconds` as well, unless `lookupMilliseconds` is set.
-    /// IP addresses in `avoided` are tried after all others, in the order of that list.
+    /// Starts connecting to `host`, a name or a numeric address.
+    ///
+    /// `source` is a numeric local address to bind to. Each has its own range of ports, so more
+    /// addresses allow more connections. `timeoutMilliseconds` also applies to the lookup, unless
+    /// `lookupTimeoutMilliseconds` is set. IP addresses in `avoided` are tried last, in the order
+    /// of that list.
     @discardableResult
     public init(
         loop: Loop, host: String, port: UInt16, source: String? = nil,
@@ -77,12 +79,12 @@ public final class Connector {
         addresses.contains { !avoided.contains(SocketAddress.text($0)) }
     }
 
-    /// Restarts the time limit. The timer's closure keeps the connector alive.
+    /// Restarts the timeout. The timer's closure keeps the connector alive.
     private func allow(_ milliseconds: Int64) {
         timer.start(milliseconds: milliseconds) { self.finish(.failure(.timedOut)) }
     }
 
-    /// Gives up; the completion is not called.
+    /// Cancels the attempt without calling the completion.
     public func cancel() {
         completion = nil
         cleanUp()
@@ -123,7 +125,7 @@ public final class Connector {
         failLater(.unknownHost(status))
     }
 
-    /// Fails from a timer, because the completion must be called in a later turn.
+    /// Fails from a timer, because the completion must be called in a later loop iteration.
     private func failLater(_ error: ConnectError) {
         timer.start(milliseconds: 0) { self.finish(.failure(error)) }
     }
@@ -201,7 +203,7 @@ public final class Connector {
         attempt?.close()
         attempt = nil
         timer.close()
-        // Removes a lookup that has not started from libuv's queue. Its callback is called in any case.
+        // Dequeues a lookup that has not started yet. libuv calls its callback either way.
         lookup?.withMemoryRebound(to: uv_req_t.self, capacity: 1) { _ = uv_cancel($0) }
         lookup = nil
     }

@@ -1,11 +1,11 @@
 import CUV
 
-/// Tells a loop that a descriptor can be read, for libraries that read it themselves.
+/// Polls a descriptor for readability, for libraries that do their own reading.
 public final class DescriptorWatch: Handle {
     private let onReadable: () -> Void
 
-    /// Watches the descriptor until `close`. It must stay open that long and work with epoll. Do not
-    /// share its open file: libuv makes it non-blocking.
+    /// Watches the descriptor until `close`. It must stay open that long and support epoll. Do not
+    /// share its open file description: libuv makes it non-blocking.
     public init(loop: Loop, descriptor: Int32, onReadable: @escaping () -> Void) {
         self.onReadable = onReadable
         let poll = UnsafeMutablePointer<uv_poll_t>.allocate(capacity: 1)

@@ -2,16 +2,14 @@
 public struct Endpoint: Equatable, Sendable, CustomStringConvertible {
     /// A name, or a numeric address without brackets.
     public var host: String
-    /// The port.
     public var port: UInt16
 
-    /// Makes an endpoint.
     public init(host: String, port: UInt16) {
         self.host = host
         self.port = port
     }
 
-    /// Reads `host:port` or `[address]:port`; `nil` for anything else.
+    /// Parses `host:port` or `[address]:port`; `nil` for anything else.
     public init?(_ text: some StringProtocol) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...]),
@@ -32,12 +30,11 @@ public struct Endpoint: Equatable, Sendable, CustomStringConvertible {
     /// `host:port`.
     public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
 
-    /// True when the host is this machine itself.
     public var isLoopback: Bool {
         host == "localhost" || host == "::1" || host.hasPrefix("127.")
     }
 
-    /// The address to which a program on the same machine can connect, if a server listens at this one.
+    /// The address at which a local program can reach a server that listens on this endpoint.
     public var fromHere: Endpoint {
         switch host {
         case "0.0.0.0": Endpoint(host: "127.0.0.1", port: port)

@@ -1,10 +1,10 @@
 import Glibc
 
-/// Performs file operations in one directory with plain POSIX calls; used by one thread at a time.
+/// Performs file operations in one directory with POSIX calls. Used by one thread at a time.
 ///
-/// It decides nothing: which bytes go where and what is synced when comes from `Protocols`.
+/// It makes no decisions: `ParleyLog` determines what is written where and when it is synced.
 package final class FileExecutor {
-    /// The most files that stay open for writing; the oldest is closed first.
+    /// The maximum number of files kept open for writing; the oldest is closed first.
     private static let maximumOpenFiles = 4
 
     private let path: String
@@ -12,28 +12,28 @@ package final class FileExecutor {
     private let lock: Int32
     private var isClosed = false
     private var open: [(name: String, descriptor: Int32)] = []
-    /// Large deleted files whose space is not freed yet, each with the length that is left.
+    /// Large deleted files whose space is not freed yet, each with its remaining length.
     private var deleted: [(descriptor: Int32, length: Int)] = []
 
-    /// Called after each step, on the thread that performed it.
+    /// Called after each operation, on the thread that performed it.
     package var watcher: (@Sendable (FileOperation) -> Void)?
-    /// Syncs so far, of files and of the directory.
+    /// The number of file and directory syncs so far.
     package private(set) var syncs: UInt64 = 0
-    /// Bytes written so far.
     package private(set) var bytesWritten: UInt64 = 0
 
-    /// Opens the directory, making it if need be, and locks it against other processes for as long
-    /// as the executor lives.
+    /// Opens the directory, creating it if necessary, and locks it against other processes for the
+    /// lifetime of the executor.
     ///
-    /// - Parameter isReader: true if nothing will be written; a read-only file system is accepted then.
+    /// - Parameter isReadOnly: True if nothing will be written, which allows a read-only file
+    ///   system.
     package init(path: String, isReader: Bool = false) throws(StorageError) {
         try Self.makeDirectories(path)
         let directory = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard directory >= 0 else { throw .unreadable(path: path, code: errno) }
         var lock = openat(directory, DataFile.lockName, O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
         if lock < 0, errno == EROFS, isReader {
-            // A node may still write to the directory through another mount, so take its lock. Without a
-            // lock file there is no such node.
+            // A node may still be writing to the directory through another mount, so take its lock.
+            // Without a lock file there is no such node.
             lock = openat(directory, DataFile.lockName, O_RDONLY | O_CLOEXEC)
             if lock < 0, errno == ENOENT {
                 lock = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -55,8 +55,7 @@ package final class FileExecutor {
         self.path = path
         self.directory = directory
         self.lock = lock
-        // The process id is for operators. If it cannot be written, for example because the disk is full,
-        // that is no reason to stop.
+        // The process ID is only informational, so write errors such as a full disk are ignored.
         ftruncate(lock, 0)
         let text = Array("\(getpid())\n".utf8)
         pwrite(lock, text, text.count, 0)
@@ -64,7 +63,7 @@ package final class FileExecutor {
 
     deinit { close() }
 
-    /// Closes all files and releases the lock; safe to call again, nothing else may follow.
+    /// Closes all files and releases the lock. Idempotent; no other call may follow.
     package func close() {
         guard !isClosed else { return }
         isClosed = true
@@ -77,12 +76,11 @@ package final class FileExecutor {
         Glibc.close(directory)
     }
 
-    /// Performs steps in order, up to the first that fails.
+    /// Performs the operations in order and stops at the first failure.
     package func perform(_ operations: [FileOperation]) throws(StorageFailure) {
         for operation in operations { try perform(operation) }
     }
 
-    /// Performs one step.
     func perform(_ operation: FileOperation) throws(StorageFailure) {
         switch operation {
         case .create(let name):
@@ -109,7 +107,7 @@ package final class FileExecutor {
         case .delete(let name):
             closeFile(name)
             if freesLater { keepSpace(of: name) }
-            // A file that is already gone is no error.
+            // Deleting a missing file is not an error.
             if unlinkat(directory, name, 0) != 0 && errno != ENOENT {
                 throw failure("delete", name)
             }
@@ -120,8 +118,8 @@ package final class FileExecutor {
         watcher?(operation)
     }
 
-    /// Writes a file's content over itself. After a failed sync Linux marks the pages as clean, and the
-    /// next sync skips them. Writing them again marks them as dirty, so that they reach the disk.
+    /// Overwrites a file with its own content. After a failed sync Linux marks the pages clean, and
+    /// the next sync skips them. Rewriting marks them dirty again, so that they reach the disk.
     package func rewrite(_ name: String) throws(StorageFailure) {
         guard let bytes = content(of: name) else { return }
         let file = try openFile(name, 0, "open", mode: 0)
@@ -147,14 +145,14 @@ package final class FileExecutor {
 
     // MARK: Deleted files
 
-    /// The bytes of a deleted file that are freed at a time.
+    /// How many bytes of a deleted file are freed at a time.
     private static let freedLength = 4 << 20
 
-    /// True while deleted files take space.
+    /// True while deleted files still occupy disk space.
     var hasSpaceToFree: Bool { !deleted.isEmpty }
 
-    /// Frees some of the space of deleted files. Call it when their deletion is durable. Freeing a
-    /// gigabyte at once would delay the log by a tenth of a second or more.
+    /// Frees part of the space of deleted files. Call it once their deletion is durable. Freeing a
+    /// gigabyte at once would stall the log for 100 ms or more.
     func freeSpace() {
         guard let file = deleted.last else { return }
         let length = max(0, file.length - Self.freedLength)
@@ -166,11 +164,12 @@ package final class FileExecutor {
         }
     }
 
-    /// True if the space of large deleted files is freed in steps, by `freeSpace`. False during the
-    /// start, which needs that space at once.
+    /// If true, `freeSpace` releases the space of large deleted files incrementally. False during
+    /// startup, which needs the space immediately.
     var freesLater = false
 
-    /// Opens a large file before it is deleted: its space is freed only when the last descriptor is closed.
+    /// Holds a large file open across its deletion: its space is freed only when the last
+    /// descriptor is closed.
     private func keepSpace(of name: String) {
         let file = openat(directory, name, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return }
@@ -182,7 +181,7 @@ package final class FileExecutor {
         }
     }
 
-    /// The names of the plain files in the directory.
+    /// The names of the directory's entries, without `.` and `..`.
     package func names() throws(StorageError) -> [String] {
         let copy = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard copy >= 0 else { throw .unreadable(path: path, code: errno) }
@@ -206,7 +205,7 @@ package final class FileExecutor {
         }
     }
 
-    /// The error number of the last file that could not be opened for reading.
+    /// The `errno` of the last failure to open a file for reading.
     package private(set) var readError: Int32?
 
     /// The content of a file; `nil` when it cannot be read.
@@ -250,13 +249,14 @@ package final class FileExecutor {
             step: name.isEmpty ? "\(step)" : "\(step) \(name)", directory: path, code: code)
     }
 
-    /// Makes the directory and those above it.
+    /// Creates the directory and its parents.
     package static func makeDirectories(_ path: String) throws(StorageError) {
         var made = ""
         for part in path.split(separator: "/", omittingEmptySubsequences: false) {
             made += part
             if !made.isEmpty && mkdir(made, 0o750) != 0 && errno != EEXIST {
-                // mkdir may also fail for a parent directory that exists, for example on a read-only file system.
+                // mkdir may also fail for an existing parent, for example on a read-only file
+                // system.
                 let code = errno
                 var status = stat()
                 guard stat(made, &status) == 0 else {

@@ -1,14 +1,14 @@
 import Glibc
 
-/// A blocking HTTP/1.1 client of one server, for command-line programs. It opens a new connection
-/// for each request.
+/// A blocking HTTP/1.1 client for one server, for command-line tools. It opens a new connection for
+/// each request.
 public struct HTTPClient {
     public let endpoint: Endpoint
-    /// The authorities that the certificate is checked against; nil for a connection without TLS.
+    /// The CAs used to verify the server's certificate; nil for a connection without TLS.
     public let trust: TLSContext?
     /// The path under which a proxy exposes the server, without a trailing slash; usually empty.
     public let prefix: String
-    /// The one address of the host to connect to; nil for the first that accepts.
+    /// Pins the client to one IP address of the host; nil to use the first that accepts.
     private var ip: String?
 
     public init(_ endpoint: Endpoint, trust: TLSContext? = nil, prefix: String = "") {
@@ -17,15 +17,15 @@ public struct HTTPClient {
         self.prefix = prefix
     }
 
-    /// One client for each address that the host name resolves to; none if the lookup fails. The name is
-    /// still used for the Host field and the certificate.
+    /// One client for each address that the host name resolves to; none if the lookup fails. The
+    /// name is still used for the Host field and the certificate.
     public func eachAddress() -> [HTTPClient] {
         var hints = SocketAddress.hints
         var list: UnsafeMutablePointer<addrinfo>?
         guard getaddrinfo(endpoint.host, "\(endpoint.port)", &hints, &list) == 0 else { return [] }
         defer { freeaddrinfo(list) }
         let ips = SocketAddress.list(list).map { SocketAddress.text($0) }
-        // The text of a link-local address lacks its interface.
+        // A link-local address cannot be pinned, because its string form lacks the interface.
         guard ips.count > 1, !ips.contains(where: { $0.hasPrefix("fe80:") }) else { return [self] }
         return ips.map { ip in
             var client = self
@@ -34,21 +34,19 @@ public struct HTTPClient {
         }
     }
 
-    /// Why there is no answer.
+    /// Why a request got no response.
     public enum Failure: Error, Equatable, CustomStringConvertible {
-        /// The request was not done, or doing it twice is harmless: it can be retried.
+        /// The request had no effect or is idempotent, so it can be retried.
         case unavailable(String)
         /// The connection broke or timed out after the request was sent. The outcome is unknown.
         case unknown(String)
 
-        /// What went wrong, in a few words.
         public var reason: String {
             switch self {
             case .unavailable(let why), .unknown(let why): why
             }
         }
 
-        /// The outcome of the request, for people.
         public var description: String {
             switch self {
             case .unavailable: "no node could do it: \(reason)"
@@ -67,7 +65,7 @@ public struct HTTPClient {
         return Array("\(head)Content-Length: \(contentLength)\r\n\r\n".utf8)
     }
 
-    /// Sends a request and returns the answer, whatever its status.
+    /// Sends a request and returns the response, whatever its status.
     public func ask(
         _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],
         within time: Interval
@@ -85,7 +83,7 @@ public struct HTTPClient {
             limits: HTTP1Limits(maximumBodyBytes: 1 << 36), isForHead: method == "HEAD")
         func failure(_ why: String) -> Failure { isRepeatable ? .unavailable(why) : .unknown(why) }
         let session = trust.map { TLSSession($0, host: endpoint.host) }
-        /// What is still to be sent, before encryption.
+        /// Unsent bytes, before encryption.
         var plain = head + body
         func speak() throws {
             session?.seal(&plain)
@@ -110,7 +108,8 @@ public struct HTTPClient {
             var bytes = Array(buffer[..<count])
             if let session, count > 0 {
                 do { bytes = try bytes.withUnsafeBytes { try session.open($0) } } catch {
-                    // `plain` is not empty before the handshake is done: the node has not received the request.
+                    // `plaintext` is only non-empty during the handshake, when the node has not
+                    // received the request yet.
                     throw plain.isEmpty ? failure("\(error)") : .unavailable("\(error)")
                 }
                 try speak()
@@ -151,7 +150,8 @@ public struct HTTPClient {
             var limitToConnect = limit
             limitToConnect.tv_sec = min(limit.tv_sec, 3)
             setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limitToConnect, size)
-            // An answer may take an hour, so the timeout is long. Keep-alive probes detect a dead machine after 25 s.
+            // A response may take an hour, so the timeout is long. Keep-alive probes detect a dead
+            // machine after 25 s.
             for (level, name, value) in [
                 (SOL_SOCKET, SO_KEEPALIVE, 1), (Int32(IPPROTO_TCP), TCP_KEEPIDLE, 10),
                 (Int32(IPPROTO_TCP), TCP_KEEPINTVL, 5), (Int32(IPPROTO_TCP), TCP_KEEPCNT, 3),
@@ -171,7 +171,7 @@ public struct HTTPClient {
 }
 
 extension HTTPResponse {
-    /// What an error says for people: the `detail` of a problem, or else the status.
+    /// A human-readable error message: the `detail` of a problem, or else the status.
     public var detail: String {
         let reader = JSONReader(maximumBytes: 64 << 20)
         try? reader.parse(body)

@@ -3,8 +3,8 @@ import Glibc
 
 /// The owner of one libuv handle.
 ///
-/// libuv holds a reference to the owner from `adopt` until the close callback, so an open handle stays
-/// alive without any other reference. The memory is freed in that callback, never before.
+/// libuv holds a reference to the owner from `adopt` until the close callback, so an open handle
+/// stays alive without any other reference. The memory is freed in that callback, never before.
 public class Handle {
     /// The loop that runs the handle's callbacks.
     public let loop: Loop
@@ -12,10 +12,10 @@ public class Handle {
 
     init(loop: Loop) { self.loop = loop }
 
-    /// True from the call of `close` on.
+    /// True once `close` has been called.
     public private(set) var isClosed = false
 
-    /// Takes over a handle that libuv has initialised.
+    /// Takes ownership of a handle that libuv has initialized.
     final func adopt<Kind>(_ handle: UnsafeMutablePointer<Kind>) {
         precondition(memory == nil)
         let memory = asHandle(handle)
@@ -23,13 +23,13 @@ public class Handle {
         memory.pointee.data = Unmanaged.passRetained(self).toOpaque()
     }
 
-    /// The owner of the handle that libuv names in a callback.
+    /// The owner of the handle that libuv passes to a callback.
     static func owner<Kind>(of handle: UnsafeMutablePointer<Kind>?) -> Self {
         let owner = Unmanaged<Handle>.fromOpaque(asHandle(handle!).pointee.data)
         return unsafeDowncast(owner.takeUnretainedValue(), to: Self.self)
     }
 
-    /// Closes the handle; safe to call again. The memory is freed in a later turn.
+    /// Closes the handle. Idempotent. The memory is freed in a later loop iteration.
     public func close() {
         guard !isClosed, let memory else { return }
         isClosed = true
@@ -45,7 +45,7 @@ public class Handle {
     func didClose() {}
 }
 
-/// A signal that is watched for as long as the loop is open.
+/// Watches a signal for as long as the loop is open.
 final class SignalHandle: Handle {
     private let handler: () -> Void
 
@@ -59,17 +59,17 @@ final class SignalHandle: Handle {
             uv_signal_start(
                 signal, { handle, _ in SignalHandle.owner(of: handle).handler() }, number),
             "uv_signal_start")
-        // A watched signal alone is no reason to keep running.
+        // A signal watcher alone must not keep the loop running.
         uv_unref(asHandle(signal))
     }
 }
 
-/// Calls back after a time, once or again and again, with a precision of a millisecond.
+/// A one-shot or repeating timer with millisecond precision.
 public final class Timer: Handle {
     private let timer: UnsafeMutablePointer<uv_timer_t>
     private var handler: (() -> Void)?
 
-    /// Makes a timer that is not started. Close it when you no longer need it.
+    /// Creates a stopped timer. Close it when it is no longer needed.
     public override init(loop: Loop) {
         timer = .allocate(capacity: 1)
         super.init(loop: loop)
@@ -77,13 +77,14 @@ public final class Timer: Handle {
         adopt(timer)
     }
 
-    /// Starts the timer anew; `milliseconds` from now, then every `repeating` if that is not 0.
+    /// Starts or restarts the timer. It fires after `milliseconds`, then every `repeating`
+    /// milliseconds unless that is 0.
     public func start(
         milliseconds: Int64, repeating: Int64 = 0, _ handler: @escaping () -> Void
     ) {
         precondition(!isClosed && milliseconds >= 0 && repeating >= 0)
         self.handler = handler
-        // The loop's cached time may be old after long work, which would make the wait too short.
+        // The loop's cached time may be stale after long work, which would shorten the wait.
         uv_update_time(loop.raw)
         uv_timer_start(
             timer, { Timer.owner(of: $0).handler?() }, UInt64(milliseconds), UInt64(repeating))
@@ -96,7 +97,6 @@ public final class Timer: Handle {
         handler = nil
     }
 
-    /// Stops and closes the timer.
     public override func close() {
         handler = nil
         super.close()
@@ -109,12 +109,13 @@ func asHandle<Kind>(_ handle: UnsafeMutablePointer<Kind>) -> UnsafeMutablePointe
     UnsafeMutableRawPointer(handle).assumingMemoryBound(to: uv_handle_t.self)
 }
 
-/// Traps if a libuv call failed. For calls that fail only if memory or descriptors run out at start.
+/// Traps if a libuv call failed. Only for calls that cannot fail unless memory or descriptors run
+/// out at startup.
 func must(_ status: Int32, _ call: StaticString) {
     precondition(status == 0, "\(call) fails: \(uvReason(status))")
 }
 
-/// libuv's text for an error code.
+/// libuv's message for an error code.
 func uvReason(_ code: Int32) -> String {
     uv_strerror(code).map { String(cString: $0) } ?? "error \(code)"
 }

@@ -1,30 +1,27 @@
 import CUV
 import Glibc
 
-/// Why a node cannot listen at an address.
+/// Why a node cannot listen on an address.
 public struct ListenError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// What is wrong.
+    /// The cause of the failure.
     public enum Reason: Equatable, Sendable {
-        /// Another process listens there.
+        /// Another process is listening on the port.
         case portInUse
         /// This user may not use the port (below 1024).
         case forbidden
         /// No interface of this machine has the address.
         case noSuchAddress
-        /// The resolver does not know the name; a libuv code.
+        /// The host name did not resolve; a libuv error code.
         case unknownHost(Int32)
-        /// Something else; a libuv code.
+        /// Any other libuv error code.
         case other(Int32)
     }
 
-    /// The host as given.
     public let host: String
-    /// The port as given.
     public let port: UInt16
-    /// What is wrong.
     public let reason: Reason
 
-    /// One line that names the address, what is wrong and what to do.
+    /// One line with the address, the cause and the remedy.
     public var description: String {
         switch reason {
         case .portInUse:
@@ -42,12 +39,12 @@ public struct ListenError: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// Accepts TCP connections at one address.
+/// Accepts TCP connections on one address.
 public final class Listener: Handle {
     private let tcp: UnsafeMutablePointer<uv_tcp_t>
     private var onAccept: ((Stream) -> Void)?
 
-    /// The port; if 0 was requested, the one that the kernel chose.
+    /// The bound port; chosen by the kernel if 0 was requested.
     public private(set) var port: UInt16 = 0
 
     private init(loop: Loop, onAccept: @escaping (Stream) -> Void) {
@@ -58,8 +55,8 @@ public final class Listener: Handle {
         adopt(tcp)
     }
 
-    /// Listens at `host` (numeric, or a name that is resolved now) and hands out each connection;
-    /// `onAccept` must call `start` on the stream or close it.
+    /// Listens on `host`, a numeric address or a name that is resolved synchronously. `onAccept`
+    /// must call `start` on each stream or close it.
     public static func listen(
         loop: Loop, host: String, port: UInt16, backlog: Int32 = 1024,
         onAccept: @escaping (Stream) -> Void
@@ -77,7 +74,7 @@ public final class Listener: Handle {
         return listener
     }
 
-    /// Stops listening; connections that were accepted stay.
+    /// Stops listening. Accepted connections stay open.
     public override func close() {
         onAccept = nil
         super.close()
@@ -88,8 +85,8 @@ public final class Listener: Handle {
         guard status == 0 else { return status }
         // libuv reports a port in use here, not in uv_tcp_bind.
         let listening = uv_listen(rawStream, backlog) { raw, status in
-            // libuv does not report here that too many files are open. It keeps a spare descriptor, with
-            // which it accepts and closes the waiting connections, so that the loop does not spin.
+            // libuv does not report EMFILE here. It keeps a spare descriptor, with which it accepts
+            // and closes pending connections so that the loop does not spin.
             guard status == 0 else { return }
             Listener.owner(of: raw).accept()
         }

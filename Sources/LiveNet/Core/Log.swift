@@ -12,10 +12,9 @@ public enum LogLevel: UInt8, Comparable, Sendable, CaseIterable {
     /// Something failed.
     case error
 
-    /// Orders by severity.
     public static func < (a: LogLevel, b: LogLevel) -> Bool { a.rawValue < b.rawValue }
 
-    /// Reads the value of `LOG_LEVEL`, upper or lower case; `nil` for anything else.
+    /// Parses the value of `LOG_LEVEL`, ignoring case; `nil` if it is invalid.
     public init?(_ text: String) {
         switch text.lowercased() {
         case "debug", "trace": self = .debug
@@ -26,7 +25,7 @@ public enum LogLevel: UInt8, Comparable, Sendable, CaseIterable {
         }
     }
 
-    /// The name in a line.
+    /// The label in a log line.
     var name: StaticString {
         switch self {
         case .debug: "DEBUG"
@@ -37,14 +36,14 @@ public enum LogLevel: UInt8, Comparable, Sendable, CaseIterable {
     }
 }
 
-/// The form of a log line.
+/// The format of a log line.
 public enum LogFormat: Sendable {
     /// `time LEVEL message key=value`
     case text
     /// One JSON object.
     case json
 
-    /// Reads the value of `LOG_FORMAT`; `nil` for anything else.
+    /// Parses the value of `LOG_FORMAT`; `nil` if it is invalid.
     public init?(_ text: String) {
         switch text.lowercased() {
         case "text", "": self = .text
@@ -54,45 +53,36 @@ public enum LogFormat: Sendable {
     }
 }
 
-/// The value of one field of a log line; literals and interpolations make one.
+/// The value of one field of a log line. Expressible by literals and string interpolation.
 public enum LogValue: Equatable, Sendable, ExpressibleByStringInterpolation,
     ExpressibleByIntegerLiteral, ExpressibleByBooleanLiteral
 {
-    /// A text.
     case text(String)
-    /// A whole number.
     case number(Int64)
-    /// A truth value.
     case flag(Bool)
 
-    /// Makes a text.
     public init(stringLiteral value: String) { self = .text(value) }
-    /// Makes a number.
     public init(integerLiteral value: Int64) { self = .number(value) }
-    /// Makes a truth value.
     public init(booleanLiteral value: Bool) { self = .flag(value) }
-    /// Makes a number from any integer; one over 63 bits is written as text.
+    /// Converts any integer. A value that does not fit in `Int64` is logged as a string.
     public static func int(_ value: some BinaryInteger) -> LogValue {
         Int64(exactly: value).map { .number($0) } ?? .text("\(value)")
     }
 }
 
-/// The fields of a log line in the order in which they are written.
+/// The fields of a log line, in output order.
 public struct LogFields: Sendable, ExpressibleByDictionaryLiteral {
     package var fields: [(StaticString, LogValue)]
 
-    /// Makes fields.
     public init(dictionaryLiteral elements: (StaticString, LogValue)...) { fields = elements }
 }
 
 /// Why the log file cannot be opened.
 public struct LogFileError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The path as given.
     public let path: String
-    /// The kernel's error number.
+    /// The `errno` value.
     public let code: Int32
 
-    /// One line that names the variable, the path and the reason.
     public var description: String {
         "LOG_FILE=\(path) cannot be opened for appending: \(reason(code)); "
             + "name a file in a directory that this user may write to"
@@ -101,23 +91,23 @@ public struct LogFileError: Error, Equatable, Sendable, CustomStringConvertible 
 
 /// Writes one line per event with a single `write`, so that lines of several processes do not mix.
 ///
-/// Fields of a line below the level are never evaluated. A line that cannot be written is lost, without
-/// an error. This includes lines to a pipe that is full because nothing reads it: the node must not wait.
-/// A log file reserves some disk space, so that errors can still be written when the disk is full.
+/// Fields of a line below the level are never evaluated. A line that cannot be written is dropped
+/// silently. This includes lines to a full pipe, because the node must not block. A log file
+/// reserves some disk space, so that errors can still be written when the disk is full.
 public final class Log: Sendable {
-    /// Lines below it are not written.
+    /// The minimum level that is written.
     public let level: LogLevel
     private let format: LogFormat
     private let descriptor: Int32
-    /// The name of the file; nil if the log writes elsewhere.
+    /// The path of the log file; nil when logging to a descriptor.
     private let path: String?
-    /// A file without a name that holds the space for errors; -1 where there is none.
+    /// An unnamed file that reserves disk space for errors; -1 if there is none.
     private let reserve: Int32
     private static let reservedBytes: off_t = 64 << 10
-    /// How many lines were dropped because the reader of the log was too slow.
+    /// The number of lines dropped because the log's reader was too slow.
     private let unread = Atomic(0)
 
-    /// Makes a log that writes to a descriptor, standard error by default; it is not closed.
+    /// Creates a log that writes to a descriptor, standard error by default. It never closes it.
     public init(level: LogLevel = .info, format: LogFormat = .text, descriptor: Int32 = 2) {
         self.level = level
         self.format = format
@@ -126,7 +116,7 @@ public final class Log: Sendable {
         reserve = -1
     }
 
-    /// Makes a log that appends to a file, for the life of the process.
+    /// Creates a log that appends to a file, which stays open for the life of the process.
     public init(level: LogLevel, format: LogFormat, file path: String) throws(LogFileError) {
         descriptor = try Self.openFile(path)
         self.level = level
@@ -141,7 +131,7 @@ public final class Log: Sendable {
         return file
     }
 
-    /// Opens the file again by its path: after logrotate has renamed the old file, this makes a new one.
+    /// Reopens the file by path. After logrotate has renamed the old file, this creates a new one.
     public func reopen() {
         guard let path else { return }
         do throws(LogFileError) {
@@ -154,16 +144,16 @@ public final class Log: Sendable {
         }
     }
 
-    /// Reserves space on the file system of the log. The kernel frees it when the process ends, even after a crash.
+    /// Reserves space on the log's file system. The kernel frees it when the process exits, even
+    /// after a crash.
     private static func reserveSpace(beside path: String) -> Int32 {
         let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
-        let unnamed: Int32 = 0o20000000 | O_DIRECTORY  // O_TMPFILE, a macro that Swift cannot read
+        let unnamed: Int32 = 0o20000000 | O_DIRECTORY  // O_TMPFILE, which Swift cannot import
         let file = Glibc.open(directory, unnamed | O_RDWR | O_CLOEXEC, 0o600)
         if file >= 0 { posix_fallocate(file, 0, reservedBytes) }
         return file
     }
 
-    /// Writes a debug line.
     @inline(__always)
     public func debug(
         _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
@@ -171,7 +161,6 @@ public final class Log: Sendable {
         if level <= .debug { write(.debug, message(), fields()) }
     }
 
-    /// Writes an info line.
     @inline(__always)
     public func info(
         _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
@@ -179,7 +168,6 @@ public final class Log: Sendable {
         if level <= .info { write(.info, message(), fields()) }
     }
 
-    /// Writes a warning.
     @inline(__always)
     public func warning(
         _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
@@ -187,7 +175,6 @@ public final class Log: Sendable {
         if level <= .warning { write(.warning, message(), fields()) }
     }
 
-    /// Writes an error.
     @inline(__always)
     public func error(
         _ message: @autoclosure () -> String, _ fields: @autoclosure () -> LogFields = [:]
@@ -195,7 +182,7 @@ public final class Log: Sendable {
         if level <= .error { write(.error, message(), fields()) }
     }
 
-    /// Writes a line whatever the level.
+    /// Writes a line regardless of the configured level.
     public func write(_ level: LogLevel, _ message: String, _ fields: LogFields) {
         var reader = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         guard poll(&reader, 1, level == .error ? 100 : 0) > 0 else {
@@ -221,7 +208,7 @@ public final class Log: Sendable {
         }
     }
 
-    /// Frees the space kept for errors; false when there is none left.
+    /// Frees the space reserved for errors. Returns false if none is left.
     private func freeReserve() -> Bool {
         var status = stat()
         guard fstat(reserve, &status) == 0, status.st_size > 0 else { return false }
@@ -238,7 +225,8 @@ public final class Log: Sendable {
             case .json: jsonLine(level, message, fields, at: time)
             case .text: textLine(level, message, fields, at: time)
             }
-        // Terminals interpret U+0080 to U+009F as control characters, like ESC. In UTF-8 they are C2 80 to C2 9F.
+        // Terminals interpret U+0080 to U+009F as control characters, like ESC. In UTF-8 they are
+        // C2 80 to C2 9F.
         for place in line.indices.dropLast() where line[place] == 0xC2 && line[place + 1] < 0xA0 {
             line[place] = UInt8(ascii: "?")
             line[place + 1] = UInt8(ascii: "?")
@@ -302,19 +290,20 @@ public final class Log: Sendable {
         }
     }
 
-    /// Replaces control characters with spaces, so that a newline in a name cannot forge a log line.
+    /// Replaces control characters with spaces, so that a newline in a name cannot forge a log
+    /// line.
     private static func appendPrintable(_ text: String, to line: inout [UInt8]) {
         for byte in text.utf8 { line.append(byte < 0x20 || byte == 0x7F ? 0x20 : byte) }
     }
 }
 
-/// The time in UTC with milliseconds, as ISO 8601 and RFC 3339 write it.
+/// Formats a time in UTC with milliseconds (ISO 8601, RFC 3339).
 public func iso8601(_ time: WallTime) -> String {
     // The offset is always +00:00.
     CivilTime(time).text.dropLast(6) + "Z"
 }
 
-/// The system's text for an error number.
+/// The system's message for an `errno` value.
 package func reason(_ code: Int32) -> String {
     strerror(code).map { String(cString: $0) } ?? "error \(code)"
 }

@@ -1,18 +1,24 @@
 import CUV
 import Glibc
 
-/// The event loop: time, signals, one deadline, and the end of each turn.
+/// The event loop: a clock, signals, one deadline, and hooks at the end of each iteration.
 ///
 /// ## Overview
-/// Everything in this module runs on the thread that calls `run`, except for work with a thread of its
-/// own (`startThread`) and what belongs to another loop. A turn is what libuv does between two waits for events. It ends with these steps,
-/// in this order: the `onMail` handlers, `onDeadline` if the deadline has passed, the `onTurnEnd` handlers, a flush
-/// of every stream that was written to. That happens after the events of a poll (`uv_check`) and once more before
-/// the next (`uv_prepare`), because timers run in between.
+/// Everything in this module runs on the thread that calls `run`, except for work that has its own
+/// thread (`startThread`) or belongs to another loop. An iteration is what libuv does between two
+/// waits for events. It ends with these steps, in order:
+///
+/// 1. the `onMessageExchange` handlers
+/// 2. `onDeadline`, if the deadline has passed
+/// 3. the `onIterationEnd` handlers
+/// 4. a flush of every stream that was written to
+///
+/// They run after the events of a poll (`uv_check`) and again before the next poll (`uv_prepare`),
+/// because timers run in between.
 ///
 /// ## Function
-/// Handles are allocated by hand and freed in their close callbacks only. `shutDown` closes all of them,
-/// runs the remaining callbacks and checks that libuv has no open handle left.
+/// Handles are allocated manually and freed only in their close callbacks. `shutDown` closes all of
+/// them, runs the remaining callbacks and checks that libuv has no open handle left.
 public final class Loop {
     /// The size in bytes of the read buffer that all streams share.
     static let readBufferSize = 64 * 1024
@@ -29,7 +35,8 @@ public final class Loop {
     /// Streams that were written to since their last flush.
     private var dirty: [Stream] = []
     private var flushing: [Stream] = []
-    /// Empty buffers with capacity, lent to streams that have something to write. An idle stream has no buffer.
+    /// A pool of empty buffers for streams that have something to write. An idle stream holds no
+    /// buffer.
     private var spareBuffers: [[UInt8]] = []
     /// Compresses messages for all connections of the loop, so that none needs its own compressor.
     package private(set) lazy var deflate = MessageDeflate()
@@ -37,18 +44,19 @@ public final class Loop {
     private var deadline: Instant?
     private var armed: Instant?
 
-    /// Called once, on the loop's thread, when the deadline has passed. Set the next deadline from inside.
+    /// Called once, on the loop's thread, when the deadline has passed. The handler may set the
+    /// next deadline.
     public var onDeadline: ((Instant) -> Void)?
     /// Called on the loop's thread after one or more calls of `Waker.wake`.
     private var wakeHandlers: [() -> Void] = []
     private var wakers = 0
     private var turnEndHandlers: [() -> Void] = []
     private var mailHandlers: [() -> Void] = []
-    /// A mail handler has left something for another one of this loop.
+    /// Set when an exchange handler has posted messages for another handler on this loop.
     package var hasMail = false
 
-    /// Makes a loop. From then on the process ignores SIGPIPE: a write to a closed connection returns an
-    /// error and does not end the process.
+    /// Creates a loop and makes the process ignore SIGPIPE, so that a write to a closed connection
+    /// returns an error instead of killing the process.
     public init() {
         signal(SIGPIPE, SIG_IGN)
         raw = .allocate(capacity: 1)
@@ -66,7 +74,7 @@ public final class Loop {
         for handle in innerHandles { handle.pointee.data = nil }
         must(uv_prepare_start(prepare) { Loop.of($0!.pointee.loop).endTurn() }, "uv_prepare_start")
         must(uv_check_start(check) { Loop.of($0!.pointee.loop).endTurn() }, "uv_check_start")
-        // These four alone do not keep `run` going.
+        // These four handles alone must not keep `run` from returning.
         for handle in innerHandles { uv_unref(handle) }
     }
 
@@ -76,12 +84,13 @@ public final class Loop {
         raw.deallocate()
     }
 
-    /// Addresses, by `host:port`, that the resolver found after the connector had given up. The next connector
-    /// to that host uses them: while a name server is silent, every lookup may take longer than its time limit.
+    /// DNS results, by `host:port`, that arrived after their connector timed out or was canceled.
+    /// The next connector to that host uses them: while a name server is unresponsive, every lookup
+    /// may exceed its timeout.
     var lateHosts: [String: (at: Instant, addresses: [sockaddr_storage])] = [:]
 
-    /// The monotonic clock, read now and not from the loop's cache. It also counts the time while the
-    /// machine is suspended.
+    /// The current monotonic time, not libuv's cached time. It keeps advancing while the machine is
+    /// suspended.
     public var now: Instant {
         var now = timespec()
         clock_gettime(CLOCK_BOOTTIME, &now)
@@ -97,26 +106,26 @@ public final class Loop {
         uv_run(raw, UV_RUN_DEFAULT)
     }
 
-    /// Runs one turn; waits for an event unless `waiting` is false.
+    /// Runs one iteration. Blocks for an event unless `waiting` is false.
     public func runOnce(waiting: Bool = true) {
         precondition(!isClosed)
         uv_run(raw, waiting ? UV_RUN_ONCE : UV_RUN_NOWAIT)
     }
 
-    /// Makes `run` return after the current turn.
+    /// Makes `run` return after the current iteration.
     public func stop() { uv_stop(raw) }
 
-    /// Sets the time of the next `onDeadline`, or none; cheap enough to call after every event. A
-    /// deadline in the past fires at the end of this turn or of the next one.
+    /// Sets or clears the time of the next `onDeadline`. Cheap enough to call after every event. A
+    /// deadline in the past fires at the end of this iteration or the next.
     public func setDeadline(_ deadline: Instant?) { self.deadline = deadline }
 
-    /// Calls `handler` on the loop whenever the process gets this signal.
+    /// Calls `handler` on the loop's thread whenever the process receives this signal.
     public func onSignal(_ number: Int32, _ handler: @escaping () -> Void) {
         signals.append(SignalHandle(loop: self, number: number, handler: handler))
     }
 
-    /// Adds a handler for wake-ups from other threads and returns the waker. `run` does not return while
-    /// there is a waker.
+    /// Adds a handler for wake-ups from other threads and returns the waker. `run` does not return
+    /// while there is a waker.
     package func addWaker(_ handler: @escaping () -> Void) -> Waker {
         wakeHandlers.append(handler)
         wakers += 1
@@ -130,13 +139,14 @@ public final class Loop {
         if wakers == 0 { uv_unref(asHandle(async)) }
     }
 
-    /// Calls `handler` at the end of each turn, before streams are flushed. It must be cheap.
+    /// Calls `handler` at the end of each iteration, before streams are flushed. It must be cheap.
     public func onTurnEnd(_ handler: @escaping () -> Void) { turnEndHandlers.append(handler) }
 
-    /// Calls `handler` whenever the parts of a node hand each other what has gathered.
+    /// Calls `handler` whenever the node and its client loops exchange their batched messages.
     package func onMail(_ handler: @escaping () -> Void) { mailHandlers.append(handler) }
 
-    /// Calls the mail handlers until none has anything left for another one of this loop.
+    /// Calls the exchange handlers until none has pending messages for another handler on this
+    /// loop.
     package func exchangeMail() {
         repeat {
             hasMail = false
@@ -146,8 +156,8 @@ public final class Loop {
 
     /// Closes every handle, runs the loop until the last close callback, and frees it.
     ///
-    /// Unsent bytes are lost: flush and close streams first where that matters. Close storage first. Call
-    /// it once, and not from a callback.
+    /// Unsent bytes are lost, so flush and close streams first if that matters. Close storage
+    /// first. Call it once, and not from a callback.
     public func shutDown() {
         precondition(!isClosed, "a loop is shut down once")
         precondition(wakers == 0, "storage is closed before its loop is shut down")
@@ -161,7 +171,8 @@ public final class Loop {
                 guard uv_is_closing(handle) == 0, let owner = handle!.pointee.data else { return }
                 Unmanaged<Handle>.fromOpaque(owner).takeUnretainedValue().close()
             }, nil)
-        // Owners may close more handles from their close callbacks, so the loop's own go last.
+        // Owners may close more handles from their close callbacks, so the internal handles go
+        // last.
         while uv_run(raw, UV_RUN_NOWAIT) != 0 || hasOwners {
             uv_run(raw, UV_RUN_ONCE)
         }
@@ -174,15 +185,16 @@ public final class Loop {
         isClosed = true
     }
 
-    // MARK: - Turns
+    // MARK: - Iterations
 
     private func endTurn() {
-        // A flush may report a backlog, and the stream's handler may write again: hence rounds. More than
-        // a few would starve the sockets, so the rest waits for the next turn.
+        // A flush may report a backlog, and the stream's handler may then write again, so this
+        // takes several rounds. Too many would starve the sockets; the rest waits for the next
+        // iteration.
         var rounds = 0
         repeat {
             exchangeMail()
-            // Run the deadline handler once per turn, so that sockets are not starved.
+            // Run the deadline handler only in the first round, so that sockets are not starved.
             if rounds == 0, let deadline, now >= deadline {
                 self.deadline = nil
                 onDeadline?(now)
@@ -232,7 +244,7 @@ public final class Loop {
     func takeBuffer() -> [UInt8] { spareBuffers.popLast() ?? [] }
 
     func giveBack(_ buffer: inout [UInt8]) {
-        // One burst must not pin its memory for ever.
+        // A burst must not pin its memory forever.
         if buffer.capacity <= 64 * 1024 && spareBuffers.count < 64 {
             buffer.removeAll(keepingCapacity: true)
             spareBuffers.append(buffer)
@@ -244,7 +256,7 @@ public final class Loop {
         [asHandle(prepare), asHandle(check), asHandle(timer), asHandle(async)]
     }
 
-    /// True while any handle but the loop's own is not closed.
+    /// True while any handle other than the internal ones is open.
     private var hasOwners: Bool {
         var count = 0
         withUnsafeMutablePointer(to: &count) {
@@ -264,7 +276,7 @@ public final class Loop {
     }
 }
 
-/// Wakes a loop from another thread; wake-ups that come close together count as one.
+/// Wakes a loop from another thread. Wake-ups in quick succession are coalesced.
 package struct Waker: @unchecked Sendable {
     // uv_async_send is the one libuv function that any thread may call.
     private let async: UnsafeMutablePointer<uv_async_t>

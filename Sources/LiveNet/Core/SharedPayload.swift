@@ -2,25 +2,26 @@ import Glibc
 
 /// Bytes that several streams send without copying them.
 ///
-/// They take memory once, so only one of the streams that wait to send them counts them in its
-/// `heldBytes`: the payer. When it has sent them or closes, the next one pays. Used on one loop only.
+/// The bytes exist once, so only one of the streams that have them queued, the payer, counts them
+/// in its `heldBytes`. When it has sent them or closes, the next stream becomes the payer. Confined
+/// to one loop.
 package final class SharedPayload {
     let bytes: [UInt8]
-    /// The streams that have claimed the payload, in that order; nil for those that are done.
+    /// The streams that have claimed the payload, in order; nil for those that have released it.
     private var holders: [Stream?] = []
     /// The payer's index in `holders`.
     private var payer = 0
 
     package init(_ bytes: [UInt8]) { self.bytes = bytes }
 
-    /// Notes that a stream waits to send the payload. Returns the ticket for `release`.
+    /// Registers a stream that has the payload queued. Returns the ticket for `release`.
     func claim(by stream: Stream) -> Int {
         if holders.isEmpty { stream.pay(bytes.count) }
         holders.append(stream)
         return holders.count - 1
     }
 
-    /// Notes that a stream does not need the payload any more.
+    /// Called when a stream no longer needs the payload.
     func release(_ ticket: Int) {
         let stream = holders[ticket]
         holders[ticket] = nil
@@ -35,8 +36,7 @@ package final class SharedPayload {
     }
 }
 
-/// Finds equal responses among those that wait to be sent, so that many readers of one large value
-/// share one copy of it.
+/// Deduplicates unsent responses, so that many readers of one large value share one copy of it.
 package struct RecentPayloads {
     /// Shorter responses are not worth the comparison.
     package static let minimumLength = 32 << 10

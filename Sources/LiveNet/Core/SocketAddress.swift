@@ -1,9 +1,9 @@
 import CUV
 import Glibc
 
-/// Addresses between libuv's form and text.
+/// Converts, formats and resolves socket addresses.
 enum SocketAddress {
-    /// The text of the address that `fill` writes, with its port; `nil` when it fails.
+    /// Formats the address that `fill` writes as `host:port`; `nil` if `fill` fails.
     static func text(
         _ fill: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<Int32>) -> Int32
     ) -> String? {
@@ -52,7 +52,8 @@ enum SocketAddress {
         }
     }
 
-    /// Parses a numeric IPv4 or IPv6 address; `nil` for any other text. With port 0 the system chooses a free port.
+    /// Parses a numeric IPv4 or IPv6 address; `nil` for any other string. With port 0 the system
+    /// chooses a free port.
     static func numeric(_ text: String, port: UInt16 = 0) -> sockaddr_storage? {
         var storage = sockaddr_storage()
         let isNumeric = withUnsafeMutablePointer(to: &storage) { storage in
@@ -66,8 +67,8 @@ enum SocketAddress {
         return isNumeric ? storage : nil
     }
 
-    /// Resolves a host name or a numeric address. Returns the addresses in the resolver's order; if there
-    /// are none, `code` is the libuv error. Blocks until the resolver answers, so call it only at start-up.
+    /// Resolves a host name or a numeric address. Returns the addresses in the resolver's order; if
+    /// there are none, `code` is the libuv error. Blocks, so call it only at startup.
     static func resolve(
         _ host: String, port: UInt16, loop: Loop
     ) -> (code: Int32, [sockaddr_storage]) {
@@ -88,7 +89,7 @@ enum SocketAddress {
         return hints
     }
 
-    /// A copy of the resolver's list, without duplicates.
+    /// Copies the addresses from the resolver's linked list.
     static func list(_ first: UnsafeMutablePointer<addrinfo>?) -> [sockaddr_storage] {
         var addresses: [sockaddr_storage] = []
         var next = first

@@ -1,12 +1,13 @@
 import Glibc
 
-/// Reads standard input for a loop. It may be a terminal, a pipe or a file.
+/// Reads standard input, which may be a terminal, a pipe or a file, for an event loop.
 ///
 /// ## Overview
-/// A separate thread blocks in `read`, because epoll does not support files. It reads the next part only
-/// when asked, so memory is bounded. Make one per process; it lasts until the process ends.
+/// A separate thread blocks in `read`, because epoll does not support regular files. It reads the
+/// next chunk only on demand, so memory is bounded. Create at most one; it lives until the process
+/// exits.
 public final class StandardInput: @unchecked Sendable {
-    // `part` is guarded by the monitor.
+    // `chunk` is guarded by the monitor.
     private static let partLength = 16 * 1024
 
     private let wanted: UnsafeMutablePointer<sem_t>
@@ -18,9 +19,10 @@ public final class StandardInput: @unchecked Sendable {
     private let onPart: ([UInt8]) -> Void
     private var isAsked = true
 
-    /// Starts to read the standard input.
+    /// Starts reading the first chunk.
     ///
-    /// - Parameter onPart: is called on the loop with the first part; an empty one is the end, or an error.
+    /// - Parameter onChunk: Called on the loop's thread with each chunk. An empty chunk means end
+    ///   of input or an error.
     public init(loop: Loop, onPart: @escaping ([UInt8]) -> Void) {
         self.onPart = onPart
         wanted = .allocate(capacity: 1)
@@ -29,7 +31,7 @@ public final class StandardInput: @unchecked Sendable {
         pthread_detach(startThread("input") { self.read() })
     }
 
-    /// Asks for the next part; does nothing if that was already asked for.
+    /// Requests the next chunk. Does nothing if a request is already pending.
     public func next() {
         guard !isAsked else { return }
         isAsked = true

@@ -1,13 +1,13 @@
 import Glibc
 
-/// A file operation that failed. The node stops: after a failed write or sync the content of the disk is
-/// unknown (Rebello et al., "Can applications recover from fsync failures?", ATC 2020).
+/// A failed file operation. The node stops, because after a failed write or sync the disk's content
+/// is unknown (Rebello et al., "Can applications recover from fsync failures?", ATC 2020).
 public struct StorageFailure: Error, Equatable, Sendable, CustomStringConvertible {
-    /// What was tried, such as `sync log-0000000000000001`.
+    /// The operation that failed, such as `sync log-0000000000000001`.
     public let step: String
     /// The data directory.
     public let directory: String
-    /// The kernel's error number.
+    /// The `errno` value.
     public let code: Int32
 
     package init(step: String, directory: String, code: Int32) {
@@ -32,20 +32,20 @@ public struct StorageFailure: Error, Equatable, Sendable, CustomStringConvertibl
 
 /// Why a data directory cannot be opened. Except for `failed`, nothing in it was changed.
 public enum StorageError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// It does not exist and cannot be made.
+    /// It does not exist and cannot be created.
     case cannotCreate(path: String, code: Int32)
-    /// It cannot be read or is no directory.
+    /// It cannot be read or is not a directory.
     case unreadable(path: String, code: Int32)
-    /// Another process uses it; the process id, if it is known.
+    /// Another process has locked it. `process` is its ID, if known.
     case inUse(path: String, process: Int32?)
-    /// Its content cannot be used.
+    /// Recovery rejected its content.
     case refused(path: String, RecoveryError)
     /// It already holds data, but must be empty.
     case notEmpty(path: String)
-    /// A step of the start failed.
+    /// A file operation failed during startup.
     case failed(StorageFailure)
 
-    /// One line that names the directory, what is wrong and what to do.
+    /// One line with the directory, the cause and the remedy.
     public var description: String {
         switch self {
         case .cannotCreate(let path, let code):

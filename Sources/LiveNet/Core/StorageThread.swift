@@ -1,28 +1,27 @@
 import Glibc
 
-/// What the storage thread has done since the last report. A list is a list of file operations.
+/// The storage thread's progress since the last report. A job is a sequence of file operations.
 package struct StorageReport {
-    /// Completed lists of the log.
+    /// The number of completed log jobs.
     package var logLists = 0
-    /// Completed lists that do not belong to the log.
+    /// The number of completed background jobs.
     package var otherLists = 0
-    /// The failure that ended all work, if there was one.
+    /// The failure that stopped the thread's work, if any.
     package var failure: StorageFailure?
-    /// Syncs so far.
+    /// Total since the directory was opened.
     package var syncs: UInt64 = 0
-    /// Bytes written so far.
+    /// Total since the directory was opened.
     package var bytesWritten: UInt64 = 0
-    /// How long the last log list took.
     package var lastLogList = Interval.zero
 }
 
 /// The thread that writes and syncs, so that the loop never waits for a disk.
 ///
 /// ## Overview
-/// There are two queues, each first in, first out: lists of the log, and all others (snapshots,
-/// removals). A list of the log runs before the next *step* of another list, so that a snapshot of many
-/// megabytes does not delay the log. The two never touch the same file. Anything that depends on a
-/// durable snapshot is requested only after its completion.
+/// There are two FIFO queues: log jobs, and background jobs such as snapshots and deletions. A log
+/// job runs before the next *operation* of a background job, so that a large snapshot does not
+/// delay the log. The two never touch the same file. Anything that depends on a durable snapshot is
+/// requested only after the snapshot has completed.
 ///
 /// ## Function
 /// After a failure the thread does no more work. `stop` returns when both queues are empty.
@@ -30,8 +29,8 @@ package final class StorageThread: @unchecked Sendable {
     // All variables but `executor` are guarded by the monitor. The executor belongs to the thread
     // from `start` to `stop`, and to the caller before and after.
 
-    /// A long file is synced whenever this many bytes were written. Otherwise a log sync in between would
-    /// wait for all of the file, because both share the file system's journal.
+    /// A large file is synced each time this many bytes have been written. Otherwise a log sync in
+    /// between would wait for the whole file, because both share the file system's journal.
     private static let partLength = 1 << 20
 
     private let executor: FileExecutor
@@ -39,14 +38,14 @@ package final class StorageThread: @unchecked Sendable {
     private var thread = pthread_t()
     private var log: [[FileOperation]] = []
     private var other: [any OtherSteps] = []
-    /// The remaining steps of the current list that does not belong to the log. Used only on the thread.
+    /// The remaining operations of the current background job. Used only on the storage thread.
     private var steps: (any OtherSteps)?
     private var unsynced = 0
     private var report = StorageReport()
     private var isStopping = false
     private var waker: Waker?
 
-    /// A list that does not belong to the log. Each step is made just before it is performed.
+    /// A background job. Each operation is produced lazily, just before it is performed.
     package typealias OtherSteps = IteratorProtocol<FileOperation> & Sendable
 
     package init(executor: FileExecutor) { self.executor = executor }
@@ -58,19 +57,19 @@ package final class StorageThread: @unchecked Sendable {
         thread = startThread("storage") { self.run() }
     }
 
-    /// Queues a list of the log.
+    /// Queues a log job.
     package func performLog(_ operations: [FileOperation]) {
         monitor.locked { log.append(operations) }
         monitor.signal()
     }
 
-    /// Queues another list.
+    /// Queues a background job.
     package func perform(_ steps: any OtherSteps) {
         monitor.locked { other.append(steps) }
         monitor.signal()
     }
 
-    /// The report since the last call. This resets the counts of lists.
+    /// Returns the report and resets its job counts.
     package func takeReport() -> StorageReport {
         monitor.locked {
             let taken = report
@@ -80,7 +79,7 @@ package final class StorageThread: @unchecked Sendable {
         }
     }
 
-    /// Lets the thread finish both queues and waits for its end.
+    /// Lets the thread finish both queues, then joins it.
     package func stop() {
         monitor.locked { isStopping = true }
         monitor.signal()
@@ -93,7 +92,7 @@ package final class StorageThread: @unchecked Sendable {
         while let work = monitor.locked({ nextWork() }) { work() }
     }
 
-    /// Waits for the next piece of work; nil when the thread should end.
+    /// Waits for the next unit of work; nil when the thread should exit.
     private func nextWork() -> (() -> Void)? {
         while true {
             if report.failure != nil {
@@ -106,7 +105,8 @@ package final class StorageThread: @unchecked Sendable {
                 return { self.performLogList(operations) }
             }
             if steps != nil { return { self.performStep() } }
-            // Between lists all deletions are durable, because a list that deletes files ends with a sync.
+            // Between jobs all deletions are durable, because a job that deletes files ends with a
+            // sync.
             if executor.hasSpaceToFree, !isStopping { return { self.executor.freeSpace() } }
             if !other.isEmpty {
                 steps = other.removeFirst()
@@ -134,7 +134,7 @@ package final class StorageThread: @unchecked Sendable {
         }
     }
 
-    /// Performs the next step of the current list that does not belong to the log, or reports that the list is done.
+    /// Performs the next operation of the current background job, or reports that the job is done.
     private func performStep() {
         guard let operation = steps?.next() else {
             steps = nil

@@ -1,18 +1,17 @@
 import CUV
 import Glibc
 
-/// Why a stream is closed.
+/// Why a stream closed.
 public enum StreamEnd: Equatable, Sendable, CustomStringConvertible {
-    /// This side closed it, at once or after flushing.
+    /// This side closed it, immediately or after flushing.
     case closedHere
-    /// The other side did not close its half of the connection in time.
+    /// The peer did not close its half of the connection in time.
     case lingeredTooLong
     /// Reading or writing failed; a libuv error code such as `UV_ECONNRESET`.
     case failed(Int32)
     /// The TLS handshake failed, or a later TLS record was invalid.
     case notEncrypted(TLSError)
 
-    /// A short text for the log.
     public var description: String {
         switch self {
         case .closedHere: "closed here"
@@ -27,10 +26,10 @@ public enum StreamEnd: Equatable, Sendable, CustomStringConvertible {
 public protocol StreamHandler: AnyObject {
     /// Bytes arrived. The buffer belongs to the loop and is valid only during the call.
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer)
-    /// The other side will send nothing more; this side still may.
+    /// The peer has shut down its sending side. This side may still send.
     func streamReachedEnd(_ stream: Stream)
-    /// `bytes` could not be sent yet. Called after each flush that leaves some, and once with 0 when the
-    /// last of them are sent.
+    /// `bytes` bytes are still unsent. Called after each flush that leaves a backlog, and once with
+    /// 0 when the backlog has drained.
     func stream(_ stream: Stream, backlog bytes: Int)
     /// The last call: the stream is closed.
     func stream(_ stream: Stream, closed end: StreamEnd)
@@ -39,11 +38,10 @@ public protocol StreamHandler: AnyObject {
 }
 
 extension StreamHandler {
-    /// Does nothing.
     public func streamDidFlush(_ stream: Stream) {}
 }
 
-/// A connection on its way from one loop to another.
+/// A connection in transit between two loops.
 package struct Socket {
     fileprivate let descriptor: Int32
     fileprivate let tls: TLSSession?
@@ -52,47 +50,51 @@ package struct Socket {
 /// One TCP connection.
 ///
 /// ## Overview
-/// All streams of the loop read into one shared buffer. Writes are gathered until the loop's turn ends;
-/// then one system call sends as much as the kernel accepts. The rest waits in the stream as its backlog.
-/// The stream sets no limit to it: the handler learns the size and decides.
+/// All streams of a loop read into one shared buffer. Writes are buffered until the loop iteration
+/// ends; then one system call sends as much as the kernel accepts. The rest stays in the stream as
+/// its backlog. The stream does not limit the backlog: it reports the size, and the handler
+/// decides.
 ///
 /// ## Function
-/// Short writes are copied into one buffer, which is borrowed from the loop while there is something to send. A
-/// long payload is kept by reference, so that a fan-out of one payload to many streams copies nothing. When the
-/// socket accepts no more, libuv gets a small copy of the next bytes (the head) and waits until the socket accepts
-/// them; then the stream tries to send the rest. So no pointer into an array outlives the call that borrows it.
+/// Short writes are copied into one buffer, which is borrowed from the loop while there is
+/// something to send. A long payload is kept by reference, so that fanning it out to many streams
+/// copies nothing. When the socket's send buffer is full, libuv gets a small copy of the next bytes
+/// (the head) and waits until the socket accepts them; then the stream tries to send the rest. That
+/// way no pointer into an array outlives the call that borrows it.
 ///
-/// The stream holds its handler until `closed` was called.
+/// The stream retains its handler until it has called `stream(_:closed:)`.
 public final class Stream: Handle {
-    /// Payloads from this length on are kept by reference instead of being copied (measured: up to
-    /// here the copy costs less than the reference count and the longer system call).
+    /// Payloads of at least this length are kept by reference instead of being copied. Measured:
+    /// below it, the copy costs less than the reference counting and the longer system call.
     package static let sharedPayloadLength = 2048
-    /// The most bytes that are copied for libuv when the socket accepts no more.
+    /// The maximum number of bytes copied for libuv when the send buffer is full.
     private static let headLength = 4096
-    /// The most bytes of long payloads that are encrypted at a time.
+    /// The maximum number of bytes of long payloads that are encrypted at a time.
     private static let sealedLength = 64 << 10
-    /// The most parts that go into one system call.
+    /// The maximum number of parts in one system call.
     private static let maximumParts = 64
 
-    /// Bytes that wait to be sent, oldest part first.
+    /// A queued run of bytes.
     private struct Part {
         var bytes: [UInt8]
         var sent: Int
-        /// True if the buffer is borrowed from the loop and must be given back.
+        /// True if the buffer is borrowed from the loop and must be returned.
         var isBorrowed: Bool
-        /// Set if other streams may send the same bytes, with the ticket once this stream has claimed them.
+        /// Set if other streams may send the same bytes. `ticket` is set once this stream has
+        /// claimed them.
         var shared: SharedPayload?
         var ticket: Int?
         var count: Int { bytes.count - sent }
-        /// The memory that the part takes until its last byte is sent, without shared bytes.
+        /// The memory that the part occupies until its last byte is sent, excluding shared bytes.
         var ownBytes: Int { MemoryLayout<Part>.stride + (shared == nil ? bytes.capacity : 0) }
     }
 
     private let tcp: UnsafeMutablePointer<uv_tcp_t>
     private var handler: (any StreamHandler)?
-    /// Gathers short writes.
+    /// Accumulates short writes.
     private var tail: [UInt8] = []
-    /// Bytes to send before `tail`. Empty unless a long payload was written or the socket accepts no more.
+    /// Bytes to send before `tail`, oldest first. Empty unless a long payload was written, the
+    /// stream uses TLS or the send buffer is full.
     private var parts: [Part] = []
     private var partBytes = 0
     /// The length of the copy that libuv is sending; 0 if there is none.
@@ -109,19 +111,20 @@ public final class Stream: Handle {
     private var tls: TLSSession?
     /// Bytes to encrypt next.
     private var plain: [UInt8] = []
-    /// Payloads to encrypt after `plain`. Each stream needs its own encrypted copy of a long payload, so
-    /// it is encrypted piece by piece, as the socket accepts the bytes.
+    /// Payloads to encrypt after `plaintext`. Each stream needs its own encrypted copy of a long
+    /// payload, so it is encrypted incrementally, as the socket accepts the bytes.
     private var later: [Part] = []
     private var laterBytes = 0
-    /// The memory of `parts` and `later`, with the shared payloads that this stream pays for.
+    /// The memory of `parts` and `deferredParts`, including the shared payloads that this stream
+    /// pays for.
     private var retainedBytes = 0
-    /// How many of those parts have a shared payload and no ticket.
+    /// The number of those parts that have a shared payload but no ticket yet.
     private var unclaimed = 0
-    /// A server's certificate, for clients that use TLS; nil once the first byte has shown whether this client does.
+    /// The server's certificate. Cleared once the first byte has shown whether the client uses TLS.
     package var certificate: TLSContext?
     private var end = StreamEnd.closedHere
 
-    /// Makes a stream that is not connected yet.
+    /// Creates an unconnected stream.
     override init(loop: Loop) {
         tcp = .allocate(capacity: 1)
         super.init(loop: loop)
@@ -129,15 +132,16 @@ public final class Stream: Handle {
         adopt(tcp)
     }
 
-    /// Goes on with a connection that another stream has released.
+    /// Adopts a connection that another stream has released.
     package convenience init(loop: Loop, _ socket: Socket) {
         self.init(loop: loop)
         tls = socket.tls
         must(uv_tcp_open(tcp, socket.descriptor), "uv_tcp_open")
     }
 
-    /// Closes the stream and not its connection; the handler hears nothing more. Returns nil, and the connection
-    /// ends, if what was written cannot be sent at once or no descriptor is left.
+    /// Closes the stream but keeps its connection open. The handler gets no more calls. Returns nil
+    /// and drops the connection if the queued bytes cannot be sent immediately or no descriptor is
+    /// available.
     package func release() -> Socket? {
         handler = nil
         flush()
@@ -153,20 +157,20 @@ public final class Stream: Handle {
         UnsafeMutableRawPointer(tcp).assumingMemoryBound(to: uv_stream_t.self)
     }
 
-    /// Sets the handler and starts to read.
+    /// Sets the handler and starts reading.
     public func start(_ handler: any StreamHandler) {
         self.handler = handler
         resumeReading()
     }
 
-    /// Bytes written here that the kernel has not taken.
+    /// Queued bytes that the kernel has not accepted yet.
     public var backlog: Int { partBytes + tail.count + headInFlight + plain.count + laterBytes }
 
-    /// The memory that unsent bytes take. A shared payload counts for only one of its streams.
+    /// The memory that unsent bytes occupy. A shared payload counts for only one of its streams.
     package var heldBytes: Int { retainedBytes + tail.count + headInFlight + plain.count }
     /// The memory of the TLS session, if there is one.
     package var sessionBytes: Int { tls?.heldBytes ?? 0 }
-    /// True while the socket accepts no more bytes.
+    /// True while the socket's send buffer is full.
     package var isStalled: Bool { headInFlight > 0 }
 
     /// Starts TLS as the client; call it right after connecting.
@@ -177,14 +181,13 @@ public final class Stream: Handle {
 
     // MARK: - Reading
 
-    /// Stops reading. TCP flow control then slows down the other side.
+    /// Stops reading. TCP flow control then slows down the peer.
     public func pauseReading() {
         guard isReading, !isClosed else { return }
         isReading = false
         uv_read_stop(rawStream)
     }
 
-    /// Reads again.
     public func resumeReading() {
         guard !isReading, !isClosed, !sawEnd else { return }
         isReading = true
@@ -234,10 +237,10 @@ public final class Stream: Handle {
             let plain = try tls.open(bytes)
             markDirty()
             plain.withUnsafeBytes { if !$0.isEmpty { handler?.stream(self, received: $0) } }
-            // A stream that was released must not touch the session any more.
+            // A released stream must no longer touch the session.
             if !isClosed, !sawEnd, tls.hasEnded { onEnd() }
         } catch {
-            // Send the TLS alert, which tells the other side the reason.
+            // Send the TLS alert, which gives the peer the reason.
             flush()
             close()
             end = .notEncrypted(error)
@@ -246,7 +249,8 @@ public final class Stream: Handle {
 
     // MARK: - Writing
 
-    /// Queues bytes; they go out at the end of the loop's turn. Ignored once the stream is ending.
+    /// Queues bytes to be sent at the end of the loop iteration. Ignored once the stream is
+    /// closing.
     public func write(_ bytes: [UInt8]) {
         guard mayWrite, !bytes.isEmpty else { return }
         if tls != nil {
@@ -265,7 +269,8 @@ public final class Stream: Handle {
         markDirty()
     }
 
-    /// Queues bytes that other streams may send, too. They count from the next flush or `claimShared` on.
+    /// Queues bytes that other streams may also send. They count toward `heldBytes` after the next
+    /// flush or `claimShared`.
     package func write(shared payload: SharedPayload) {
         guard mayWrite, payload.bytes.count >= Self.sharedPayloadLength else {
             return write(payload.bytes)
@@ -281,8 +286,8 @@ public final class Stream: Handle {
         markDirty()
     }
 
-    /// Lets `body` append to the stream's own buffer, which saves a copy. Ignored, and `body` not
-    /// called, once the stream is ending.
+    /// Lets `body` append directly to the stream's buffer, which saves a copy. `body` is not called
+    /// once the stream is closing.
     public func write(_ body: (inout [UInt8]) -> Void) {
         guard mayWrite else { return }
         if tls != nil {
@@ -325,7 +330,8 @@ public final class Stream: Handle {
         if let ticket = part.ticket { shared.release(ticket) } else { unclaimed -= 1 }
     }
 
-    /// Claims the shared payloads that still wait. Most are sent by the first flush and never claimed.
+    /// Claims the shared payloads that are still queued. Most are sent by the first flush and never
+    /// claimed.
     package func claimShared() {
         func claim(_ queue: inout [Part]) {
             for index in queue.indices.reversed() {
@@ -339,15 +345,15 @@ public final class Stream: Handle {
         claim(&parts)
     }
 
-    /// Begins to count a shared payload, or stops if `bytes` is negative.
+    /// Starts counting a shared payload, or stops if `bytes` is negative.
     func pay(_ bytes: Int) {
         retainedBytes += bytes
-        // The flush tells the handler.
+        // The flush notifies the handler.
         if bytes > 0, !isClosed { markDirty() }
     }
 
-    /// Moves the next piece from `later` to `plain`. Returns false if earlier bytes still wait to be
-    /// sent, or if `later` is empty.
+    /// Moves the next chunk from `deferredParts` to `plaintext`. Returns false if earlier bytes are
+    /// still unsent or nothing is deferred.
     private func takeLater() -> Bool {
         guard headInFlight == 0, plain.isEmpty, !later.isEmpty else { return false }
         var done = 0
@@ -378,7 +384,8 @@ public final class Stream: Handle {
     /// Reports the backlog after the next flush, even if it is 0.
     public func reportFlush() {
         reportedBacklog = true
-        // While libuv is sending a copy, there is nothing to flush: `onHeadSent` goes on.
+        // While libuv is sending the head there is nothing to flush; `onHeadSent` schedules the
+        // flush.
         if headInFlight == 0 { markDirty() }
     }
 
@@ -388,7 +395,7 @@ public final class Stream: Handle {
         loop.addDirty(self)
     }
 
-    /// Sends what the kernel takes; called by the loop at the end of a turn.
+    /// Sends as much as the kernel accepts. Called by the loop at the end of an iteration.
     package func flush() {
         isDirty = false
         guard !isClosed else { return }
@@ -410,7 +417,7 @@ public final class Stream: Handle {
             handler?.stream(self, backlog: backlog)
         }
         handler?.streamDidFlush(self)
-        // Look again: the handler may have written more in the calls above, or closed the stream.
+        // Check again: the handler may have written more in the calls above, or closed the stream.
         if isEnding && !isClosed && self.backlog == 0 { shutDownWriting() }
     }
 
@@ -421,7 +428,7 @@ public final class Stream: Handle {
         if !sealed.isEmpty { append(Part(bytes: sealed, sent: 0, isBorrowed: false)) }
     }
 
-    /// The usual case: one buffer, one call, all of it taken.
+    /// The fast path: one buffer, sent completely by one system call.
     private func sendTail() -> Int32 {
         let taken = tail.withUnsafeMutableBytes { bytes in
             var buffer = uv_buf_init(
@@ -454,7 +461,8 @@ public final class Stream: Handle {
         return 0
     }
 
-    /// Borrows one part at each level of the recursion, so that all pointers are valid during the system call.
+    /// Borrows one part per level of recursion, so that all pointers are valid during the system
+    /// call.
     private func sendParts(
         _ number: Int, buffers: UnsafeMutableBufferPointer<uv_buf_t>, at position: Int
     ) -> Int32 {
@@ -491,7 +499,7 @@ public final class Stream: Handle {
         if parts.isEmpty { parts = [] }
     }
 
-    /// Gives libuv a copy of the next bytes. It waits until the socket accepts them.
+    /// Gives libuv a copy of the next bytes, which it sends when the socket becomes writable.
     private func waitForRoom() -> Int32 {
         let part = parts[0]
         let count = min(part.count, Self.headLength)
@@ -524,25 +532,26 @@ public final class Stream: Handle {
             fail(status)
             return
         }
-        // The flush at the end of this turn sends the rest.
+        // The flush at the end of this iteration sends the rest.
         markDirty()
     }
 
-    // MARK: - Ending
+    // MARK: - Closing
 
-    /// Sends what is queued, then shuts down the sending side. Reading goes on.
+    /// Sends what is queued, then shuts down the sending side. Reading continues.
     public func endWriting() {
         guard mayWrite else { return }
         isEnding = true
         markDirty()
     }
 
-    /// Sends what is queued, shuts down the sending side, waits for the other side to do the same, then closes.
+    /// Sends what is queued, shuts down the sending side, waits for the peer to do the same, then
+    /// closes.
     ///
-    /// If this side closed at once while the other side still sends, the kernel would reset the
-    /// connection, and the last bytes could be lost (RFC 1122 section 4.2.2.13). Bytes that arrive
-    /// meanwhile are discarded. The wait ends after `milliseconds`. A slow reader gets more time: the
-    /// stream stays open until the reader has taken no bytes for `patience`.
+    /// Closing immediately while the peer is still sending would make the kernel reset the
+    /// connection, and the last bytes could be lost (RFC 1122, section 4.2.2.13). Bytes that arrive
+    /// in the meantime are discarded. The wait times out after `milliseconds`. A slow reader gets
+    /// more time: the stream stays open until the backlog has not shrunk for `stallTimeout`.
     public func closeAfterFlush(within milliseconds: Int64 = 2000, patience: Interval = .zero) {
         guard !isClosed, !isLingering else { return }
         isLingering = true
@@ -566,7 +575,7 @@ public final class Stream: Handle {
         }
     }
 
-    /// Closes at once; what is queued is lost.
+    /// Closes immediately and drops what is queued.
     public override func close() {
         linger?.close()
         linger = nil
@@ -601,7 +610,7 @@ public final class Stream: Handle {
 
     private func fail(_ code: Int32) { finish(.failed(code)) }
 
-    /// Closes at once, and frees what is queued now instead of in a later turn.
+    /// Closes immediately, and frees the queued bytes now rather than in a later iteration.
     package func discard() {
         close()
         for part in parts + later { forget(part) }
@@ -625,13 +634,12 @@ public final class Stream: Handle {
         uv_tcp_keepalive(tcp, 1, 60)
     }
 
-    /// The other side's address as text, such as `127.0.0.1:8080`; `nil` when it is gone.
+    /// The peer's address, such as `127.0.0.1:8080`; `nil` once the connection is gone.
     public var peerAddress: String? {
         guard !isClosed else { return nil }
         return SocketAddress.text { uv_tcp_getpeername(tcp, $0, $1) }
     }
 
-    /// This side's address of the connection.
     package var ownAddress: String? {
         guard !isClosed else { return nil }
         return SocketAddress.text { uv_tcp_getsockname(tcp, $0, $1) }

@@ -11,7 +11,8 @@ private final class ThreadBody {
     }
 }
 
-/// Starts a thread with all signals blocked, because the loop handles them. `top -H` shows its name.
+/// Starts a thread with all signals blocked, because the loop handles them. `top -H` shows its
+/// name.
 ///
 /// `run` is retained until the thread ends.
 public func startThread(_ name: String, _ run: @escaping () -> Void) -> pthread_t {
@@ -21,7 +22,7 @@ public func startThread(_ name: String, _ run: @escaping () -> Void) -> pthread_
     return thread
 }
 
-/// Like `startThread`, but returns the error number, or 0.
+/// Like `startThread`, but returns 0 or an error number instead of trapping.
 private func createThread(
     _ thread: inout pthread_t, _ name: String, _ run: @escaping () -> Void
 ) -> Int32 {
@@ -43,13 +44,14 @@ private func createThread(
     return status
 }
 
-/// Runs a slow call on its own thread. If no thread can be started, `init` runs the call and waits for it.
+/// Runs a slow call on its own thread. If no thread can be started, `init` runs the call
+/// synchronously.
 public final class BackgroundCall<Result>: @unchecked Sendable {
     // Guarded by the monitor.
     private var returned: Result?
     private let monitor = Monitor()
 
-    /// Starts the call. The thread's name may have 15 bytes at most.
+    /// Starts the call. The thread name is limited to 15 bytes.
     public init(_ name: String, _ call: @escaping () -> Result) {
         var thread = pthread_t()
         if createThread(&thread, name, { self.end(call()) }) == 0 {
@@ -66,7 +68,7 @@ public final class BackgroundCall<Result>: @unchecked Sendable {
         }
     }
 
-    /// What the call has returned; nil while it runs.
+    /// The call's result; nil while it is running.
     public var result: Result? { monitor.locked { returned } }
 
     /// Waits until the call returns.
@@ -96,7 +98,7 @@ package final class Monitor: @unchecked Sendable {
         condition.deallocate()
     }
 
-    /// Calls `body` while no other thread is inside.
+    /// Calls `body` with the mutex held.
     public func locked<Result>(_ body: () -> Result) -> Result {
         pthread_mutex_lock(mutex)
         defer { pthread_mutex_unlock(mutex) }
@@ -120,12 +122,12 @@ package final class Monitor: @unchecked Sendable {
         pthread_cond_timedwait(condition, mutex, &time)
     }
 
-    /// Wakes the thread that waits.
+    /// Wakes one waiting thread.
     package func signal() { pthread_cond_signal(condition) }
 }
 
-/// Repeats a read or write that may do only a part, until all `count` bytes are done. `call` gets the
-/// number of bytes done so far. Returns false on an error or at the end of the file.
+/// Repeats a read or write that may be partial until all `count` bytes are transferred. `call`
+/// receives the number of bytes transferred so far. Returns false on an error or at end of file.
 package func complete(_ count: Int, _ call: (_ done: Int) -> Int) -> Bool {
     var done = 0
     while done < count {

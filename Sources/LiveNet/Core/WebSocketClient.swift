@@ -1,15 +1,14 @@
 /// How a client's connection ended.
 public enum WebSocketEnd: Equatable, Sendable, CustomStringConvertible {
-    /// There was no connection.
+    /// The TCP connection could not be established.
     case notConnected(ConnectError)
-    /// The server did not answer the WebSocket handshake correctly, or not in time.
+    /// The server's response to the WebSocket handshake was invalid or late.
     case refused(String)
     /// One side closed it; 1005 stands for a close without a code.
     case closed(WebSocketCloseCode, reason: String)
-    /// The connection broke, or the server sent something that is not WebSocket.
+    /// The connection broke, or the server violated the protocol.
     case lost(String)
 
-    /// A short text for people.
     public var description: String {
         switch self {
         case .notConnected(let error): "cannot connect: \(error)"
@@ -27,29 +26,30 @@ public protocol WebSocketClientHandler: AnyObject {
     func webSocketOpened(_ client: WebSocketClient)
     /// A complete message arrived, text or binary.
     func webSocket(_ client: WebSocketClient, received message: [UInt8])
-    /// A text lies whole in the read buffer, and is valid only during the call; its UTF-8 is not checked. Returns
-    /// true if that is enough. Otherwise the text arrives as usual.
+    /// Offers a complete text message without copying it. The buffer is valid only during the call,
+    /// and its UTF-8 is not validated. Return true to consume the message, or false to have it
+    /// delivered as usual.
     func webSocket(_ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer) -> Bool
     /// The last call. It comes exactly once, even if the connection never opened.
     func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd)
 }
 
 extension WebSocketClientHandler {
-    /// All messages are copied and checked.
+    /// By default, all messages are copied and validated.
     public func webSocket(
         _ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer
     ) -> Bool { false }
 }
 
-/// The client's side of one WebSocket connection (RFC 6455), from connecting to its end.
+/// The client side of one WebSocket connection (RFC 6455).
 ///
 /// ## Overview
-/// It answers pings. It does not reconnect: make another client. It keeps itself alive while it connects
-/// and while it is open, and retains its handler until `ended` was called.
+/// It answers pings. It does not reconnect; create a new client instead. It keeps itself alive
+/// while connecting or open, and retains its handler until it has called `webSocket(_:ended:)`.
 public final class WebSocketClient: StreamHandler {
     private enum State {
         case connecting
-        /// The request was sent; the value is the answer so far.
+        /// The request was sent. The payload is the response received so far.
         case upgrading([UInt8])
         case open
         /// Our close frame was sent.
@@ -57,7 +57,6 @@ public final class WebSocketClient: StreamHandler {
         case over
     }
 
-    /// Where it connects to.
     public let url: WebSocketURL
     private let loop: Loop
     private var handler: (any WebSocketClientHandler)?
@@ -70,19 +69,18 @@ public final class WebSocketClient: StreamHandler {
     private var prng: Prng
     private var key = ""
     private let timer: Timer
-    /// When bytes were last received.
     public private(set) var lastHeard: Instant
-    /// The IP addresses that were tried, in order. The last one is that of the connection, if there was one.
+    /// The IP addresses tried, in order. If a connection was made, the last one is its address.
     public private(set) var triedAddresses: [String] = []
     /// True if the host has an address that was neither tried nor avoided.
     public private(set) var hasFreshAddress = false
     /// Ticks of `watchForSilence` since bytes were last received.
     private var silentTicks = 0
 
-    /// Starts to connect. `limitMilliseconds` is the time limit until the connection is open. Messages
-    /// are compressed if the server accepts the offer; `maximumMessageBytes` is the limit for the
-    /// uncompressed message. With `trust` the connection is encrypted, whatever the URL says. IP addresses in
-    /// `avoided` are tried after all others.
+    /// Starts connecting. `timeoutMilliseconds` covers everything up to the end of the handshake.
+    /// Messages are compressed if the server accepts the offer; `maximumMessageBytes` limits the
+    /// uncompressed size. With `trust` the connection uses TLS, regardless of the URL's scheme. IP
+    /// addresses in `avoided` are tried last.
     public init(
         loop: Loop, url: WebSocketURL, source: String? = nil, limitMilliseconds: Int64 = 5000,
         maximumMessageBytes: Int = 16 << 20, offersCompression: Bool = true,
@@ -95,7 +93,8 @@ public final class WebSocketClient: StreamHandler {
         self.offersCompression = offersCompression
         self.trust = trust
         parser = WebSocketParser(role: .client, maximumMessageBytes: maximumMessageBytes)
-        // Masks must be unpredictable, to protect proxies (RFC 6455, 10.3), so the system seeds them.
+        // Masks must be unpredictable to protect proxies (RFC 6455, 10.3), so the seed comes from
+        // the system.
         var system = SystemRandomNumberGenerator()
         prng = Prng(seed: system.next())
         lastHeard = loop.now
@@ -112,7 +111,7 @@ public final class WebSocketClient: StreamHandler {
         if case .open = state { true } else { false }
     }
 
-    /// Bytes written here that the kernel has not taken.
+    /// Queued bytes that the kernel has not accepted yet.
     public var backlog: Int { stream?.backlog ?? 0 }
 
     /// Sends one text message, which must be UTF-8; ignored unless the connection is open.
@@ -126,7 +125,7 @@ public final class WebSocketClient: StreamHandler {
         }
     }
 
-    /// Sends a close frame and waits up to two seconds for the answer. Then `ended` is called.
+    /// Sends a close frame and waits up to two seconds for the reply. Then `ended` is called.
     public func close(_ code: WebSocketCloseCode = .normal) {
         switch state {
         case .open:
@@ -140,14 +139,17 @@ public final class WebSocketClient: StreamHandler {
         }
     }
 
-    /// Closes the connection at once, for example if the server seems to be dead. Then `ended` is called.
+    /// Drops the connection without a closing handshake, for example if the server seems dead. Then
+    /// `ended` is called.
     public func abandon(_ why: String) { finish(.lost(why)) }
 
-    /// From now on, pings a server that is silent for 1.5 s, and abandons it after 3.5 s. A frozen process keeps its
-    /// connections open, so nothing else shows that it is gone. Ignored unless the connection is open.
+    /// Starts pinging the server after 1.5 s of silence and abandoning it after 3.5 s. A frozen
+    /// process keeps its connections open, so nothing else would reveal the failure. Ignored unless
+    /// the connection is open.
     public func watchForSilence() {
         guard isOpen else { return }
-        // Ticks are counted instead of time: while this process is suspended or blocked, it hears nothing either.
+        // Count ticks, not time: while this process is suspended or blocked, it cannot receive
+        // anything either.
         timer.start(milliseconds: 250, repeating: 250) { [self] in
             silentTicks += 1
             if silentTicks == 6 {
@@ -199,7 +201,6 @@ public final class WebSocketClient: StreamHandler {
         }
     }
 
-    /// Bytes came.
     public func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         lastHeard = loop.now
         silentTicks = 0
@@ -218,7 +219,8 @@ public final class WebSocketClient: StreamHandler {
         }
     }
 
-    /// Offers the handler the plain texts at the front, so that a load program is not slower than the server.
+    /// Offers the handler the leading uncompressed text frames without copying them, so that a load
+    /// generator can keep up with the server.
     private func offerInPlace(_ bytes: inout Slice<UnsafeRawBufferPointer>) {
         guard let handler else { return }
         while isOpen, bytes.count >= 4, bytes.first == 0x81 {
@@ -287,7 +289,6 @@ public final class WebSocketClient: StreamHandler {
         }
     }
 
-    /// The server will send nothing more.
     public func streamReachedEnd(_ stream: Stream) {
         finish(.lost("the server closed the connection"))
     }
@@ -295,7 +296,6 @@ public final class WebSocketClient: StreamHandler {
     /// Ignored: the owner can read `backlog`.
     public func stream(_ stream: Stream, backlog bytes: Int) {}
 
-    /// The stream is gone.
     public func stream(_ stream: Stream, closed end: StreamEnd) {
         finish(.lost(end.description))
     }

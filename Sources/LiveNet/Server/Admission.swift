@@ -1,30 +1,29 @@
 import Glibc
 
-/// Decides whether one more client may connect.
+/// Limits client connections by the number of available file descriptors.
 ///
-/// Each connection takes a descriptor. So do the log, snapshots and links to members, without which the
-/// node cannot work. So clients get only a part of what the system allows. HTTP gets a little more than
+/// Each connection uses a descriptor. So do the log, snapshots and peer links, without which the
+/// node cannot work, so clients get only part of the process's limit. HTTP gets slightly more than
 /// chat, because operators use it.
 struct Admission {
-    /// The most files and sockets that the process may have open.
+    /// The process's limit on open files and sockets.
     let descriptors: Int
 
-    /// Those that the loops of clients take themselves.
+    /// The descriptors that the client loops use themselves.
     private let ofLoops: Int
 
-    /// With fewer descriptors the node warns at its start.
+    /// Below this limit the node logs a warning at startup.
     static let usual = 4096
     /// Chat clients leave this many descriptors free, or half of all if that is less.
     private static let kept = 128
 
-    /// Uses the current limit of the process, unless another is named.
     init(descriptors: Int = Self.allowed, threads: Int = 1) {
         self.descriptors = descriptors
-        // Each has four, and one more while it hands a connection on.
+        // Each loop uses four, plus one while it hands off a connection.
         ofLoops = threads > 1 ? 5 * threads : 0
     }
 
-    /// The limit for accepting a connection of this kind. Connections of both kinds count.
+    /// The total number of connections, of both kinds, below which one of this kind is accepted.
     func maximum(_ kind: EdgeKind) -> Int {
         let descriptors = descriptors - ofLoops
         let kept = min(Self.kept, descriptors / 2)

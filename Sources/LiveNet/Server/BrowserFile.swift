@@ -2,7 +2,7 @@ import CPage
 
 /// The files of the console and of the JavaScript library, which are compiled into the node.
 enum BrowserFile {
-    /// The answer with the file at this path; nil if there is none.
+    /// The response for the file at this path; nil if there is none.
     static func at(_ path: [String]) -> HTTPResponse? {
         path.first == "clients" ? all["/" + path.joined(separator: "/")] : nil
     }
@@ -11,7 +11,7 @@ enum BrowserFile {
         "html": "text/html", "css": "text/css", "js": "text/javascript", "svg": "image/svg+xml",
     ]
 
-    /// Users' texts and images appear in the console. Whatever they contain, only the node's own scripts run.
+    /// The console displays user-supplied text and images, so only the node's own scripts may run.
     private static let policy =
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; "
         + "connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"

@@ -1,7 +1,8 @@
 /// Finds the CPU limit that control groups put on this process (cgroups(7)).
 ///
-/// A container's limit is on the root of its mount. That of systemd's `CPUQuota=` is on the unit's group, or on a slice
-/// above it. So every group from the process's own up to the root counts, in both versions of the interface.
+/// A container's limit is set on the root of its mount. systemd's `CPUQuota=` is set on the unit's
+/// group or on a slice above it. So every group from the process's own up to the root is checked,
+/// in both cgroup v1 and v2.
 enum CPUQuota {
     /// The limit in cores, rounded up; nil if there is none. `read` returns the content of a file.
     static func cores(read: (String) -> String?) -> Int? {
@@ -24,7 +25,7 @@ enum CPUQuota {
             for depth in 0...below.count {
                 let directory = ([fields[4]] + below.prefix(depth)).joined(separator: "/")
                 let files = isVersion2 ? ["cpu.max"] : ["cpu.cfs_quota_us", "cpu.cfs_period_us"]
-                // Microseconds of CPU time, and the period that they are for. No limit is `max` or -1.
+                // The quota and its period, in microseconds. A quota of `max` or -1 means no limit.
                 let numbers = files.flatMap {
                     (read("\(directory)/\($0)") ?? "").split(whereSeparator: \.isWhitespace)
                 }.compactMap { Int($0) }

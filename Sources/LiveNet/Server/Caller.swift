@@ -1,20 +1,20 @@
-/// A client's connection, whatever its protocol is. Used on the thread of its loop only.
+/// The base class of client connections of all protocols. Confined to the thread of its loop.
 class Caller {
     final let server: ClientLoop
     final let stream: Stream
     final let id: ConnectionID
-    /// The node knows of the connection.
+    /// True while the node knows about the connection.
     private(set) final var isConnected = false
-    /// What the memory pool counts for this connection, besides `ClientBudgets.connectionBytes`.
+    /// What the memory pool charges for this connection on top of `ClientBudgets.connectionBytes`.
     private var chargedBytes: Int
-    /// The rights of the latest request or `authenticate` message; nil without a valid token.
+    /// The permissions of the latest request or `authenticate` message; nil without a valid token.
     private var access: Access?
     /// The caller to whom the pools attribute the connection.
     private var owner: String?
-    /// The memory pool has dropped the connection, which is about to close.
+    /// The memory pool has evicted the connection, which is about to close.
     final var isEvicted = false
 
-    /// Takes the place of any other caller with this id.
+    /// Replaces any existing connection object with this ID.
     init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
         self.stream = stream
         self.id = id
@@ -23,26 +23,26 @@ class Caller {
         server[id] = self
     }
 
-    /// Takes what the node says to this client alone.
+    /// Handles the node's reply to this client.
     func take(answer: ServerMessage, _ facts: AnswerFacts) {}
-    /// Sends the messages from this one on, if the client takes messages.
+    /// Sends the messages starting at index `first`, if the client accepts messages.
     func send(_ messages: inout OutgoingText, from first: Int = 0) {}
-    /// Ends the connection.
     func close(_ reason: CloseReason) {}
-    /// Called at the time that was scheduled with the server.
+    /// Called at the time passed to `ClientLoop.schedule`.
     func onTimer() {}
-    /// Ends the connection and frees its memory. If it `mayLinger`, the descriptor may stay open for a moment.
+    /// Closes the connection and frees its memory. With `mayLinger`, the descriptor may stay open
+    /// briefly.
     func evict(mayLinger: Bool) { stream.discard() }
-    /// The memory that the protocol holds for the client, outside of the stream.
+    /// The memory that the protocol holds for the client, excluding the stream's.
     var heldBytes: Int { 0 }
 
     /// The caller that is being served; nil without a valid token.
     final var callerName: String? { access?.caller }
 
-    /// Notes whose request is being served.
+    /// Sets the caller whose request is being served.
     ///
-    /// A proxy sends the requests of many callers over one connection. So that small requests need no
-    /// lock, a connection that has an owner moves to another one only when its charge grows.
+    /// A proxy sends the requests of many callers over one connection. To keep small requests
+    /// lock-free, a connection that has an owner changes owners only when its charge grows.
     final func serve(_ access: Access?) {
         self.access = access
         if owner == nil, access != nil { updateOwner() }
@@ -56,12 +56,13 @@ class Caller {
         server.assign(id, to: caller)
     }
 
-    /// Charges the memory pool with what the connection holds now. That may evict it, or others.
+    /// Updates the connection's charge in the memory pool, which may evict this connection or
+    /// others.
     final func updateCharge() {
         guard !isEvicted, !stream.isClosed else { return }
         let output = stream.heldBytes
         let counts = stream.isStalled || output >= ClientBudgets.largeOutputBytes
-        // Whole kibibytes, so that a few bytes more or less need no lock.
+        // Round down to whole KiB, so that small changes need no lock.
         let bytes = (heldBytes + stream.sessionBytes + (counts ? output : 0)) & ~1023
         guard bytes != chargedBytes else { return }
         let change = bytes - exchange(&chargedBytes, with: bytes)
@@ -71,21 +72,21 @@ class Caller {
 
     final func streamDidFlush(_ stream: Stream) { updateCharge() }
 
-    /// Tells the node about the connection, once.
+    /// Notifies the node of the connection. Idempotent.
     final func connected() {
         guard !isConnected else { return }
         isConnected = true
         server.tell(.connected(id))
     }
 
-    /// Tells the node that the connection has ended, once.
+    /// Notifies the node that the connection has ended. Idempotent.
     final func disconnected() {
         guard isConnected else { return }
         isConnected = false
         server.tell(.disconnected(id))
     }
 
-    /// Removes the connection from those of the server, because it has ended or got another owner.
+    /// Removes the connection from its loop, because it has closed or is being handed off.
     final func unregister() {
         _ = server.budgets.update(id) { $0.close(id) }
         disconnected()
@@ -93,7 +94,7 @@ class Caller {
         server.tellGone(id)
     }
 
-    /// The connection is that of another member: the node's loop goes on with it.
+    /// Hands a connection that turned out to come from a peer to the node's loop.
     final func handToMembers(leftover: [UInt8]) {
         unregister()
         guard let socket = stream.release() else { return }

@@ -1,27 +1,27 @@
 import Synchronization
 
-/// The memory that the clients of all loops may take together: a `ClientPool` for several threads.
+/// The memory budget shared by the clients of all loops: a thread-safe `ClientPool`.
 ///
-/// Any thread may cause an eviction, but only a connection's own loop can close it. So evictions wait
-/// here until their loop takes them. A small request that arrives whole changes no charge, and never
-/// takes the lock.
+/// Any thread may cause an eviction, but only a connection's own loop can close it, so evictions
+/// are queued here until that loop takes them. A small request that arrives in one read changes no
+/// charge and never takes the lock.
 final class ClientBudgets: Sendable {
     /// The pool's name in logs and metrics.
     static let name = "client_memory"
     /// What an idle connection without TLS is charged.
     static let connectionBytes = 4 << 10
-    /// Output below this size is charged only if the socket does not accept it at once.
+    /// Output below this size is charged only if the socket does not accept it immediately.
     static let largeOutputBytes = 16 << 10
     static let mostLists = 8
 
     private struct State {
         var pool: ClientPool
-        /// By the number of their loop.
+        /// Indexed by loop.
         var evictions: [[ClientPool.Eviction]]
     }
 
     let limit: Int
-    /// How many lists of rooms are on their way to other clusters. Each may have 12 MB.
+    /// The number of room lists being sent to other clusters. Each may take 12 MB.
     let lists = Atomic(0)
     private let state: Mutex<State>
     private let short = Atomic(false)
@@ -40,8 +40,8 @@ final class ClientBudgets: Sendable {
     /// True while more than half of the memory is in use.
     var isShort: Bool { short.load(ordering: .relaxed) }
 
-    /// Changes what a connection is charged, and evicts what exceeds the limit. Returns whether the
-    /// connection is still in the pool, and whether any evictions wait for their loops.
+    /// Changes a connection's charge and evicts connections if that exceeds the limit. Returns
+    /// whether the connection is still in the pool, and whether any loop has pending evictions.
     func update(
         _ id: ConnectionID, _ change: (inout ClientPool) -> Void
     ) -> (isKept: Bool, hasEvictions: Bool) {

@@ -1,44 +1,45 @@
-/// One client's socket: brings what happens there to its `Conversation`, and performs what that decides.
+/// Drives the `Conversation` of one client: feeds it socket events and performs its effects.
 final class ClientConnection: Caller, StreamHandler {
     private var conversation: Conversation
-    /// What it wants done, first in, first out.
+    /// Pending effects, in FIFO order.
     private var outbox = Outbox<ConversationEffect>()
-    /// The time for which the connection is in the server's timers.
+    /// The time at which the connection is scheduled in the loop's timers.
     private var timer: Instant?
-    /// A valid token has come over the WebSocket.
+    /// A valid token has arrived over the WebSocket.
     private var isAuthenticated = false
-    /// How many messages came before that.
+    /// The number of messages received before authentication.
     private var anonymousMessages = 0
-    /// The messages behind an `authenticate` that waits for its provider's keys; nil if none waits.
+    /// The messages queued behind an `authenticate` that is waiting for its provider's keys; nil if
+    /// none is waiting.
     private var deferredMessages: [EdgeEffect]?
-    /// The size of the token that they wait behind.
+    /// The size of the token in that `authenticate`.
     private var deferredTokenBytes = 0
-    /// The slice of an image for which the connection is in the loop's `downloads`.
+    /// The image slice for which the connection is queued in the loop's `downloads`.
     private var slice: (image: String, offset: UInt64, count: UInt64)?
-    /// The budget `lists` counts this connection.
+    /// True while this connection counts toward `ClientBudgets.pendingRoomLists`.
     private var isListing = false
-    /// When the node was asked something that it answers at once.
+    /// When the current request was sent to the node; nil for requests that may wait.
     private var askedAt: Instant?
-    /// Adds up the bytes of an upload, if the client has named a checksum.
+    /// The running checksum of an upload, if the client supplied one.
     private var checksum: Checksum?
-    /// Fields of requests over WebSocket that were ignored, until the answer has gone out.
+    /// Unknown fields of WebSocket requests, kept until the reply has been sent.
     private var ignored: [ChatJSON.Ignored] = []
-    /// The last token, as it was sent, and what it allows.
+    /// Caches the last `Authorization` field and the access that it grants.
     private var known: (field: String, access: Access)?
-    /// Requests by POST are calls of XML-RPC.
+    /// POST requests are XML-RPC calls.
     private let takesCalls: Bool
-    /// A page of another site opened the WebSocket; nil if there is none.
+    /// Whether the WebSocket was opened by a cross-origin page; nil if there is no WebSocket.
     private var isForeign: Bool?
-    /// The time of the present step.
+    /// The time of the current step.
     private var now = Instant.zero
-    /// What the node knew when it gave the last answer.
+    /// The metadata of the node's last answer.
     private var facts = AnswerFacts()
-    /// The request that is being answered is for a backup.
+    /// The current request is for a backup.
     private var isBackingUp = false
-    /// The node's state, during the step that begins to send it.
+    /// Holds the backup during the step that starts sending it.
     private var fetched: [Backup] = []
 
-    /// A chat client that has so much to read is cut off at once.
+    /// A chat client with a larger backlog is disconnected immediately.
     private static let mostUnread = 8 << 20
 
     private init(
@@ -54,7 +55,7 @@ final class ClientConnection: Caller, StreamHandler {
         super.init(stream, id, server)
     }
 
-    /// Begins to serve an accepted stream, of which some bytes may have been read.
+    /// Starts serving an accepted stream. `leftover` holds bytes that were already read from it.
     static func accept(
         _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool = false,
         _ server: ClientLoop, leftover: [UInt8] = []
@@ -72,8 +73,9 @@ final class ClientConnection: Caller, StreamHandler {
         server.didRead(bytes.count)
     }
 
-    /// A client that has sent several requests and then its end gets all answers that the node has at once. So
-    /// the conversation hears of the end when no more of them come.
+    /// A client that pipelines requests and then half-closes must still get every answer that the
+    /// node has ready. So the end of the stream reaches the conversation only when it stops making
+    /// progress.
     func streamReachedEnd(_ stream: Stream) {
         let held = conversation.standing.heldBytes
         guard !conversation.standing.isOpen, held > 0 else { return step(.edge(.endOfStream)) }
@@ -83,7 +85,7 @@ final class ClientConnection: Caller, StreamHandler {
         }
     }
 
-    /// Does something behind the answers that the node has at once to all that it was asked so far.
+    /// Runs `work` after the node's immediate answers to all earlier requests have arrived.
     private func afterEarlierAnswers(_ work: @escaping () -> Void) {
         server.ask(for: id, { _ in }, then: work)
     }
@@ -107,10 +109,10 @@ final class ClientConnection: Caller, StreamHandler {
         }
     }
 
-    /// Takes the node's answer to a request over HTTP; a chat client gets it as a message.
+    /// Handles the node's answer: as a response for an HTTP client, as a message for a chat client.
     override func take(answer: ServerMessage, _ facts: AnswerFacts) {
         endSlice()
-        // The node goes on answering until it hears that the client has gone.
+        // The node keeps answering until it learns that the client has disconnected.
         guard isConnected, !stream.isClosed else { return }
         guard !conversation.standing.isOpen else { return send(answer) }
         guard !isBackingUp else { return fetchBackup(for: answer) }
@@ -120,7 +122,8 @@ final class ClientConnection: Caller, StreamHandler {
         if let asked { server.counters.withLock { $0.answers.add(now - asked) } }
     }
 
-    /// The answer has shown that the node's state is new enough: it is sent as it is now.
+    /// The answer proves that the node's state is recent enough, so fetch and send its current
+    /// state.
     private func fetchBackup(for answer: ServerMessage) {
         isBackingUp = false
         server.ask(for: id, { $0.look { $0.backup } }) { [self] in
@@ -130,7 +133,6 @@ final class ClientConnection: Caller, StreamHandler {
         }
     }
 
-    /// Ends the client's connection.
     override func close(_ reason: CloseReason) { step(.close(reason)) }
 
     override var heldBytes: Int {
@@ -139,10 +141,10 @@ final class ClientConnection: Caller, StreamHandler {
             + rememberedTokenBytes
     }
 
-    /// The charge for the connection itself covers a token of the usual size.
+    /// The base charge for a connection covers a token of typical size.
     private var rememberedTokenBytes: Int { max((known?.field.utf8.count ?? 0) - 1_024, 0) }
 
-    /// Tells the client why, with 503 or close code 1013, unless unread output is in the way.
+    /// Sends the reason, as 503 or close code 1013, unless earlier output is still unsent.
     override func evict(mayLinger: Bool) {
         guard stream.backlog == 0 else { return stream.discard() }
         // A client that is still sending would get a reset instead of the reason.
@@ -159,7 +161,7 @@ final class ClientConnection: Caller, StreamHandler {
         let isInner = !outbox.effects.isEmpty
         now = server.loop.now
         conversation.step(event, at: now, by: self, into: &outbox)
-        // What an effect causes waits for its turn.
+        // In a reentrant step, the outer step performs the new effects in order.
         guard !isInner else { return }
         var place = 0
         while place < outbox.effects.count {
@@ -179,7 +181,7 @@ final class ClientConnection: Caller, StreamHandler {
         if conversation.standing.awaitsReading { stream.reportFlush() }
     }
 
-    /// Thousands of clients, each within its own limits, must not take all memory together.
+    /// Thousands of clients, each within its own limits, must not exhaust memory together.
     private func updateBudgets() {
         if conversation.standing.isListing != isListing {
             isListing = conversation.standing.isListing
@@ -188,8 +190,8 @@ final class ClientConnection: Caller, StreamHandler {
         updateCharge()
     }
 
-    /// Keeps the deadline in the server's timers; one that moved back is found when the
-    /// earlier time comes, so that a message does not touch the timers.
+    /// Schedules the conversation's deadline. A postponed deadline is rescheduled only when the
+    /// earlier timer fires, so that ordinary messages do not touch the timer heap.
     private func updateTimer() {
         guard !stream.isClosed, let due = conversation.standing.deadline else { return }
         if let timer, timer <= due { return }
@@ -207,7 +209,8 @@ final class ClientConnection: Caller, StreamHandler {
             server.tell(.access(id, access, lasts: conversation.standing.isOpen))
         case .ask(.images(.read(let image, let offset, let count))):
             slice = (image, offset, count)
-            // Without tokens callers are unknown. An image that cannot be read then delays only its own readers.
+            // Without a token the caller is unknown, so queue by image: an unreadable image then
+            // delays only its own readers.
             if server.downloads.enter(id, of: callerName ?? image) { readSlice() }
         case .ask(let request): ask(request)
         case .inquire(let inquiry, let access):
@@ -252,13 +255,14 @@ final class ClientConnection: Caller, StreamHandler {
                 "request refused", ["connection": .text(name), "status": .int(status.code)])
         case .endOutput: stream.endWriting()
         case .disconnect:
-            // A client of HTTP may read a long answer slowly.
+            // An HTTP client may read a long response slowly.
             stream.closeAfterFlush(
                 patience: isForeign == nil ? server.settings.edge.bodyTimeout : .zero)
         }
     }
 
-    /// Writes bytes for this client. Long ones are shared with other clients that wait for the same.
+    /// Writes to the client. A large payload is shared with other clients that are sent the same
+    /// bytes.
     private func write(_ bytes: [UInt8]) {
         guard bytes.count >= RecentPayloads.minimumLength else { return stream.write(bytes) }
         stream.write(shared: server.recentPayloads.payload(bytes))
@@ -273,7 +277,7 @@ final class ClientConnection: Caller, StreamHandler {
 
     // MARK: Downloads
 
-    /// A smaller slice takes less memory until the client has read it, but more reads from the disk.
+    /// A smaller slice holds less memory until the client has read it, but costs more disk reads.
     private func readSlice() {
         guard let slice, isConnected else { return }
         let count = server.budgets.isShort ? min(slice.count, 64 << 10) : slice.count
@@ -294,7 +298,7 @@ final class ClientConnection: Caller, StreamHandler {
         didSend()
     }
 
-    /// Sends a message to this client alone, if it has an open WebSocket.
+    /// Sends a message to this client only, if it has an open WebSocket.
     private func send(text: [UInt8]) {
         guard conversation.standing.isOpen, !stream.isClosed else { return }
         write(OutgoingText.frame(text, deflate))
@@ -307,15 +311,16 @@ final class ClientConnection: Caller, StreamHandler {
 
     private func didSend() {
         if stream.heldBytes >= ClientBudgets.largeOutputBytes { updateCharge() }
-        // The node hears at the end of the turn what its client has not read: that may be too late.
+        // The node learns of the backlog only at the end of the iteration, which may be too late.
         guard stream.backlog > Self.mostUnread else { return }
         stream.flush()
         if stream.backlog > Self.mostUnread { stream.discard() }
     }
 
-    /// Sends what the node says to this client alone. An answer says which fields of its request were ignored.
+    /// Sends a reply from the node, annotated with the fields of its request that were ignored.
     private func send(_ message: ServerMessage) {
-        // The node may still speak of an upload that was answered before the WebSocket opened.
+        // The node may still send events of an upload that was answered before the WebSocket
+        // opened.
         if case .images = message { return }
         var text: [UInt8] = []
         text.reserveCapacity(256)
@@ -327,7 +332,8 @@ final class ClientConnection: Caller, StreamHandler {
         if message.isHistory { stream.reportFlush() }
     }
 
-    /// Counts a message. A client without a token gets only a few refusals, then it is disconnected.
+    /// Counts a message and returns whether to handle it. An unauthenticated client gets a few
+    /// refusals and is then disconnected.
     private func admitsMessage() -> Bool {
         guard isAnonymous else { return true }
         anonymousMessages += 1
@@ -337,7 +343,8 @@ final class ClientConnection: Caller, StreamHandler {
     }
 
     private func inflate(_ kind: WebSocketOpcode, _ bytes: [UInt8]) {
-        // No sensible message is much longer than this. A few bytes could keep the node busy for long.
+        // No legitimate message expands much more than this. Without a limit, a few bytes could
+        // keep the node busy for a long time.
         let limit =
             isAnonymous
             ? server.settings.edge.maximumAnonymousBytes
@@ -349,13 +356,13 @@ final class ClientConnection: Caller, StreamHandler {
         } catch {
             let wasOpen = conversation.standing.isOpen
             step(.edge(.unreadable(error)))
-            // Messages behind it in the same segment are dropped.
+            // Drop later messages from the same read.
             if wasOpen { disconnected() }
         }
     }
 
     private func take(_ text: [UInt8]) {
-        // Behind a message that ended the conversation more may stand in the same segment.
+        // The same read may contain more messages after one that ended the conversation.
         guard isConnected else { return }
         count()
         switch ChatJSON.wholeRequest(parsing: text, with: server.reader) {
@@ -367,7 +374,7 @@ final class ClientConnection: Caller, StreamHandler {
                 return send(refusal)
             }
             if let names = read.ignored {
-                // Answers that never come must not make this grow.
+                // Bound the list, because some requests are never answered.
                 if ignored.count >= 16 { ignored.removeFirst() }
                 ignored.append(names)
             }
@@ -381,7 +388,7 @@ final class ClientConnection: Caller, StreamHandler {
         }
     }
 
-    /// The client shows a token, its first one or one that lasts longer.
+    /// Handles the client's first token, or a renewed one.
     private func onToken(_ token: String) {
         let isDeferred = server.awaitsKeys(for: token) { [weak self] in
             guard let self, let messages = deferredMessages.take(), !stream.isClosed else { return }
@@ -411,7 +418,8 @@ final class ClientConnection: Caller, StreamHandler {
 
     private func send(_ refusal: ChatJSON.Refusal) { send(own: refusal.answer) }
 
-    /// Sends an answer that the node has no part in. It must not overtake the refusal of an earlier request.
+    /// Sends an answer that does not involve the node. It must not overtake the refusal of an
+    /// earlier request.
     private func send(own answer: [UInt8]) {
         server.charge(answer.count)
         afterEarlierAnswers { [self] in send(text: answer) }

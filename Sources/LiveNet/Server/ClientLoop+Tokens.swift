@@ -1,6 +1,6 @@
-/// Whose token counts at this node. What it allows is the matter of `Node`.
+/// Authentication: which tokens are valid at this node. `Node` does the authorization.
 extension ClientLoop {
-    /// What a token allows that came over this connection; nil if the node wants none.
+    /// The access granted by a token sent on this connection; nil if the node requires no token.
     func access(by token: HTTPToken?, from id: ConnectionID) throws(HTTPProblem) -> Access? {
         guard settings.access != .open else { return nil }
         do throws(HTTPProblem) {
@@ -8,7 +8,7 @@ extension ClientLoop {
                 throw .unauthenticated("Send a token: Authorization: Bearer TOKEN.")
             }
             let access = try access(by: token.text)
-            // A minute more, since clocks differ.
+            // One hour, plus a minute for clock skew.
             guard
                 !token.isInAddress
                     || access.expires.milliseconds - loop.wallTime.milliseconds <= 3_660_000
@@ -20,7 +20,7 @@ extension ClientLoop {
             return access
         } catch {
             if settings.access == .watch {
-                // Requests without a token are logged with what they ask for.
+                // Requests without a token are logged later, with the permission that they need.
                 if token != nil {
                     onNode {
                         $0.noteRefusal(
@@ -35,7 +35,7 @@ extension ClientLoop {
         }
     }
 
-    /// What the text of a token allows.
+    /// Verifies a token and checks that it has not been revoked.
     func access(by token: String) throws(HTTPProblem) -> Access {
         let access: Access
         do throws(TokenError) {
@@ -53,8 +53,8 @@ extension ClientLoop {
         return access
     }
 
-    /// Returns true if the token has a key that its provider may have published since the last refresh. The keys are
-    /// then loaded again, and `resume` is called once, in a later turn.
+    /// Returns true if the token's key may have been published since the provider's last refresh.
+    /// The keys are then reloaded, and `resume` is called once, in a later loop iteration.
     func awaitsKeys(for token: String, then resume: @escaping () -> Void) -> Bool {
         guard settings.access != .open, !settings.providers.isEmpty else { return false }
         do throws(TokenError) {
@@ -69,7 +69,8 @@ extension ClientLoop {
         }
     }
 
-    /// Refuses a revocation that names no identity provider of this node. Only operators learn which there are.
+    /// Refuses a revocation that names an unknown identity provider. Only operators get this error,
+    /// because it reveals the configured providers.
     func refusal(ofRevocation errand: HTTPErrand, by access: Access?) -> HTTPProblem? {
         guard case .ask(let request) = errand,
             access.map({ $0.write.contains { $0.kind == "*" || $0.kind == Need.node } })
@@ -80,7 +81,7 @@ extension ClientLoop {
 }
 
 extension HTTPProblem {
-    /// The problem of a request without a valid token.
+    /// The 401 problem for a request without a valid token.
     static func unauthenticated(_ detail: String) -> HTTPProblem {
         HTTPProblem(HTTPStatus(401), "\(RequestError.unauthenticated.code)", detail)
     }

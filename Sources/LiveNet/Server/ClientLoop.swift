@@ -1,20 +1,20 @@
 import Synchronization
 
-/// What a connection is accepted for.
+/// The port on which a connection was accepted.
 enum ClientPort {
     case webSocket, http, xmlRPC, frames
 }
 
-/// Serves the clients of one event loop: encryption, parsing, JSON, compression, time limits and writing.
+/// Serves the clients of one event loop: TLS, parsing, JSON, compression, timeouts and writing.
 ///
 /// ## Overview
 ///     sockets ◄──► ClientLoop ◄──► Mailbox ◄──► ClientLoops ◄──► LiveNode
 ///
-/// It has a thread of its own, or shares the node's loop; nothing else differs. Either way it never touches the
-/// node: it writes letters.
+/// It either has its own thread or shares the node's loop, and behaves the same in both cases. It
+/// never touches the node directly; it sends messages through the mailbox.
 ///
 /// ## Function
-/// A connection stays on its loop, so that what the node says to one client keeps its order.
+/// A connection stays on one loop, so that the node's replies to a client keep their order.
 final class ClientLoop {
     let loop: Loop
     let log: Log
@@ -34,16 +34,17 @@ final class ClientLoop {
     private let mailbox: Mailbox
     private var written = Letters<NodeLetter>()
     private var received = Letters<ClientLetter>()
-    /// By `ConnectionID.slot`, divided by the number of loops.
+    /// Indexed by `ConnectionID.slot` divided by the number of loops.
     private var callers: [Caller?] = []
     private var timers = TimerHeap<Instant, ConnectionID>()
     private let timer: Timer
     private var timerAt = Instant.distantFuture
     private var dateNow: (until: Instant, text: String) = (.zero, "")
 
-    /// The most connections whose time limits are looked at before the streams are flushed.
+    /// The maximum number of connection timers that fire before the streams are flushed.
     private static let timersOfARound = 256
-    /// After so many bytes from clients the node gets their requests, even if the turn is not over.
+    /// After this many bytes from clients, their requests go to the node without waiting for the
+    /// end of the iteration.
     private static let batchBytes = 256 << 10
 
     init(
@@ -68,7 +69,7 @@ final class ClientLoop {
 
     // MARK: Connections
 
-    /// Begins to serve a connection that the node has accepted.
+    /// Starts serving a connection that the node has accepted.
     func accept(_ socket: Socket, as id: ConnectionID, at port: ClientPort, _ tls: TLSContext?) {
         let stream = Stream(loop: loop, socket)
         stream.certificate = tls
@@ -99,14 +100,14 @@ final class ClientLoop {
 
     // MARK: Memory
 
-    /// Changes what a connection is charged, and closes the connections that this evicts.
+    /// Changes a connection's charge, and closes the connections that this evicts.
     func updatePool(for id: ConnectionID, _ change: (inout ClientPool) -> Void) {
         guard budgets.update(id, change).hasEvictions else { return }
         if settings.threads > 1 { onNode { $0.clients.announceEvictions() } }
         closeEvicted()
     }
 
-    /// Attributes a connection to a caller, in the pools of memory and of descriptors.
+    /// Attributes a connection to a caller in both the memory pool and the descriptor pool.
     func assign(_ id: ConnectionID, to caller: String?) {
         _ = budgets.update(id) { $0.assign(id, to: caller) }
         written.append(.assigned(id, caller: caller))
@@ -126,17 +127,17 @@ final class ClientLoop {
 
     // MARK: To the node
 
-    /// Has the node step an event.
+    /// Queues an event for the node.
     func tell(_ event: consuming NodeEvent) { written.append(.event(event)) }
 
-    /// Tells the node that an id is free.
+    /// Notifies the node that a connection ID can be reused.
     func tellGone(_ id: ConnectionID) { written.append(.gone(id)) }
 
-    /// Does something on the node's thread.
+    /// Runs `work` on the node's thread.
     func onNode(_ work: @escaping (LiveNode) -> Void) { written.append(.run(work)) }
 
-    /// Asks the node's thread something, and hands the answer to a connection if it is still there. `size`
-    /// says how much of the mailbox the answer takes.
+    /// Runs `query` on the node's thread and passes the result to `completion`, if the connection
+    /// still exists. `size` gives the bytes that the result counts for in the mailbox.
     func ask<Answer>(
         for id: ConnectionID, _ question: @escaping (LiveNode) -> Answer,
         size: @escaping (Answer) -> Int = { _ in 0 },
@@ -148,17 +149,18 @@ final class ClientLoop {
         }
     }
 
-    /// Counts bytes that letters to the node may hold.
+    /// Accounts for bytes that pending messages to the node may hold.
     func charge(_ bytes: Int) { written.bytes += bytes }
 
-    /// Keeps a turn with many busy clients from gathering all they send. Call it after a read, not during a step.
+    /// Bounds what one iteration buffers when many clients are busy. Call it after a read, not
+    /// during a step.
     func didRead(_ bytes: Int) {
         charge(bytes)
         if written.bytes >= Self.batchBytes { loop.exchangeMail() }
     }
 
     private func postLetters() {
-        // On a shared loop the node is next.
+        // On a shared loop the node runs next, so there is no need to wait.
         guard mailbox.post(&written), settings.threads > 1 else { return }
         while mailbox.awaitNode() { readLetters() }
         loop.hasMail = true
@@ -195,15 +197,16 @@ final class ClientLoop {
         deliver(&news)
     }
 
-    /// What the same clients are to hear one after the other. It becomes one text that their streams share, so that a
-    /// busy room costs one write for each client and batch.
+    /// Consecutive messages for the same receivers. They are encoded into one buffer that the
+    /// streams share, so that a busy room costs one write per client and batch.
     private struct News {
         var receivers: [ConnectionID] = []
         var text = OutgoingText()
-        /// How many of the messages those have got already that were answered in between.
+        /// For each client that got a reply in between, how many of the messages it has already
+        /// been sent.
         var ahead: [ConnectionID: Int] = [:]
 
-        /// With more receivers, an answer does not look for its client among them.
+        /// With more receivers, a reply flushes the batch instead of searching it for its client.
         static let mostSearched = 256
     }
 
@@ -213,7 +216,7 @@ final class ClientLoop {
         news = News()
     }
 
-    /// What some answers say of the cluster besides what the node decided.
+    /// The cluster information that some answers include.
     var cluster: ChatJSON.Cluster {
         ChatJSON.Cluster(
             node: settings.node, available: view.live,
@@ -222,7 +225,7 @@ final class ClientLoop {
 
     // MARK: Time
 
-    /// Calls the connection's `onTimer` at this time, and not at the one it had.
+    /// Schedules the connection's `onTimer`, replacing any earlier schedule.
     func schedule(_ id: ConnectionID, at time: Instant) {
         timers.schedule(id, at: time)
         arm()
@@ -236,8 +239,8 @@ final class ClientLoop {
         }
     }
 
-    /// What else is due comes with the next round, so that pings of thousands of clients do not keep the loop from
-    /// its sockets.
+    /// Fires a bounded number of timers and leaves the rest for the next round, so that pinging
+    /// thousands of clients does not starve the sockets.
     private func onTimer() {
         let now = loop.now
         timerAt = .zero
@@ -249,7 +252,7 @@ final class ClientLoop {
         arm()
     }
 
-    /// The time as HTTP writes it (RFC 9110, 6.6.1); the text is made once a second.
+    /// The current HTTP date (RFC 9110, 6.6.1), formatted at most once per second.
     func date(at now: Instant) -> String {
         if now >= dateNow.until {
             let rest = Interval.milliseconds(1_000 - loop.wallTime.milliseconds % 1_000)
@@ -258,7 +261,7 @@ final class ClientLoop {
         return dateNow.text
     }
 
-    /// Logs what clients can bring about at will, rarely.
+    /// Logs a rate-limited warning, for events that clients can trigger at will.
     func warnRarely(_ message: String, _ fields: LogFields) {
         onNode { $0.logRarely(.warning, message, fields) }
     }

@@ -1,8 +1,9 @@
 import Glibc
 
-/// The node's end of all loops that serve its clients. Used on the node's thread only.
+/// The node's side of all client loops. Confined to the node's thread.
 ///
-/// A new connection goes to the loop that has the fewest. Its id names the loop: `slot` modulo the number of loops.
+/// A new connection goes to the loop with the fewest connections. Its ID identifies the loop:
+/// `slot` modulo the number of loops.
 final class ClientLoops {
     private final class Link {
         let clients: ClientLoop
@@ -11,9 +12,9 @@ final class ClientLoops {
         /// The address of each connection, for the log.
         var addresses = SlotMap<String>()
         var written = Letters<ClientLetter>()
-        /// The bytes that the loop had not taken when the node last looked.
+        /// The bytes waiting for the loop in the mailbox, as of the last post.
         var waiting = 0
-        /// The bytes of answers for each client since the mailbox is full.
+        /// The reply bytes queued for each client since the mailbox became full.
         var piled: [ConnectionID: Int] = [:]
         /// The bytes of deliveries since the loop last emptied the mailbox.
         var delivered = 0
@@ -41,23 +42,26 @@ final class ClientLoops {
     /// The memory that the clients of all loops share.
     let budgets: ClientBudgets
     private let admission: Admission
-    /// Who holds the descriptors for clients.
+    /// The pool of descriptors for clients.
     private var slots: ClientPool
-    /// Only callers with tokens can be told apart, so only a closed node evicts for a new connection.
+    /// Only callers with tokens can be told apart, so only a closed node evicts for a new
+    /// connection.
     private let evictsForNewClients: Bool
     private let loop: Loop
     private var links: [Link] = []
     private var view = ClusterView()
-    /// The receivers of the last delivery, and those of them on each loop: a room's messages have the same.
+    /// Caches the last delivery's receivers and their split by loop, because consecutive messages
+    /// of a room have the same receivers.
     private var lastReceivers: (all: [ConnectionID], byLoop: [[ConnectionID]]) = ([], [])
 
-    /// If so many bytes of deliveries wait for a loop, the receivers of further messages are too slow.
+    /// Once this many delivery bytes are waiting for a loop, the receivers of further messages
+    /// count as slow.
     private let mostWaiting: Int
 
-    /// The name of the pool of descriptors in logs and metrics.
+    /// The name of the descriptor pool in logs and metrics.
     private static let slotsName = "connections"
 
-    /// Makes the loops and starts their threads. A single one shares the node's.
+    /// Creates the loops and starts their threads. A single loop shares the node's thread.
     init(loop: Loop, log: Log, settings: NodeSettings, admission: Admission) {
         self.loop = loop
         self.admission = admission
@@ -77,10 +81,10 @@ final class ClientLoops {
         }
     }
 
-    /// How many connections are open.
+    /// The number of open connections.
     var count: Int { links.reduce(0) { $0 + $1.addresses.count } }
 
-    /// What the loops have counted.
+    /// The counters of each loop.
     var counters: [Counters] { links.map { $0.clients.counters.withLock { $0 } } }
 
     /// How many of the descriptors for clients are in use, and by whom.
@@ -88,7 +92,8 @@ final class ClientLoops {
 
     // MARK: Connections
 
-    /// True if one more client may connect. A closed node that is full evicts another connection for it.
+    /// Returns whether one more client may connect. A closed node that is full evicts another
+    /// connection to make room.
     func admit(at port: ClientPort, _ node: LiveNode) -> Bool {
         // An evicted connection keeps its descriptor until its loop has closed it.
         guard count < admission.maximum(.http) else { return false }
@@ -101,7 +106,7 @@ final class ClientLoops {
         return true
     }
 
-    /// Has all loops close the connections that the memory pool has evicted.
+    /// Makes every loop close the connections that the memory pool has evicted.
     func announceEvictions() {
         for link in links { link.write(.run { $0.closeEvicted() }) }
     }
@@ -121,7 +126,7 @@ final class ClientLoops {
         onLoop(of: id) { $0.accept(socket, as: id, at: port, certificate) }
     }
 
-    /// Where a client has connected from.
+    /// The client's remote address.
     func address(of id: ConnectionID) -> String {
         link(of: id).addresses[place(of: id)] ?? "unknown"
     }
@@ -134,13 +139,14 @@ final class ClientLoops {
 
     // MARK: To the loops
 
-    /// Does something on the thread of a connection, after all that was said to it.
+    /// Runs `work` on the connection's thread, after all messages already queued for it.
     func onLoop(of id: ConnectionID, bytes: Int = 0, _ work: @escaping (ClientLoop) -> Void) {
         link(of: id).write(.run(work), bytes: bytes)
     }
 
-    /// Answers one client. Returns false if it has asked for far more than its loop can take: requests that the node
-    /// has read earlier are answered even while the mailbox is full.
+    /// Replies to one client. Returns false if its replies far exceed what its loop can absorb.
+    /// That can happen because requests that the node has already read are answered even while the
+    /// mailbox is full.
     func reply(_ id: ConnectionID, _ message: ServerMessage, _ facts: AnswerFacts) -> Bool {
         let link = link(of: id)
         let bytes = message.estimatedSize
@@ -148,7 +154,7 @@ final class ClientLoops {
         if bytes >= ClientBudgets.largeOutputBytes || link.waiting >= Mailbox.capacity {
             let (isKept, hasEvictions) = budgets.update(id) { $0.add(bytes, to: id) }
             if hasEvictions { announceEvictions() }
-            // The connection is being closed, and the node will hear of that.
+            // The connection is being closed, and the node will be notified.
             guard isKept else { return true }
             facts.chargedBytes = bytes
         }
@@ -158,7 +164,7 @@ final class ClientLoops {
         return link.piled[id, default: 0] <= mostWaiting
     }
 
-    /// Sends a message to many clients. Returns those whose loop is too far behind to take it.
+    /// Sends a message to many clients. Returns those whose loop is too far behind.
     func deliver(_ message: ServerMessage, to receivers: [ConnectionID]) -> [ConnectionID] {
         if receivers != lastReceivers.all {
             let byLoop = links.indices.map { number in
@@ -170,14 +176,15 @@ final class ClientLoops {
         for (link, receivers) in zip(links, lastReceivers.byLoop) where !receivers.isEmpty {
             let bytes = message.estimatedSize
             link.write(.deliver(receivers, message), bytes: bytes)
-            // Answers to other clients fill the mailbox, too, but those are charged to them.
+            // Replies to other clients also fill the mailbox, but they are charged to those
+            // clients.
             link.delivered += bytes
             if min(link.waiting, link.delivered) > mostWaiting { slow += receivers }
         }
         return slow
     }
 
-    /// Tells all loops how the cluster stands, if that has changed.
+    /// Sends the cluster view to all loops if it has changed.
     func show(_ view: ClusterView) {
         guard view != self.view else { return }
         self.view = view
@@ -186,12 +193,13 @@ final class ClientLoops {
 
     // MARK: The exchange
 
-    /// Hands the node what the loops have written, and them what it has.
+    /// Handles the loops' messages to the node, then posts the node's messages to the loops.
     func exchange(with node: LiveNode) {
         for link in links {
             if link.waiting >= Mailbox.capacity { link.post() }
             guard link.waiting < Mailbox.capacity else { continue }
-            // What was left last time comes first, so that the loop cannot write more and more.
+            // Finish the previous batch before collecting a new one, so that backpressure reaches
+            // the loop.
             read(link, node)
             guard link.received.isEmpty else { continue }
             link.mailbox.collect(into: &link.received)
@@ -200,7 +208,7 @@ final class ClientLoops {
         for link in links { link.post() }
     }
 
-    /// Stops while the answers pile up. The loop wakes the node when it has taken them.
+    /// Stops while the mailbox to the loop is full. The loop wakes the node once it has drained it.
     private func read(_ link: Link, _ node: LiveNode) {
         guard !link.received.isEmpty else { return }
         node.stepWallClock()
@@ -218,7 +226,7 @@ final class ClientLoops {
         }
     }
 
-    /// Ends the threads and closes their connections.
+    /// Stops the threads and closes their connections.
     func stop() {
         for link in links {
             guard let thread = link.thread else { continue }
@@ -235,7 +243,7 @@ final class ClientLoops {
 }
 
 extension LiveNode {
-    /// Logs an eviction, at most once in ten seconds for each pool and caller.
+    /// Logs an eviction, at most once every ten seconds for each pool and caller.
     func note(_ eviction: ClientPool.Eviction, from pool: String, limit: Int) {
         let caller = eviction.caller ?? "no token"
         guard let line = rareLines.admit("evicted \(pool) \(caller)", loop.now) else { return }

@@ -1,24 +1,24 @@
-/// Counters for `/metrics`. They begin at 0 when the process starts.
+/// Counters for `/metrics`. They start at 0 with each process.
 struct Counters {
     /// Events that the node has handled.
     var steps: UInt64 = 0
     /// WebSocket connections that were opened.
     var connections: UInt64 = 0
-    /// Connections that were closed at once, because too few descriptors were left.
+    /// Connections that were closed immediately because too few descriptors were left.
     var connectionsRefused: UInt64 = 0
-    /// Requests of chat clients.
+    /// Client requests over HTTP and WebSocket.
     var requests: UInt64 = 0
     /// Requests without a valid token that were refused.
     var unauthenticated: UInt64 = 0
-    /// Requests of XML-RPC.
+    /// XML-RPC requests.
     var calls: UInt64 = 0
     /// Messages handed to clients by fan-out.
     var deliveries: UInt64 = 0
-    /// How long the disk took for batches of the log.
+    /// The time to write and sync a log batch.
     var syncs = Histogram()
-    /// How long writes to the log took until they were durable.
+    /// The time from a log write until it is durable.
     var appends = Histogram()
-    /// How long requests over HTTP took.
+    /// The latency of HTTP requests.
     var answers = Histogram()
     /// How late the loop handled its deadlines.
     var lags = Histogram()
@@ -27,7 +27,7 @@ struct Counters {
 
     subscript(mark: Mark) -> UInt64 { marks[Int(mark.rawValue)] }
 
-    /// Adds what a loop of clients has counted.
+    /// Adds the counters of a client loop.
     mutating func add(_ loop: Counters) {
         connections += loop.connections
         requests += loop.requests

@@ -1,36 +1,36 @@
-/// Another cluster and its addresses, the likeliest first.
+/// Another cluster and its addresses, in order of preference.
 public struct FederationPeer: Equatable, Sendable {
-    /// Its name.
     public var name: ClusterName
-    /// Its addresses, at least one.
+    /// Never empty.
     public var addresses: [RPCAddress]
 
-    /// Makes a peer.
     public init(name: ClusterName, addresses: [RPCAddress]) {
         self.name = name
         self.addresses = addresses
     }
 }
 
-/// Calls other clusters: for each peer it keeps a few connections open and has a queue.
+/// Makes calls to other clusters, with a small connection pool and a queue for each peer.
 ///
 /// ## Overview
-/// A call takes an idle connection, or opens one, or waits. Its result is reported once, unless the call is
-/// abandoned first. Only connecting has a time limit here. The node gives up slow calls with `abandon`, which
-/// closes their connections. So a peer that never answers occupies a few connections of its own and nothing else.
+/// A call uses an idle connection, opens a new one, or waits in the queue. Its result is reported
+/// once, unless the call is abandoned first. Only connecting has a timeout here; the node cancels
+/// slow calls with `abandon`, which closes their connections. So an unresponsive peer ties up only
+/// its own few connections.
 ///
 /// ## Function
-/// The addresses of a peer are tried in turn, beginning with the one that worked last. If the peer has
-/// closed a connection that was kept open, the call is retried once on a new one. This is safe because
-/// all calls are idempotent.
+/// A peer's addresses are tried in order, starting with the one that last worked. If the peer has
+/// closed a reused connection, the call is retried once on a new one. This is safe because all
+/// calls are idempotent.
 final class FederationLinks {
-    /// The most connections to a peer. A heartbeat may open one more, so that slow calls do not make a peer look dead.
+    /// The connection limit per peer. A heartbeat may open one more, so that slow calls do not make
+    /// a peer look dead.
     static let maximumConnections = 8
-    /// The most calls to a peer that wait for a connection.
+    /// The maximum number of calls per peer that wait for a connection.
     static let maximumQueue = 1_024
     /// How long an idle connection is kept. Servers usually keep it longer.
     private static let idleTime = Interval.seconds(45)
-    /// How long connecting may take, if there is another address to try and if there is none.
+    /// The connect timeouts: `shared` if there is another address to try, `sole` otherwise.
     private static let connectMilliseconds: (shared: Int64, sole: Int64) = (1_000, 5_000)
 
     private struct Job {
@@ -43,7 +43,7 @@ final class FederationLinks {
     private final class Link {
         let connection: RPCConnection
         var job: Job?
-        /// Which of the peer's addresses, and how many were tried before it.
+        /// The index of the peer's address, and the number of addresses tried before it.
         let address: Int
         let attempt: Int
         var answers = 0
@@ -60,11 +60,11 @@ final class FederationLinks {
     private final class Peer {
         let name: ClusterName
         let addresses: [RPCAddress]
-        /// The address to begin with.
+        /// The index of the address to try first.
         var preferred = 0
         var links: [Link] = []
         var queue: [Job] = []
-        /// The log says that it cannot be reached.
+        /// The peer has been logged as unreachable.
         var isReportedDown = false
 
         init(_ peer: FederationPeer) {
@@ -92,7 +92,7 @@ final class FederationLinks {
         timer = Timer(loop: loop)
     }
 
-    /// Makes a call. The result may come before this returns.
+    /// Starts a call. The result may be reported before this returns.
     func call(_ id: CallID, _ name: ClusterName, _ call: FederationCall, _ context: CallContext) {
         guard let peer = peers.first(where: { $0.name == name }) else {
             return onResult(id, .failed(wasSent: false))
@@ -100,7 +100,7 @@ final class FederationLinks {
         start(Job(id: id, call: call, body: RPCWriter.encode(RPCCall(call, context))), peer)
     }
 
-    /// Gives up a call: its result is not reported, and its connection is closed.
+    /// Cancels a call: its result is not reported, and its connection is closed.
     func abandon(_ id: CallID) {
         for peer in peers {
             if let place = peer.queue.firstIndex(where: { $0.id == id }) {
@@ -108,7 +108,7 @@ final class FederationLinks {
                 return
             }
             guard let link = peer.links.first(where: { $0.job?.id == id }) else { continue }
-            // The kernel accepts connections even for a process that hangs, so the next call begins with
+            // The kernel accepts connections even for a hung process, so start the next call with
             // another address.
             preferNext(after: link, peer)
             for idle in peer.links where idle.job == nil && idle.address == link.address {
@@ -120,7 +120,7 @@ final class FederationLinks {
         }
     }
 
-    /// Closes all connections and forgets all calls.
+    /// Closes all connections and drops all calls.
     func close() {
         timer.close()
         isTimerRunning = true
@@ -131,7 +131,7 @@ final class FederationLinks {
         }
     }
 
-    /// How many connections there are to a peer and how many calls wait for one.
+    /// The number of connections to a peer, and of calls waiting for one.
     func load(_ name: ClusterName) -> (connections: Int, waiting: Int) {
         peers.first { $0.name == name }.map { ($0.links.count, $0.queue.count) } ?? (0, 0)
     }
@@ -139,7 +139,7 @@ final class FederationLinks {
     // MARK: Calls
 
     private func start(_ job: Job, _ peer: Peer) {
-        // The connection used last is the least likely to be closed.
+        // The most recently used connection is the least likely to have been closed.
         let idle = peer.links.filter { $0.job == nil && $0.connection.isIdle }
         if let link = idle.max(by: { $0.idleSince < $1.idleSince }) {
             link.job = job
@@ -228,7 +228,7 @@ final class FederationLinks {
         reportDown(failure, link, peer)
         var wasSent = job.isRetried
         if case .noConnection = failure {} else { wasSent = true }
-        // Another program may listen at this address.
+        // Another program may be listening on this address.
         preferNext(after: link, peer)
         startQueued(peer)
         onResult(job.id, .failed(wasSent: wasSent))
@@ -262,7 +262,7 @@ final class FederationLinks {
         if peers.contains(where: { $0.links.contains { $0.job == nil } }) { watchIdle() }
     }
 
-    // MARK: The log
+    // MARK: Logging
 
     private func reportUp(_ link: Link, _ peer: Peer) {
         guard peer.isReportedDown else { return }

@@ -1,20 +1,21 @@
-/// A connection to the TCP port. The first bytes tell who comes: another member, whose link it is then,
-/// a client that speaks HTTP, or one that sends images in frames (`UploadFrames`).
+/// A connection to the TCP port. Its first bytes identify the protocol: a peer link, HTTP, or image
+/// uploads in frames (`UploadFrames`).
 final class FrameConnection: Caller, StreamHandler {
-    /// What came before it was known who comes; nil once it is.
+    /// The bytes received before the protocol is identified; nil afterwards.
     private var first: [UInt8]? = []
     private let acceptedAt: Instant
     private let frames: UploadFrames
     private var conversation: FrameConversation
-    /// What it wants done, first in, first out.
+    /// Pending effects, in FIFO order.
     private var outbox = Outbox<FrameEffect>()
 
-    /// How long the first bytes may take to come.
+    /// How long to wait for the first bytes.
     private static let patience = Interval.seconds(10)
-    /// When so many bytes wait for a client, it gets no more answers here: those of the guides' system listen at
-    /// a port of their own, and read nothing on the connection on which they send.
+    /// With a backlog this large, replies are no longer written to this connection. Legacy clients
+    /// listen for replies on a port of their own and never read from the connection that they send
+    /// on.
     private static let answerBacklog = 64 << 10
-    /// Where clients listen for answers that do not say where.
+    /// The reply port of clients that do not specify one.
     private static let answerPort: UInt16 = 7100
 
     private override init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
@@ -24,7 +25,7 @@ final class FrameConnection: Caller, StreamHandler {
         super.init(stream, id, server)
     }
 
-    /// Begins to serve an accepted stream.
+    /// Starts serving an accepted stream.
     static func accept(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
         let connection = FrameConnection(stream, id, server)
         stream.start(connection)
@@ -37,7 +38,7 @@ final class FrameConnection: Caller, StreamHandler {
         guard var known = first else { return read(bytes) }
         known += bytes
         first = known
-        // A frame's length begins with a small byte, and a method of HTTP with a letter.
+        // A frame's length prefix starts with a small byte, an HTTP method with a letter.
         if known[0] >= UInt8(ascii: "A"), known[0] <= UInt8(ascii: "Z") {
             return ClientConnection.accept(stream, id, .http, server, leftover: known)
         }
@@ -102,7 +103,8 @@ final class FrameConnection: Caller, StreamHandler {
         updateCharge()
     }
 
-    /// An image that is being stored is held twice: whole, and as the rest that the node has not taken.
+    /// An image being stored counts twice: the complete copy, and the remainder that the node has
+    /// not accepted yet.
     override var heldBytes: Int { frames.heldBytes + 2 * conversation.heldBytes }
 
     private func perform(_ effect: FrameEffect) {
@@ -175,18 +177,18 @@ final class FrameConnection: Caller, StreamHandler {
         return frame
     }
 
-    /// These clients do not read where they send: they listen on a port of their own machine.
+    /// Legacy clients do not read from this connection, so connect back to their reply port.
     private func call(_ image: UploadedImage, _ answer: [UInt8]) {
         guard let peer = stream.peerAddress.flatMap({ Endpoint($0) }) else { return }
         let port = image.address.flatMap { Endpoint($0) }?.port ?? Self.answerPort
-        // On a node's own machine they come by any address of it, and listen on one.
+        // A client on the node's machine may connect from any local address but listen on only one.
         let isHere = stream.ownAddress.flatMap { Endpoint($0) }?.host == peer.host
         Self.call(
             server.loop, isHere && !peer.isLoopback ? [peer.host, "127.0.0.1"] : [peer.host], port,
             answer)
     }
 
-    /// Tells the first host that listens.
+    /// Sends the reply to the first host that accepts a connection.
     private static func call(_ loop: Loop, _ hosts: [String], _ port: UInt16, _ answer: [UInt8]) {
         guard let host = hosts.first else { return }
         Connector(loop: loop, host: host, port: port, limitMilliseconds: 2_000) {

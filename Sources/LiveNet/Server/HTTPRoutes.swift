@@ -1,11 +1,11 @@
-/// What a node answers about itself: health, status, metrics.
+/// The routes that describe the node itself: health, status, metrics.
 extension LiveNode {
-    /// The methods that a path about the node itself takes.
+    /// The methods that the node's own routes allow at this path.
     static func methods(at path: [String]) -> [HTTPMethod] {
         routes.filter { $0.leads(to: path) }.map(\.method)
     }
 
-    /// Says what becomes of a request that only the node can answer.
+    /// Resolves a request that only the node can answer.
     func decide(_ inquiry: HTTPInquiry, by access: Access?, from id: ConnectionID) -> HTTPErrand {
         let address = clients.address(of: id)
         switch inquiry {
@@ -90,7 +90,7 @@ extension LiveNode {
             answers: [HTTPAnswerForm(200, "it", type: "text/javascript")], answer: LiveNode.file),
     ]
 
-    /// Routes that `Conversation` answers, because their bytes are sent or received in parts.
+    /// Routes that `Conversation` handles, because their bodies are streamed.
     private static let transfers = [
         OpenAPI.Call(
             "image.get", .get, "/images/{id}", "The bytes of an image",
@@ -137,7 +137,7 @@ extension LiveNode {
                 ).utf8))
     }
 
-    /// Answers a query from this node's copy of the state. `Age` says how old the copy may be.
+    /// Answers a query from the local replica. The `Age` field bounds how stale the answer is.
     private func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
         counters.requests += 1
         let now = loop.now
@@ -160,7 +160,7 @@ extension LiveNode {
         return BrowserFile.at(path) ?? problem(.notFound, "No such file", "There is no such file.")
     }
 
-    /// Returns the console to browsers, and a few facts in JSON to other clients.
+    /// Returns the console to browsers, and a short JSON summary to other clients.
     private func greeting(_ request: HTTPRequest) -> HTTPResponse {
         if request.fields["accept"]?.contains("text/html") == true,
             var console = BrowserFile.at(["clients", "console", "index.html"])
@@ -172,7 +172,7 @@ extension LiveNode {
             writer.field("message", "Hello from Node \(settings.node)")
             writer.field("port", Int64(settings.http?.port ?? 0))
             writer.field("websocket", Int64(settings.webSocket?.port ?? 0))
-            // Strangers need not know where the others are.
+            // Do not reveal the peers' addresses to unauthenticated clients.
             guard settings.access != .closed else { return }
             writer.field(
                 "peers",
@@ -182,7 +182,7 @@ extension LiveNode {
         }
     }
 
-    /// 200 as long as the process can do its work once it has a leader.
+    /// 200 as long as the process could serve requests, given a leader.
     private func health(_ request: HTTPRequest) -> HTTPResponse {
         if node.notReady == .diskStalled {
             return problem(.serviceUnavailable, "Not healthy", text(of: .diskStalled))
@@ -198,7 +198,7 @@ extension LiveNode {
         problem(.serviceUnavailable, "Not ready", text(of: why))
     }
 
-    /// What the node does, in a line for people.
+    /// A one-line, human-readable status.
     var summary: String {
         node.notReady.map(text(of:))
             ?? "\(node.raft.role.name) of \(node.members.count) members, \(clients.count) clients"
@@ -265,7 +265,8 @@ extension LiveNode {
             writer.field(
                 "urls", strings: WelcomePages.addresses(settings.publicURLs, asking: request.host))
             writer.field("learners", strings: node.learners.map(\.description))
-            // Leave out nodes that are no longer connected, such as a node that was started once without its disk.
+            // Omit nodes that are no longer connected, such as one that was started once without
+            // its disk.
             let here = node.newcomers.filter(node.connectedMembers.contains)
             writer.field("newcomers", strings: here.map(\.description))
             writer.field("leavers", strings: node.leavers.map(\.description))
@@ -294,7 +295,7 @@ extension LiveNode {
         }
     }
 
-    /// Begins a new cluster, at the request of an operator.
+    /// Bootstraps a new cluster at an operator's request.
     private func create(_ request: HTTPRequest) -> HTTPResponse {
         guard node.state.founders.isEmpty, node.cluster == nil else {
             return problem(
@@ -307,7 +308,7 @@ extension LiveNode {
         return .json { $0.field("status", "created") }
     }
 
-    /// Makes the leader hand over its role, to the member in `?to=node2` if one is named.
+    /// Transfers leadership, to the member given as `?to=node2` if there is one.
     private func transfer(_ request: HTTPRequest) -> HTTPResponse {
         var target: NodeID?
         if let name = (try? HTTPTarget(request.target))?["to"] {
@@ -332,7 +333,7 @@ extension LiveNode {
         return response
     }
 
-    // MARK: Forms
+    // MARK: Formatting
 
     private func problem(_ status: HTTPStatus, _ title: String, _ detail: String) -> HTTPResponse {
         HTTPProblem(status, title, detail).response

@@ -1,36 +1,38 @@
 import Glibc
 
-/// Stores the files of images in one directory. Its own thread reads, writes and hashes.
+/// Stores image files in one directory. A dedicated thread reads, writes and hashes them.
 ///
 /// ```
-/// .3f2a.image         what the node writes and reads
-/// 3f2a_cat.png        the same file again, for people, once it is whole
+/// .3f2a.image         the file that the node reads and writes
+/// 3f2a_cat.png        a human-readable hard link, added once the image is complete
 /// ```
 ///
-/// So the node knows its own files, and never touches others in the same directory.
+/// The naming lets the node recognize its files, so it never touches others in the same directory.
 ///
-/// Steps are performed in order, and writes that follow each other share one sync. The log has its own
-/// thread and files.
+/// Steps are performed in order, and consecutive writes share one sync. The log has a separate
+/// thread and separate files.
 final class ImageStore: @unchecked Sendable {
-    // `steps`, `results`, `failure` and `isStopping` are guarded by the monitor; the thread owns the rest.
+    // `steps`, `results`, `failure` and `isStopping` are guarded by the monitor; the thread owns
+    // the rest.
 
     private let path: String
     private let monitor = Monitor()
     private var thread = pthread_t()
     private var steps: [(UInt64, ImageFileStep)] = []
     private var results: [(UInt64, ImageFileResult)] = []
-    /// The bytes of images in `results`; guarded like them.
+    /// The image bytes in `results`. Guarded by the monitor.
     private var resultBytes = 0
-    /// With so many, the thread waits for the loop: a disk may be faster than clients are served.
+    /// At this limit the thread waits for the loop, because the disk may be faster than the
+    /// clients.
     private static let maximumResultBytes = 8 << 20
-    /// The error number of a failed write, until the loop's thread has reported it.
+    /// The `errno` of a failed write, until the loop's thread has reported it.
     private var failure: Int32?
     private var isStopping = false
     private let loop: Loop
     private var waker: Waker!
-    /// The images that have files. The value is the name of the second link, which people see, if there is one.
+    /// The images that have files, each with the name of its human-readable link if it has one.
     private var names: [String: String?] = [:]
-    /// The file that was used last.
+    /// The most recently used file.
     private var open: (id: String, descriptor: Int32)?
     /// Writes to that file that are not synced yet.
     private var unsynced: [UInt64] = []
@@ -38,7 +40,7 @@ final class ImageStore: @unchecked Sendable {
     /// Images leave this many bytes of the disk free, or a twentieth of the disk if that is less.
     private static let reserve: UInt64 = 1 << 30
 
-    /// Opens the directory, making it if need be; the closures are called on the loop's thread.
+    /// Opens the directory, creating it if necessary. The closures are called on the loop's thread.
     init(
         loop: Loop, path: String, onFailure: @escaping (String) -> Void,
         onResult: @escaping (UInt64, ImageFileResult) -> Void
@@ -74,7 +76,7 @@ final class ImageStore: @unchecked Sendable {
         monitor.signal()
     }
 
-    /// Lets the thread finish and waits for its end.
+    /// Lets the thread finish its queue, then joins it.
     func stop() {
         monitor.locked { isStopping = true }
         monitor.signal()
@@ -110,7 +112,7 @@ final class ImageStore: @unchecked Sendable {
         close(directory)
     }
 
-    /// All steps that wait; `nil` at the end.
+    /// Waits for steps and returns all that are queued; `nil` when the thread should exit.
     private func next() -> [(UInt64, ImageFileStep)]? {
         monitor.locked {
             while steps.isEmpty {
@@ -121,8 +123,8 @@ final class ImageStore: @unchecked Sendable {
         }
     }
 
-    /// Images must leave space for the log, which may be on the same disk. A node that cannot write its
-    /// log stops, and the other members, with the same images, would stop soon after it.
+    /// Images must leave space for the log, which may be on the same disk. A node that cannot write
+    /// its log stops, and the other nodes, which store the same images, would soon follow.
     private var hasRoom: Bool {
         var disk = statvfs()
         guard fstatvfs(directory, &disk) == 0 else { return true }
@@ -221,11 +223,11 @@ final class ImageStore: @unchecked Sendable {
         return isWhole ? bytes : nil
     }
 
-    /// Links a complete image under a name for people, with the extension that fits its content. On a
-    /// file system without hard links the image has no such name.
+    /// Hard-links a complete image under a human-readable name, with an extension that matches its
+    /// content. On a file system without hard links the image gets no such name.
     private func keep(_ id: String, _ name: String) -> Bool {
         guard let file = file(of: id, creates: false) else { return false }
-        // The periodic check comes here for every image.
+        // Fast path for the periodic scrub, which calls this for every image.
         if let known = names[id] ?? nil, isSame(file, "\(path)/\(known)") { return true }
         let size = lseek(file, 0, SEEK_END)
         guard size >= 0 else { return false }
@@ -249,14 +251,15 @@ final class ImageStore: @unchecked Sendable {
             && other.st_mode & S_IFMT == S_IFREG && own.st_size == other.st_size
     }
 
-    /// True if both are one file: another node that shares the directory may have made the link.
+    /// True if both are the same file. Another node that shares the directory may have created the
+    /// link.
     private func isSame(_ file: Int32, _ path: String) -> Bool {
         var (own, other) = (stat(), stat())
         return fstat(file, &own) == 0 && stat(path, &other) == 0 && own.st_ino == other.st_ino
             && own.st_dev == other.st_dev
     }
 
-    /// True if a node has written images there.
+    /// True if the directory contains a node's image files.
     static func hasImages(in path: String) -> Bool {
         files(in: path).contains { ImageName.id(of: $0.name) != nil }
     }
@@ -275,7 +278,7 @@ final class ImageStore: @unchecked Sendable {
         return files
     }
 
-    /// Finds the node's own files and their links for people.
+    /// Finds the node's image files and their human-readable links.
     private func findFiles() {
         var own: [UInt: String] = [:]
         var others: [(UInt, String)] = []
@@ -296,16 +299,16 @@ final class ImageStore: @unchecked Sendable {
 
 /// The names of an image's files.
 public enum ImageName {
-    /// The name that nodes use to write and read it.
+    /// The internal name, under which nodes read and write the image.
     public static func own(of id: String) -> String { ".\(id).image" }
 
-    /// The id of the image in such a name; nil for any other file.
+    /// The image ID in an internal name; nil for any other file.
     static func id(of name: String) -> String? {
         name.hasPrefix(".") && name.hasSuffix(".image") && name.utf8.count > 7
             ? String(name.dropFirst().dropLast(6)) : nil
     }
 
-    /// The name that people see, such as `3f2a_cat.png`. `start` is the beginning of the content.
+    /// The human-readable name, such as `3f2a_cat.png`. `start` is a prefix of the content.
     static func file(of id: String, _ name: String, startingWith start: [UInt8]) -> String {
         "\(id)_\(safe(name, startingWith: Array(start.prefix(12))))"
     }
@@ -323,8 +326,8 @@ public enum ImageName {
         return endings.first { start.starts(with: $0.start) }?.ending
     }
 
-    /// The name without characters that are special to a shell or a file system. Its extension fits the
-    /// content, if the format is known.
+    /// Replaces the characters that are special to a shell or a file system. Corrects the extension
+    /// to match the content, if the format is known.
     static func safe(_ name: String, startingWith start: [UInt8]) -> String {
         let plain = name.utf8.suffix(100).map { byte -> UInt8 in
             switch byte {

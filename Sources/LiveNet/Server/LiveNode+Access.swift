@@ -1,12 +1,12 @@
-/// Refusals of what the driver answers by itself, and their lines in the log.
+/// Authorization of the requests that the driver answers itself, and access logging.
 extension LiveNode {
-    /// The problem if a caller may not do what needs this right; nil if it may.
+    /// The problem to respond with if the caller lacks this permission; nil otherwise.
     func refusal(of need: Need, by access: Access?, from address: String) -> HTTPProblem? {
         guard let error = look({ $0.refusal(of: need, by: access) }) else { return nil }
         return refuse(error, to: access, at: address, needs: "\(need)")
     }
 
-    /// The problem if a caller may not ask a service this; nil if it may.
+    /// The problem to respond with if the caller may not run this query; nil otherwise.
     func refusal(
         of question: ServiceMessage, by access: Access?, from address: String
     ) -> HTTPProblem? {
@@ -28,11 +28,12 @@ extension LiveNode {
         return problem
     }
 
-    /// Logs that somebody asks for what a token does not allow: in the mode `watch` so that operators see whom they would
-    /// lock out.
+    /// Logs a request that its token does not allow. In `watch` mode this shows operators whom
+    /// `closed` would lock out.
     func noteRefusal(by caller: String?, from address: String, needs: String, isRefused: Bool) {
         let caller = caller ?? "no token"
-        // One line for each caller and kind of thing, so that in the mode `watch` none stays hidden behind another.
+        // Rate-limit by caller and resource kind, so that in `watch` mode one refusal does not hide
+        // another.
         let kind = needs.prefix { $0 != ":" }.prefix(30)
         guard let last = rareLines.admit("access \(caller) \(kind)", loop.now) else { return }
         log.warning(
@@ -43,13 +44,13 @@ extension LiveNode {
             ])
     }
 
-    /// Logs who takes everything that the cluster knows.
+    /// Logs who downloads a backup, because it contains the cluster's entire state.
     func noteBackup(by caller: String?, to address: String) {
         log.info(
             "backup", ["caller": .text(caller ?? "no token"), "to": .text(address)])
     }
 
-    /// Warns at the start if anybody can use the node.
+    /// Warns at startup if the node accepts remote clients without a token.
     func noteAccess() {
         let places = [settings.webSocket, settings.http, settings.xmlRPC, settings.tcp].compactMap {
             $0

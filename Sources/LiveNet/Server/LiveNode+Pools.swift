@@ -1,4 +1,4 @@
-/// Tells the operator which shared resource is nearly exhausted, and by whom.
+/// Reports which shared resources are nearly exhausted, and by whom.
 extension LiveNode {
     private static let poolCheckInterval = Interval.seconds(5)
     private static let poolWarningInterval = Interval.seconds(60)
@@ -25,7 +25,7 @@ extension LiveNode {
         }
     }
 
-    /// Writes the field `pools` of `/metrics`.
+    /// Writes the `pools` field of `/metrics`.
     func writePools(to writer: inout JSONWriter) {
         writer.field("pools", objects: pools) { writer, pool in
             writer.field("name", pool.name)
@@ -36,7 +36,7 @@ extension LiveNode {
         }
     }
 
-    /// The same in the format of Prometheus.
+    /// The pools in the Prometheus text format.
     var poolMetrics: String {
         let pools = pools
         func gauge(_ name: String, _ help: String, _ sample: (PoolUsage) -> (String, Int)) -> String

@@ -1,26 +1,26 @@
 import Glibc
 
-/// Drives one `Node` in the real world: brings it events, performs its effects.
+/// The real driver of one `Node`: feeds it events and performs its effects.
 ///
 /// ## Overview
-/// Everything here happens on the loop's thread; `ClientLoop`s serve the clients. An event is stepped with the time at which it is
-/// handled; its effects are performed at once, in order. Streams and storage gather what they are
-/// given until the loop's turn ends, so that a turn's messages leave in one write and its log
-/// records in one sync.
+/// Everything here runs on the loop's thread; `ClientLoop`s serve the clients. Each event is
+/// stepped with the current time, and its effects are performed immediately, in order. Streams and
+/// storage buffer their input until the loop iteration ends, so that an iteration's messages share
+/// one write and its log records share one sync.
 ///
 /// ## Function
-/// It decides nothing: whatever depends on state is `Node`'s, or `Conversation`'s for one connection.
+/// It makes no decisions: those belong to `Node`, or to `Conversation` for a single connection.
 public final class LiveNode: PeerLinkOwner {
     let loop: Loop
     let log: Log
     let settings: NodeSettings
     let storage: Storage
-    /// The node itself, for status.
+    /// The state machine, exposed for status reports.
     public private(set) var node: Node
     var links: PeerLinks!
     var federation: FederationLinks!
     private(set) var clients: ClientLoops!
-    /// How many steps there were when the loops were last shown the cluster.
+    /// The step count when the cluster view was last published to the client loops.
     private var shownSteps: UInt64 = 0
     var counters = Counters()
     private var listeners: [Listener] = []
@@ -28,38 +28,39 @@ public final class LiveNode: PeerLinkOwner {
     var rareLines = RareLines()
     var hasWarnedOfKey = false
     var poolsCheckedAt = Instant.zero
-    /// When the log last warned of each pool.
+    /// When the last warning about each pool was logged.
     var poolWarnings: [String: Instant] = [:]
-    /// What clients need who encrypt; nil if there is no certificate.
+    /// The TLS context for clients; nil if no certificate is configured.
     private var certificate: TLSContext?
     private var outbox = Outbox<NodeEffect>()
-    /// Events that effects caused while they were performed.
+    /// Events raised while effects were being performed, to be stepped afterwards.
     private var caused: [NodeEvent] = []
     private var isPerforming = false
     private var wallSentAt = Instant.zero
-    /// Writes to the log that are not durable yet, and since when.
+    /// Log writes that are not durable yet, with their start times.
     private var writing: [(token: PersistToken, since: Instant)] = []
     private var recorder: Recorder?
     private var images: ImageStore!
-    /// Copies the queues, if that is wanted.
+    /// Copies the queues to Redis, if configured.
     private(set) var redis: RedisLink?
     private var manager: ServiceManager?
-    /// Why the process should end, once it should.
+    /// Set once the process should exit.
     public private(set) var ending: Ending?
 
-    /// How a node process ends.
+    /// Why a node process exits.
     public enum Ending: Equatable, Sendable {
-        /// As asked, after handing over: exit status 0.
+        /// A graceful shutdown after draining. Exit status 0.
         case stopped
-        /// In no way that could be helped; the line says what to do: exit status 1.
+        /// An unrecoverable error; the message says what to do. Exit status 1.
         case failed(String)
-        /// So that it must not be started again before somebody has done what the line says: exit status 2.
+        /// The node must not be restarted until an operator has followed the message. Exit status
+        /// 2.
         case misplaced(String)
-        /// To begin again with its new directory under this id.
+        /// The node must restart under this ID, because its data directory is new.
         case renamed(NodeID)
     }
 
-    /// Opens the data directory, makes the node of what it holds, listens. Throws one line.
+    /// Opens the data directory, recovers the node from it, and starts listening.
     public init(loop: Loop, log: Log, settings: NodeSettings) throws(StartError) {
         self.loop = loop
         self.log = log
@@ -196,14 +197,15 @@ public final class LiveNode: PeerLinkOwner {
         }
     }
 
-    /// Answers name the leader, and tokens must not be revoked.
+    /// Client loops need the cluster view to name the leader in answers and to reject revoked
+    /// tokens.
     private func showCluster() {
         guard shownSteps != counters.steps else { return }
         shownSteps = counters.steps
         clients.show(ClusterView(of: &node))
     }
 
-    /// Reads the certificate again; those who are connected keep what they have.
+    /// Reloads the certificate. Existing connections are not affected.
     public func renewCertificate() {
         do throws(SettingError) {
             certificate = try settings.loadCertificate()
@@ -221,7 +223,8 @@ public final class LiveNode: PeerLinkOwner {
         stream.close()
     }
 
-    /// Logs what clients can bring about at will: once in ten seconds, with how often it was so far.
+    /// Logs an event that clients can trigger at will: at most once every ten seconds, with the
+    /// total count so far.
     func logRarely(
         _ level: LogLevel, _ message: String, _ fields: @autoclosure () -> LogFields,
         count: StaticString = "refused"
@@ -236,7 +239,7 @@ public final class LiveNode: PeerLinkOwner {
 
     // MARK: Stepping
 
-    /// Hands the node an event and performs what it decides.
+    /// Steps the node with an event and performs the effects.
     func step(_ event: NodeEvent) {
         guard !isPerforming else {
             caused.append(event)
@@ -276,7 +279,7 @@ public final class LiveNode: PeerLinkOwner {
         writing.removeFirst(done)
     }
 
-    /// Tells the node what the wall clock shows; before client events, and once a second.
+    /// Sends the wall-clock time to the node. Called before client events and once a second.
     func stepWallClock() {
         let now = loop.now
         guard now - wallSentAt >= .milliseconds(5) else { return }
@@ -284,7 +287,7 @@ public final class LiveNode: PeerLinkOwner {
         step(.wallClock(loop.wallTime))
     }
 
-    /// Members may have moved.
+    /// Passes the peers' current addresses to the links, because nodes may have moved.
     func learnAddresses() {
         links.know(
             node.addresses.compactMap { PeerAddress(id: NodeID($0.id.number), $0.address) })
@@ -341,22 +344,23 @@ public final class LiveNode: PeerLinkOwner {
             facts.index = look { $0.state.fingerprint(of: query) }
         }
         guard clients.reply(id, message, facts) else { return dropSlow(id) }
-        // The next batch of history waits until the loop has said how much of this one the client took.
+        // Hold back the next history batch until the loop has reported the client's backlog for
+        // this one.
         if message.isHistory, caused.last != .backlog(id, bytes: 1) { step(.backlog(id, bytes: 1)) }
     }
 
-    /// Has the node end a connection for which too much waits.
+    /// Makes the node drop a slow client, by reporting a backlog above the limit.
     private func dropSlow(_ id: ConnectionID) {
         step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
     }
 
-    /// Reads computed properties of the node. Without `inout`, each would first copy the node, which takes
-    /// longer than most requests.
+    /// Reads computed properties of the node. Without `inout`, each access would first copy the
+    /// node, which takes longer than most requests.
     func look<Answer>(_ body: (inout Node) -> Answer) -> Answer { body(&node) }
 
-    // MARK: Ending
+    // MARK: Exiting
 
-    /// Why a node does not begin a new cluster.
+    /// Explains why a node with leftover images refuses to bootstrap a new cluster.
     var hasImages: String {
         "\(settings.dataDirectory) is new, but \(settings.imageDirectory) has images, which a new cluster "
             + "would remove. Is the disk of DATA_DIR mounted? If the cluster runs elsewhere, name its members "
@@ -406,10 +410,9 @@ public final class LiveNode: PeerLinkOwner {
         end(.failed(line))
     }
 
-    /// True once `drain` was called.
     public private(set) var isDraining = false
 
-    /// Hands over, lets clients go, then ends.
+    /// Transfers leadership, disconnects the clients, then stops.
     public func drain() {
         guard ending == nil, !isDraining else { return }
         isDraining = true
@@ -422,7 +425,7 @@ public final class LiveNode: PeerLinkOwner {
         step(.drain)
     }
 
-    /// Ends the loop's run; what is queued for clients is still sent.
+    /// Stops the loop. Output that is queued for clients is still sent.
     public func end(_ reason: Ending) {
         guard ending == nil else { return }
         ending = reason
@@ -433,10 +436,10 @@ public final class LiveNode: PeerLinkOwner {
         loop.stop()
     }
 
-    /// Closes everything; call after the loop's run has returned.
+    /// Closes everything. Call it after the loop's `run` has returned.
     public func shutDown() {
         for listener in listeners { listener.close() }
-        // What was written last, such as close frames, is given a moment to leave.
+        // Give the last writes, such as close frames, a moment to be sent.
         let patience = loop.now + .milliseconds(300)
         while clients.count > 0, loop.now < patience { loop.runOnce(waiting: false) }
         clients.stop()
@@ -452,9 +455,8 @@ public final class LiveNode: PeerLinkOwner {
     }
 }
 
-/// Why a node process does not start, in one line.
+/// A one-line explanation of why a node cannot start.
 public struct StartError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The line.
     public let description: String
 
     init(_ line: String) { description = line }

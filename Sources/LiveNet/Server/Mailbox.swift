@@ -1,28 +1,28 @@
-/// What a loop of clients tells the node.
+/// A message from a client loop to the node.
 enum NodeLetter {
-    /// Step this.
+    /// An event to step.
     case event(NodeEvent)
-    /// The connection has ended, or belongs to a member: its id is free.
+    /// The connection has closed or become a peer link, so its ID can be reused.
     case gone(ConnectionID)
-    /// The connection belongs to this caller now.
+    /// The connection now belongs to this caller.
     case assigned(ConnectionID, caller: String?)
-    /// Do something rare on the node's thread.
+    /// Infrequent work to run on the node's thread.
     case run((LiveNode) -> Void)
 }
 
-/// What the node tells a loop of clients.
+/// A message from the node to a client loop.
 enum ClientLetter {
-    /// Answer one client.
+    /// A reply to one client.
     case reply(ConnectionID, ServerMessage, AnswerFacts)
     /// The same message to many clients.
     case deliver([ConnectionID], ServerMessage)
-    /// Do something rare on the loop's thread.
+    /// Infrequent work to run on the loop's thread.
     case run((ClientLoop) -> Void)
 }
 
-/// What the node knew when it answered, for the response over HTTP.
+/// Metadata of the node's answer, for the HTTP response.
 struct AnswerFacts {
-    /// It has asked no other node.
+    /// The node answered locally, without contacting another node.
     var isAlone = false
     /// See `AnswerContext.index`.
     var index: UInt64 = 0
@@ -30,7 +30,7 @@ struct AnswerFacts {
     var chargedBytes = 0
 }
 
-/// Letters in their order, and about how much memory they take.
+/// An ordered batch of messages, with an estimate of their size in memory.
 struct Letters<Letter> {
     private var all: [Letter] = []
     var bytes = 0
@@ -39,7 +39,7 @@ struct Letters<Letter> {
 
     mutating func append(_ letter: consuming Letter) { all.append(letter) }
 
-    /// Moves all of `others` behind these. Usually the two only change their buffers.
+    /// Moves all of `others` to the end of this batch. Usually this only swaps the buffers.
     fileprivate mutating func take(_ others: inout Letters) {
         guard !all.isEmpty else { return swap(&self, &others) }
         all += others.all
@@ -48,32 +48,33 @@ struct Letters<Letter> {
         others.bytes = 0
     }
 
-    /// Turns the letters round, so that `next` takes them from the end without a copy.
+    /// Reverses the messages, so that `next` can pop them from the end without copying.
     fileprivate mutating func open() {
         all.reverse()
         bytes = 0
     }
 
-    /// Takes out the oldest of the letters that were collected.
+    /// Removes and returns the oldest message of a collected batch.
     mutating func next() -> Letter? {
-        // One burst must not pin its memory for ever.
+        // A burst must not pin its memory forever.
         if all.isEmpty, all.capacity > 8_192 { all = [] }
         return all.popLast()
     }
 }
 
-/// The letters between the node and one loop of clients, in both directions.
+/// The message queues between the node and one client loop, in both directions.
 ///
 /// ## Overview
-/// Each side gathers its letters during a turn and posts them as one batch, so that the lock is taken and the other
-/// side is woken once for all of them. Letters arrive in the order in which they were written. If both sides share a
-/// loop, they arrive before the turn ends.
+/// Each side buffers its messages during a loop iteration and posts them as one batch, which takes
+/// one lock and one wake-up. Messages arrive in order. If both sides share a loop, they arrive
+/// before the iteration ends.
 ///
 /// ## Function
-/// A loop whose letters pile up stops reading its clients until the node has taken them. The node never waits: while
-/// its own letters pile up it leaves the loop's unread.
+/// Backpressure: a loop whose queue to the node is full stops reading from its clients until the
+/// node has drained it. The node never blocks: while its queue to the loop is full, it leaves the
+/// loop's messages unread.
 final class Mailbox: @unchecked Sendable {
-    /// With so many bytes in one direction the mailbox is full.
+    /// The number of bytes at which one direction counts as full.
     static let capacity = 4 << 20
 
     // Guarded by the monitor.
@@ -98,7 +99,7 @@ final class Mailbox: @unchecked Sendable {
 
     // MARK: The node's side
 
-    /// Returns how many bytes wait for the loop.
+    /// Returns the number of bytes waiting for the loop.
     func post(_ letters: inout Letters<ClientLetter>) -> Int {
         let isNews = !letters.isEmpty
         let bytes = monitor.locked {
@@ -110,7 +111,7 @@ final class Mailbox: @unchecked Sendable {
         return bytes
     }
 
-    /// Puts what has come into `letters`, which must be empty.
+    /// Moves the pending messages into `messages`, which must be empty.
     func collect(into letters: inout Letters<NodeLetter>) {
         defer { letters.open() }
         monitor.locked {
@@ -119,7 +120,7 @@ final class Mailbox: @unchecked Sendable {
         }
     }
 
-    /// The node takes no more letters, so the loop must not wait for it.
+    /// Called when the node stops reading, so that the loop no longer waits for it.
     func close() {
         monitor.locked {
             isClosed = true
@@ -142,7 +143,7 @@ final class Mailbox: @unchecked Sendable {
         }
     }
 
-    /// Puts what has come into `letters`, which must be empty.
+    /// Moves the pending messages into `messages`, which must be empty.
     func collect(into letters: inout Letters<ClientLetter>) {
         defer { letters.open() }
         monitor.locked { letters.take(&forClients) }
@@ -150,8 +151,8 @@ final class Mailbox: @unchecked Sendable {
         if letters.bytes >= Self.capacity { wakeNode() }
     }
 
-    /// Waits until the node has taken the loop's letters, or has letters for it. Returns true if the mailbox is
-    /// still full.
+    /// Blocks until the node has drained the loop's messages or has posted messages for it. Returns
+    /// true if the mailbox is still full.
     func awaitNode() -> Bool {
         monitor.locked {
             isAwaited = true
@@ -166,7 +167,8 @@ final class Mailbox: @unchecked Sendable {
 }
 
 extension ServerMessage {
-    /// True for a message from a room's history, if it comes as a reply. New ones are delivered.
+    /// For a reply, true if it is a message from a room's history. New messages use `deliver`, not
+    /// `reply`.
     var isHistory: Bool {
         if case .chat(.newMessage) = self { true } else { false }
     }

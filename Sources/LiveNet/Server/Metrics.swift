@@ -1,6 +1,6 @@
 import Glibc
 
-/// What `/metrics` shows: JSON, or the Prometheus text format for clients that accept plain text.
+/// The `/metrics` route: JSON, or the Prometheus text format for clients that accept plain text.
 extension LiveNode {
     func metrics(_ request: HTTPRequest) -> HTTPResponse {
         let accepts = request.fields["accept"] ?? ""
@@ -23,7 +23,7 @@ extension LiveNode {
         }
     }
 
-    /// The counters of the node and of all loops together.
+    /// The sum of the node's counters and those of all client loops.
     private var total: Counters { clients.counters.reduce(into: counters) { $0.add($1) } }
 
     private var figures: [Figure] {
@@ -73,7 +73,7 @@ extension LiveNode {
         ] + redisFigures + olderFigures
     }
 
-    /// Older names of the same metrics, for existing dashboards.
+    /// Legacy names of the same metrics, for existing dashboards.
     private var olderFigures: [Figure] {
         [
             Figure(
@@ -99,7 +99,7 @@ extension LiveNode {
 
     private func write(_ writer: inout JSONWriter) {
         writer.field("node", "\(settings.node)")
-        // Older names and forms, for existing dashboards.
+        // Legacy names and formats, for existing dashboards.
         writer.field("cache_hits", counters[.readAlone])
         writer.field("cache_misses", counters[.readAsked])
         let cache = node.state.services.sizes.first { $0.name == Cache.name }
@@ -225,7 +225,7 @@ struct Histogram {
         for place in buckets.indices { buckets[place] += other.buckets[place] }
     }
 
-    /// The lines of the Prometheus format.
+    /// The histogram in the Prometheus text format.
     func text(_ name: String) -> String {
         var text = ""
         var below: UInt64 = 0

@@ -1,6 +1,6 @@
 extension NodeID {
-    /// The command with which an operator adds the node. A node with a new directory must replace its
-    /// former entry, which would otherwise count as an unreachable member.
+    /// The command that an operator runs to add the node. A node with a new directory must replace
+    /// its former entry, which would otherwise count as an unreachable member.
     public var joinCommand: String {
         "parley cluster " + (formerDirectory == nil ? "add \(self)" : "replace node\(number)")
     }
@@ -8,7 +8,7 @@ extension NodeID {
 
 /// Log lines for the node's operator.
 extension LiveNode {
-    /// Warns at the start if the system allows few open files.
+    /// Warns at startup if the limit on open files is low.
     func noteDescriptors(_ admission: Admission) {
         guard admission.descriptors < Admission.usual else { return }
         log.warning(
@@ -19,7 +19,7 @@ extension LiveNode {
             ])
     }
 
-    /// Warns once that images in frames come unencrypted.
+    /// Warns once that image uploads in frames are unencrypted.
     func warnOfPlainFrames() {
         guard !hasWarnedOfKey else { return }
         hasWarnedOfKey = true
@@ -112,7 +112,7 @@ extension LiveNode {
                 "another cluster does not answer: its users are out of this one's rooms",
                 ["cluster": .text(name.text)])
         case .clusterMisnamed(let name, let other):
-            // The node asks the other cluster every second until the name is right, so this must be logged rarely.
+            // The node retries every second until the name is corrected, so rate-limit this line.
             guard rareLines.admit("misnamed \(name)", loop.now) != nil else { break }
             log.warning(
                 "another cluster has another name: correct FEDERATION_PEERS here or FEDERATION_ID there",
@@ -148,7 +148,7 @@ extension LiveNode {
         }
     }
 
-    /// Logs the answers to clients that matter to an operator. Chat messages are logged only at the debug level.
+    /// Logs the replies that matter to an operator. Chat messages are logged only at debug level.
     func report(_ answer: ServerMessage) {
         guard case .chat(let reply) = answer else { return }
         switch reply {

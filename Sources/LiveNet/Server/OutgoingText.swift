@@ -1,13 +1,13 @@
-/// One text, or several in a row, for any number of clients. The plain and the compressed frame of a text are each
-/// made only once, when the first client needs them.
+/// A sequence of WebSocket text messages for any number of clients. The plain and the compressed
+/// frame of each message are built lazily, at most once.
 struct OutgoingText {
-    /// Pieces of bytes, one behind the other.
+    /// Byte strings stored back to back.
     private struct Row {
         var bytes: [UInt8] = []
-        /// Where each piece but the first begins.
+        /// The start offset of each piece except the first.
         private var starts: [Int] = []
         private(set) var count = 0
-        /// All bytes, once a stream has shared them.
+        /// The shared form of `bytes`, once a stream has needed it.
         var payload: SharedPayload?
 
         func start(of piece: Int) -> Int {
@@ -26,19 +26,17 @@ struct OutgoingText {
     private var plain = Row()
     private var compressed = Row()
 
-    /// Makes an empty row of texts for many clients.
     init() {}
 
-    /// How many texts there are.
     var count: Int { texts.count }
-    /// More texts would only make clients wait longer for the first.
+    /// True when adding more messages would only delay the first.
     var isLong: Bool { texts.bytes.count >= 64 << 10 }
 
-    /// Adds a text, which `encode` appends.
+    /// Adds a message, whose bytes `encode` appends.
     mutating func append(_ encode: (inout [UInt8]) -> Void) { texts.append(encode) }
 
-    /// Writes the frames of the texts from this one on. With a codec they are compressed, each if that makes it
-    /// shorter.
+    /// Writes the frames of the messages starting at index `first`. With a codec, each is
+    /// compressed if that makes it shorter.
     mutating func write(from first: Int, _ codec: MessageDeflate?, to stream: Stream) {
         if codec == nil {
             Self.write(texts, from: first, &plain, nil, to: stream)

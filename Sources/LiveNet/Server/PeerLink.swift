@@ -1,35 +1,34 @@
-/// One connection to another member: an upgrade if the address asks for one, the handshake of
-/// `SecureChannel`, then encrypted frames of one `PeerMessage` each. An empty frame keeps it alive.
+/// One connection to a peer: an HTTP upgrade if the address requires one, the `SecureChannel`
+/// handshake, then encrypted frames of one `PeerMessage` each. An empty frame is a keep-alive.
 final class PeerLink: StreamHandler {
     let role: SecureChannelRole
-    /// The member that this side has connected to; nil if the other side opened the connection.
+    /// The peer that this side dialed; nil for an accepted connection.
     let expected: NodeID?
-    /// The member at the other end; nil until it has proved that it has the key.
+    /// The authenticated peer; nil until it has proved that it has the key.
     private(set) var peer: NodeID?
     var speaksTLS: Bool { channel.speaksTLS }
-    /// The other end's address, for the log.
+    /// The remote address, for logging.
     let address: String
-    /// When the connection was made.
     let openedAt: Instant
-    /// When bytes last arrived.
     private(set) var heardAt: Instant
-    /// A newer link took this one's place.
+    /// A newer link has replaced this one.
     private(set) var isReplaced = false
     private unowned let links: PeerLinks
     private unowned let server: any PeerLinkOwner
     private let stream: Stream
     private let channel: SecureChannel
     private let upgrade: Endpoint?
-    /// The answer to the upgrade so far; `nil` when none is awaited.
+    /// The upgrade response received so far; `nil` if none is expected.
     private var reply: [UInt8]?
     private var why: String?
 
-    /// In the older chat system `PEER_NODES` lists independent nodes; here it lists the members of one cluster.
+    /// In the legacy chat system `PEER_NODES` lists independent nodes; here it lists the members of
+    /// one cluster.
     private static let hint =
         "; if it is a node of the older chat system, name it in FEDERATION_PEERS, not in PEER_NODES"
-    /// The most bytes that may wait for the other end.
+    /// The link is closed if more bytes than this are unsent.
     private static let backlogLimit = 64 << 20
-    /// The longest message: a snapshot's part, or an append of one large entry.
+    /// Large enough for a snapshot chunk, or an append with one large entry.
     private static let maximumFrame = 8 << 20
 
     init(
@@ -50,7 +49,7 @@ final class PeerLink: StreamHandler {
             random: randomBytes(32), payload: SecureChannel.tls, maximumFrame: Self.maximumFrame)
     }
 
-    /// Begins the handshake; `leftover` holds the bytes that followed a request to upgrade.
+    /// Starts the handshake. `leftover` holds bytes that were already read from the stream.
     func start(leftover: [UInt8]) {
         stream.start(self)
         if let upgrade {
@@ -67,7 +66,7 @@ final class PeerLink: StreamHandler {
         stream.write { channel.start(into: &$0) }
     }
 
-    /// Sends a message, encrypted. Drops it while the handshake is under way.
+    /// Encrypts and sends a message. Drops it if the handshake is not complete.
     func send(_ message: PeerMessage) {
         seal(message.encoded())
         if stream.backlog > Self.backlogLimit { fail("the other end does not read") }
@@ -88,18 +87,18 @@ final class PeerLink: StreamHandler {
         if let failure { fail("\(failure)") }
     }
 
-    /// Sends what was gathered in this turn of the loop.
+    /// Sends the messages buffered during this loop iteration.
     func flush() {
         if channel.hasGathered { stream.write { channel.flush(into: &$0) } }
     }
 
-    /// Cuts the link and says why.
+    /// Closes the link. Only the first reason is kept.
     func fail(_ why: String) {
         self.why = self.why ?? why
         stream.close()
     }
 
-    /// Cuts the link without trying to open it again.
+    /// Closes the link without reconnecting.
     func replace() {
         isReplaced = true
         stream.close()
@@ -136,7 +135,7 @@ final class PeerLink: StreamHandler {
             if !answer.isEmpty { stream.write(answer) }
             for event in events where why == nil { try on(event) }
         } catch let error as SecureChannelError {
-            // Finish this side of the handshake: from it the other side learns what is wrong.
+            // Finish this side of the handshake, so that the peer can diagnose the failure too.
             guard !answer.isEmpty else { return fail("\(error)") }
             stream.write(answer)
             why = why ?? "\(error)"

@@ -1,19 +1,19 @@
-/// What links need from their owner, which is a node or a test.
+/// What `PeerLinks` needs from its owner: `LiveNode`, or a test.
 protocol PeerLinkOwner: AnyObject {
     var loop: Loop { get }
     var log: Log { get }
     var settings: NodeSettings { get }
-    /// A link is up or down, or brought a message.
+    /// Called when a link goes up or down, or receives a message.
     func step(_ event: NodeEvent)
     /// Called when `PeerLinks.deadline` may have changed.
     func updateDeadline()
 }
 
-/// The links to the other members, one connection for each pair. The member with the lower number opens
-/// it. If that does not happen for a while, the other member opens it: it may be new, or have moved to an
-/// address that the first one does not know.
+/// The links to the peers, one connection per pair of nodes. The node with the lower number dials.
+/// If it has not done so after a grace period, the other node dials, because it may be new or have
+/// moved to an address that the first does not know.
 ///
-/// A link that breaks is opened again after a back-off that doubles up to a second, with jitter.
+/// A broken link is redialed with jitter and an exponential backoff of up to one second.
 final class PeerLinks {
     private unowned let server: any PeerLinkOwner
     private var refusals = RareLines()
@@ -28,17 +28,17 @@ final class PeerLinks {
     private static let keepAlive = Interval.seconds(1)
     /// A link that has received nothing for this long is closed.
     private static let silence = Interval.seconds(4)
-    /// How long a handshake may take, and how many may be under way.
+    /// The handshake timeout, and the maximum number of concurrent handshakes.
     private static let handshakeTime = Interval.seconds(4)
     private static let handshakeLimit = 64
 
-    /// How long to wait for the member with the lower number to open the link.
+    /// How long to wait for the node with the lower number to dial.
     private static let courtesy = Interval.seconds(2)
 
     private struct Dial {
-        /// The member's address in the settings, then the one that it reports. Either may be wrong.
+        /// The peer's configured address, then the one that it advertises. Either may be wrong.
         var addresses: [PeerAddress]
-        /// The address to try next; it changes when an attempt fails.
+        /// The index of the address to try next. It advances when an attempt fails.
         private var place = 0
         var failures = 0
         var retryAt: Instant?
@@ -56,7 +56,8 @@ final class PeerLinks {
     init(_ server: any PeerLinkOwner) {
         self.server = server
         keepAliveAt = server.loop.now + Self.keepAlive
-        // The messages of a turn share a record, which costs more than a short message.
+        // One iteration's messages share a TLS record, whose overhead exceeds the cost of a short
+        // message.
         server.loop.onTurnEnd { [weak self] in
             for link in self?.established.values ?? [] { link.flush() }
         }
@@ -67,11 +68,12 @@ final class PeerLinks {
         dialling.values.reduce(keepAliveAt) { min($0, $1.retryAt ?? $0) }
     }
 
-    /// Opens the links to the members with higher numbers, and after a while to the others.
+    /// Dials the peers with higher numbers now, and the others after the grace period.
     func start() { know([]) }
 
-    /// Takes the addresses that the members report. If the settings have another address for a member,
-    /// both are tried in turn: the member may have moved, or may not know how others reach it.
+    /// Updates the addresses that the peers advertise. If a peer's configured address differs,
+    /// dialing alternates between the two: the peer may have moved, or may not know how others
+    /// reach it.
     func know(_ learned: [PeerAddress]) {
         let own = server.settings.node.number
         let all = server.settings.members + learned
@@ -111,9 +113,10 @@ final class PeerLinks {
         established[peer]?.send(message)
     }
 
-    /// Takes a connection that another member opened.
+    /// Accepts a connection that a peer opened.
     func accept(_ stream: Stream, leftover: [UInt8]) {
-        // A member completes the handshake within milliseconds, so the oldest connection is not from a member.
+        // A peer completes the handshake within milliseconds, so the oldest connection is not from
+        // a peer.
         if handshaking.count >= Self.handshakeLimit,
             let oldest = handshaking.first(where: { $0.role == .acceptor })
         {
@@ -134,7 +137,7 @@ final class PeerLinks {
         Connector(
             loop: server.loop, host: address.endpoint.host, port: address.endpoint.port,
             limitMilliseconds: 2_000,
-            // Each name server that is silent delays a lookup by 5 s.
+            // Each unresponsive name server delays a lookup by 5 s.
             lookupMilliseconds: 12_000
         ) { [weak self] result in
             guard let self else { return }
@@ -174,9 +177,9 @@ final class PeerLinks {
         server.updateDeadline()
     }
 
-    // MARK: What links report
+    // MARK: Link events
 
-    /// The handshake is complete: the other end has the key and is this member.
+    /// The handshake is complete: the other end has the key and identifies itself as `peer`.
     func isEstablished(_ link: PeerLink, with peer: NodeID) {
         handshaking.removeAll { $0 === link }
         guard peer.number != server.settings.node.number,
@@ -186,7 +189,7 @@ final class PeerLinks {
             return
         }
         if let old = established[peer] {
-            // Both members have opened a link. The one from the member with the lower number stays.
+            // Both nodes have dialed. The link opened by the node with the lower number wins.
             let isOthers = (link.role == .initiator) == (peer.number < server.settings.node.number)
             guard !isOthers else { return link.replace() }
             established[peer] = nil
@@ -203,7 +206,7 @@ final class PeerLinks {
         server.step(.peerUp(peer))
     }
 
-    /// The link's stream is gone.
+    /// The link's stream has closed.
     func isGone(_ link: PeerLink, _ why: String) {
         handshaking.removeAll { $0 === link }
         if let peer = link.peer, established[peer] === link {
@@ -212,7 +215,8 @@ final class PeerLinks {
             dialling.update(NodeID(peer.number)) { $0.isReported = true }
             server.step(.peerDown(peer))
         } else {
-            // Count all strangers together, because each of them comes from a new port.
+            // Rate-limit all unauthenticated connections together, because each comes from a new
+            // port.
             let from = link.expected.map(\.description)
             if let line = refusals.admit(from ?? "strangers", server.loop.now) {
                 server.log.warning(
@@ -222,13 +226,12 @@ final class PeerLinks {
                         "refused": .int(line.count),
                     ])
             }
-            // Another program may listen at this address.
+            // Another program may be listening on this address.
             if let peer = link.expected { dialling.update(peer) { $0.tryNextAddress() } }
         }
         if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), why) }
     }
 
-    /// Cuts all links.
     func close() {
         dialling = [:]
         for link in established.values + handshaking { link.replace() }

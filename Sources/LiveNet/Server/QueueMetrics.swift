@@ -1,10 +1,12 @@
-/// The metrics of single queues. Clients choose the names, and each name costs Prometheus memory, so few are shown.
+/// Per-queue metrics. Clients choose the names, and each name costs Prometheus memory, so only a
+/// few queues are exported.
 enum QueueMetrics {
     private static let mostShown = 100
-    /// The node serves nobody while it looks at them.
+    /// Bounded because the node serves no requests during the scan.
     private static let mostCompared = 10_000
 
-    /// Lines in the format of Prometheus. `list` gives the queues from a name on.
+    /// The metrics in the Prometheus text format. `list` returns a page of queues starting at a
+    /// name.
     static func text(_ list: (String) -> QueueAnswer?) -> String {
         let shown = fullest(list).map { (label($0.name), $0.view) }
         var text = ""
@@ -25,7 +27,7 @@ enum QueueMetrics {
         return text
     }
 
-    /// Those with the most dead letters, then with the most messages.
+    /// The queues with the most dead letters, with ties broken by the number of messages.
     private static func fullest(_ list: (String) -> QueueAnswer?) -> ArraySlice<NamedQueue> {
         var found: [NamedQueue] = []
         var next: String? = ""
@@ -41,7 +43,7 @@ enum QueueMetrics {
         return found.sorted { weight($0.view) > weight($1.view) }.prefix(mostShown)
     }
 
-    /// Escapes what the text format requires in a label's value. Stored names may have line breaks.
+    /// Escapes a label value for the text format. Stored names may contain line breaks.
     static func label(_ name: String) -> String {
         name.unicodeScalars.map { scalar in
             switch scalar {

@@ -1,14 +1,13 @@
-/// Where an XML-RPC server is reached: `http://host:port/path`, or `http://name:token@host:port` for one that wants a
-/// token.
+/// The URL of an XML-RPC server: `http://host:port/path`, or `http://name:token@host:port` for one
+/// that requires a token.
 public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
-    /// Host and port.
     public var endpoint: Endpoint
-    /// The path, `/` at the least.
+    /// Never empty.
     public var path: String
-    /// `name:token` for the server; nil without one. It is never shown.
+    /// `name:token`, if any. It is never displayed or logged.
     private(set) var credentials: String?
 
-    /// Reads an address; without a port it is 80, without a path `/`. `nil` for anything else.
+    /// Parses a URL; `nil` if it is invalid. The port defaults to 80 and the path to `/`.
     public init?(_ text: some StringProtocol) {
         guard text.lowercased().hasPrefix("http://") else { return nil }
         let rest = text.dropFirst(7)
@@ -22,7 +21,7 @@ public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
         }
         guard let endpoint = Endpoint(authority) ?? Endpoint("\(authority):80") else { return nil }
         let path = String(rest[end...])
-        // Host and path are copied into the request as they are.
+        // The host and path are copied into the request verbatim.
         let isPlain = (endpoint.host + path).utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
         guard isPlain, !path.contains("#") else { return nil }
         self.endpoint = endpoint
@@ -35,22 +34,19 @@ public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
 
 /// Why a call got no answer.
 public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
-    /// There was no connection; nothing was sent.
+    /// Connecting failed, so nothing was sent.
     case noConnection(ConnectError)
-    /// The connection ended before a byte of the answer.
+    /// The connection closed before the first byte of the response.
     case closedWithoutAnswer
-    /// Bytes arrived while no call was under way.
+    /// Bytes arrived while no call was in flight.
     case unasked
-    /// The answer is not valid HTTP.
     case notHTTP(HTTP1Error)
-    /// The status of the answer is not 200.
+    /// The response's status is not 200.
     case status(UInt16)
-    /// The answer is compressed, which was not asked for.
+    /// The response is compressed, which was not requested.
     case encoded
-    /// The answer is not valid XML-RPC.
     case notXMLRPC(RPCParseError)
 
-    /// A short text for the log.
     public var description: String {
         switch self {
         case .noConnection(let error): "\(error)"
@@ -64,7 +60,7 @@ public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
     }
 }
 
-/// One HTTP connection to an XML-RPC server, one call at a time, kept open between calls.
+/// A persistent HTTP connection to an XML-RPC server, with one call in flight at a time.
 ///
 /// ## States
 /// - `connecting`: goes to `idle` or `ended`.
@@ -72,15 +68,15 @@ public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
 /// - `calling`: goes to `idle` with the answer, or to `ended` with it or with a failure.
 /// - `ended`: there are no more events.
 ///
-/// Only connecting has a time limit. The caller closes a connection that takes too long to answer.
+/// Only connecting has a timeout. The caller closes a connection that takes too long to answer.
 public final class RPCConnection: StreamHandler {
-    /// What happens on a connection.
+    /// The events reported to the connection's owner.
     public enum Event {
         /// The connection is open: call `send`.
         case connected
-        /// The answer to the call; `isIdle` says whether another may follow.
+        /// The reply to the call. `isIdle` shows whether another call may follow.
         case answered(RPCReply)
-        /// The connection has ended, and with it the call under way, if there was one. This is the last event.
+        /// The last event: the connection has ended, which fails the call in flight, if any.
         case ended(RPCFailure)
     }
 
@@ -91,14 +87,13 @@ public final class RPCConnection: StreamHandler {
         case ended
     }
 
-    /// Where it goes.
     public let address: RPCAddress
     private let onEvent: (RPCConnection, Event) -> Void
     private var state = State.ended
     private var parser = HTTP1ResponseParser(
         limits: HTTP1Limits(maximumBodyBytes: RPCLimits.reply.maximumBytes))
 
-    /// Begins to connect. The events come in later turns of the loop.
+    /// Starts connecting. Events arrive in later loop iterations.
     public init(
         loop: Loop, address: RPCAddress, connectMilliseconds: Int64,
         onEvent: @escaping (RPCConnection, Event) -> Void
@@ -149,7 +144,7 @@ public final class RPCConnection: StreamHandler {
         stream.write(body)
     }
 
-    /// Closes at once; there are no more events.
+    /// Closes immediately, without further events.
     public func close() {
         switch state {
         case .connecting(let connector): connector.cancel()
@@ -168,7 +163,6 @@ public final class RPCConnection: StreamHandler {
 
     // MARK: The stream
 
-    /// Bytes of an answer.
     public func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         switch state {
         case .calling: break
@@ -184,13 +178,12 @@ public final class RPCConnection: StreamHandler {
         }
     }
 
-    /// The server has ended its side, perhaps as the end of an answer.
+    /// The end of the stream may delimit a response.
     public func streamReachedEnd(_ stream: Stream) { streamEnded() }
 
     /// Ignored, because calls are short.
     public func stream(_ stream: Stream, backlog bytes: Int) {}
 
-    /// The connection broke.
     public func stream(_ stream: Stream, closed end: StreamEnd) { streamEnded() }
 
     private func streamEnded() {

@@ -1,19 +1,19 @@
 import Glibc
 
-/// Records the inputs of one node, so that `parley-sim replay --recording` can repeat its run.
+/// Records the inputs of one node, so that `parley-sim replay --recording` can reproduce its run.
 ///
 /// ## Overview
 ///     step ──► block in memory ──(some milliseconds)──► queue ──► thread ──► files
 ///
-/// An event is recorded before its step. Every 20 ms, at the end of a turn, the block gets a check of the
-/// node's state and goes to the thread.
+/// An event is recorded before its step. Every 20 ms, at the end of a loop iteration, a check of
+/// the node's state is added to the block, and the block goes to the writer thread.
 ///
 /// ## Function
-/// A recording must not disturb the node. If the disk is too slow or fails, the recording ends with a
-/// line in the log; the loop never waits for it. If the process traps, the block in memory is still
-/// written; its last event is the one that caused the trap.
+/// Recording must not disturb the node. If the disk is too slow or fails, the recording stops with
+/// a log line; the loop never waits for it. If the process traps, the block in memory is still
+/// written, and its last event is the one that caused the trap.
 final class Recorder {
-    /// How long events gather in a block. `kill -9` may lose as much.
+    /// How long events accumulate in a block. `kill -9` may lose that much.
     private static let pause = Interval.milliseconds(20)
     /// How often the whole state is checked, if it is small.
     private static let wholePeriod = Interval.seconds(5)
@@ -25,7 +25,8 @@ final class Recorder {
     private var completeAt: Instant
     private var isOver = false
 
-    /// Begins a recording of a node made at `now`; `nil`, with a line in the log, when it cannot.
+    /// Starts recording a node created at `now`. Returns `nil` if recording is off, or after
+    /// logging why it cannot start.
     static func begin(
         _ settings: NodeSettings, log: Log, _ node: Node, _ durable: DurableState, now: Instant
     ) -> Recorder? {
@@ -41,7 +42,8 @@ final class Recorder {
         }
         let recorder = Recorder(log, files, now)
         let path = files.path
-        // The start is written here, without the thread: the state may be larger than the thread's queue.
+        // Write the initial state on this thread, because it may exceed the writer thread's queue
+        // limit.
         var outcome = RecordingFiles.Outcome.written
         func emit(_ block: [UInt8]) {
             if outcome == .written { outcome = files.seal(block) }
@@ -81,7 +83,7 @@ final class Recorder {
         if !isOver { writer.write(event, at: now) }
     }
 
-    /// Takes the effects of the step. Returns true if `endBlock` is due.
+    /// Records the effects of the step. Returns true if `endBlock` is due.
     @inline(__always)
     func stepped(_ effects: [NodeEffect]) -> Bool {
         guard !isOver else { return false }
@@ -95,7 +97,7 @@ final class Recorder {
         if writer.isBlockFull { hand() }
     }
 
-    /// When `handOver` is due.
+    /// When `flush` is due.
     var deadline: Instant {
         !isOver && writer.hasRecords ? handedAt + Recorder.pause : .distantFuture
     }
@@ -157,10 +159,11 @@ final class Recorder {
     }
 }
 
-/// Writes the last block when the process traps. Swift does so with `ud2` or `brk` when a precondition fails.
+/// Writes the last block when the process traps. Swift traps with `ud2` or `brk` when a
+/// precondition fails.
 ///
-/// Such a signal comes from an instruction of the loop's thread itself, never from inside the allocator
-/// or a lock. So the handler may use both.
+/// Such a signal is raised synchronously by the loop's thread, never from inside the allocator or a
+/// lock, so the handler may use both.
 private enum CrashFlush {
     nonisolated(unsafe) private static var recorder: Recorder?
     nonisolated(unsafe) private static var owner = pthread_t()
@@ -171,7 +174,8 @@ private enum CrashFlush {
         for number in [SIGILL, SIGTRAP] {
             signal(number) { number in
                 CrashFlush.flush()
-                // The process ends as it would without this handler, with a core dump if the system makes one.
+                // Die as without this handler, with a core dump if the system is configured for
+                // one.
                 signal(number, SIG_DFL)
                 raise(number)
             }
@@ -189,13 +193,14 @@ private enum CrashFlush {
 
 /// The thread that writes blocks to files.
 final class RecorderThread: @unchecked Sendable {
-    // All variables but `files` are guarded by the monitor. The files belong to the thread from
-    // `start` to `stop`, and to the caller before and after, and while `waitUntilIdle` holds.
+    // All variables but `files` are guarded by the monitor. `files` belongs to the thread from
+    // `start` to `stop`, and to the caller before, after, and once `waitUntilIdle` has returned
+    // true.
 
-    /// The most bytes that may wait. If there are more, the disk is too slow.
+    /// The maximum number of queued bytes. Beyond it, the disk is considered too slow.
     private static let queueLimit = 32 << 20
 
-    /// What becomes of a pushed block.
+    /// The result of `push`.
     enum Answer {
         case taken
         case behind
@@ -230,7 +235,7 @@ final class RecorderThread: @unchecked Sendable {
         return (.taken, queue.count == 1 && !isWriting)
     }
 
-    /// Lets the thread write what is queued and waits for its end.
+    /// Lets the thread write what is queued, then joins it.
     func stop() {
         monitor.locked { isStopping = true }
         monitor.signal()
@@ -238,7 +243,7 @@ final class RecorderThread: @unchecked Sendable {
         files.close()
     }
 
-    /// Waits for a second at most until nothing is queued or being written.
+    /// Waits up to one second until nothing is queued or being written.
     func waitUntilIdle() -> Bool {
         for _ in 0..<200 {
             if monitor.locked({ queue.isEmpty && !isWriting }) { return true }
@@ -247,7 +252,7 @@ final class RecorderThread: @unchecked Sendable {
         return false
     }
 
-    /// Writes a block from the caller's thread; for the end of a process that traps.
+    /// Writes a block on the caller's thread. Used when the process traps.
     func appendNow(_ block: [UInt8]) { _ = files.seal(block) }
 
     // MARK: - On the thread

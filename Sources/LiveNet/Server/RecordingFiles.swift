@@ -1,18 +1,18 @@
 import Glibc
 
-/// The files of one node's recordings in a directory; used by one thread at a time.
+/// The files of one node's recordings in a directory. Used by one thread at a time.
 ///
 /// ## Overview
-/// A file is one part: `node1-000003-0002.rec` is part 2 of the third recording that node 1 has made
-/// there. Together the files of a node stay below a limit: the oldest recordings are deleted first, each
-/// as a whole. If only the current recording is left and reaches the limit, it ends.
+/// Each file is one part of a recording: `node1-000003-0002.rec` is part 2 of node 1's third
+/// recording. The total size of a node's files is limited. The oldest recordings are deleted first,
+/// each as a whole. If the current recording alone reaches the limit, it stops.
 final class RecordingFiles {
     /// A new part begins after this many bytes.
     static let usualPartLimit = 16 << 20
-    /// The most recordings of a node that are kept, the new one among them.
+    /// The maximum number of recordings kept per node, including the new one.
     static let kept = 8
 
-    /// What became of a block.
+    /// The result of writing a block.
     enum Outcome: Equatable {
         case written
         /// The limit is reached, and the recording has ended.
@@ -37,7 +37,7 @@ final class RecordingFiles {
     private var partBytes = 0
     private var bytes = 0
 
-    /// Makes the directory if it does not exist, and deletes the oldest recordings.
+    /// Creates the directory if necessary, and deletes the oldest recordings.
     init(
         directory: String, node: NodeID, id: UInt64, limit: Int,
         partLimit: Int = RecordingFiles.usualPartLimit
@@ -95,7 +95,7 @@ final class RecordingFiles {
         return write(block).map { .failed($0) } ?? .written
     }
 
-    /// Closes the part without a sync, because a recording must cost little.
+    /// Closes the part without a sync, because recording must be cheap.
     func close() {
         if descriptor >= 0 { Glibc.close(descriptor) }
         descriptor = -1
@@ -134,7 +134,7 @@ final class RecordingFiles {
         return String(repeating: "0", count: max(0, width - digits.utf8.count)) + digits
     }
 
-    /// The node's files there, by recording, then by part.
+    /// The node's files in the directory, sorted by recording, then by part.
     private static func list(
         _ directory: String, _ node: NodeID
     ) throws(RecordingFilesError) -> [(name: String, recording: Int, size: Int)] {
@@ -159,7 +159,7 @@ final class RecordingFiles {
     }
 }
 
-/// Why nothing can be recorded, in one line.
+/// A one-line explanation of why recording cannot start.
 struct RecordingFilesError: Error, CustomStringConvertible {
     let description: String
 

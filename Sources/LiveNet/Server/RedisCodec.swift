@@ -1,10 +1,9 @@
 import CRedis
 
-/// Encodes commands to Redis and decodes its answers, with hiredis.
+/// Encodes Redis commands and decodes the replies of one connection, using hiredis.
 final class RedisCodec {
     private let reader: UnsafeMutablePointer<redisReader>
 
-    /// Makes the codec of one connection.
     init() {
         guard let reader = redisReaderCreate() else { preconditionFailure("no memory") }
         self.reader = reader
@@ -12,9 +11,8 @@ final class RedisCodec {
 
     deinit { redisReaderFree(reader) }
 
-    /// Appends a command.
     static func encode(_ command: [[UInt8]], into out: inout [UInt8]) {
-        // One buffer for all words, so that the pointers are valid together.
+        // One buffer for all arguments, so that all pointers are valid at the same time.
         let all = command.flatMap { $0 }
         let lengths = command.map(\.count)
         all.withUnsafeBytes { bytes in
@@ -31,7 +29,7 @@ final class RedisCodec {
         }
     }
 
-    /// Takes received bytes. Returns the complete answers, or nil if the bytes are not in Redis's protocol.
+    /// Consumes received bytes. Returns the complete replies, or nil on a protocol error.
     func take(_ bytes: UnsafeRawBufferPointer) -> [RedisValue]? {
         let start = bytes.baseAddress?.assumingMemoryBound(to: CChar.self)
         guard redisReaderFeed(reader, start, bytes.count) == REDIS_OK else { return nil }

@@ -1,6 +1,5 @@
-/// Where the queues are copied to.
+/// The Redis server to which the queues are copied.
 public struct RedisSettings: Equatable, Sendable {
-    /// Where Redis listens.
     public var endpoint: Endpoint
     /// The ACL user; empty for the default user.
     public var user: String
@@ -10,7 +9,7 @@ public struct RedisSettings: Equatable, Sendable {
 
 /// Drives a node's `QueueCopy`: one connection to Redis, reopened whenever it is lost.
 final class RedisLink: StreamHandler {
-    /// What the copy knows, for metrics.
+    /// Exposed for metrics.
     private(set) var copy: QueueCopy
     private unowned let server: LiveNode
     private let settings: RedisSettings
@@ -34,10 +33,11 @@ final class RedisLink: StreamHandler {
         arm()
     }
 
-    /// Ends the connection for good.
+    /// Closes the connection without reconnecting.
     func stop() {
         timer.close()
-        // This forgets the stream before closing it. Otherwise its end would start the timer again.
+        // This clears `stream` before closing it. Otherwise the close callback would restart the
+        // timer.
         perform(.close)
     }
 

@@ -1,7 +1,7 @@
-/// Makes the data directory of a node that begins a new cluster from a saved state.
+/// Creates the data directory of a node that bootstraps a new cluster from a backup.
 public enum Restorer {
-    /// Writes the state into an empty directory. `images` are the ids of the images whose files exist.
-    /// `round` tells several clusters from the same state apart.
+    /// Writes the state into an empty directory. `images` holds the IDs of the images whose files
+    /// exist. `round` distinguishes clusters restored from the same state.
     public static func found(
         _ node: NodeID, of members: [NodeID], in path: String, with state: ReplicatedState,
         images: Set<String>, round: UInt64 = 1
@@ -23,7 +23,7 @@ public enum Restorer {
             failure = $0
             loop.stop()
         }
-        // The log begins behind the snapshot, so the snapshot must be durable first.
+        // The log starts after the snapshot, so the snapshot must be durable first.
         storage.onSnapshotSaved = { _ in
             storage.persist(
                 LogWrite(hardState: HardState(term: new.applied.term), startAfter: new.applied),
@@ -34,8 +34,9 @@ public enum Restorer {
         loop.run()
         failure = storage.close() ?? failure
         if let failure { throw .failed(failure) }
-        // If the disk is lost and the same state is restored again, the new directory needs a higher boot than
-        // the lost one. Otherwise it could get that one's session, whose request numbers are used already.
+        // If the disk is lost and the same state is restored again, the new directory needs a
+        // higher boot than the lost one. Otherwise it could inherit that one's session, whose
+        // request numbers are already used.
         let seconds = UInt64(max(0, WallTime.now.milliseconds / 1_000))
         try Storage.change(path: path, boot: Boot(seconds))
     }

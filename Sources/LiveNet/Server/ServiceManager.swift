@@ -1,7 +1,7 @@
 import Glibc
 
-/// Reports the node's state to systemd or another supervisor: that it has started, its status, that its
-/// loop still runs, and that it stops. The messages are those of sd_notify(3).
+/// Reports readiness, status, watchdog pings and shutdown to systemd or another supervisor, using
+/// the protocol of sd_notify(3).
 final class ServiceManager {
     private let socket: Int32
     private var address = sockaddr_un()
@@ -13,7 +13,8 @@ final class ServiceManager {
         guard var path = getenv("NOTIFY_SOCKET").map({ Array(String(cString: $0).utf8) }),
             let first = path.first, path.count < MemoryLayout.size(ofValue: address.sun_path)
         else { return nil }
-        // The name of an abstract socket begins with a zero byte, which an environment variable cannot contain.
+        // An abstract socket's name starts with a NUL byte, which an environment variable cannot
+        // contain.
         if first == UInt8(ascii: "@") { path[0] = 0 }
         address.sun_family = sa_family_t(AF_UNIX)
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: path) }
@@ -29,7 +30,7 @@ final class ServiceManager {
         }
     }
 
-    /// Sends some lines. They are lost if the supervisor does not listen.
+    /// Sends a notification. It is lost if the supervisor is not listening.
     func tell(_ text: String) {
         let text = Array(text.utf8)
         withUnsafePointer(to: address) {
@@ -39,7 +40,6 @@ final class ServiceManager {
         }
     }
 
-    /// Stops reporting.
     func stop() {
         timer.close()
         close(socket)

@@ -1,9 +1,10 @@
 import Glibc
 
-/// Answers at the HTTP port while the node reads a large data directory, so that no supervisor takes it for dead.
+/// Serves the HTTP port while the node loads a large data directory, so that supervisors do not
+/// consider it dead.
 ///
-/// `/health` is answered with 200, everything else with 503. It runs on a thread of its own, and only listens if
-/// the start takes a while.
+/// `/health` gets 200, everything else 503. It runs on its own thread, and listens only if startup
+/// is slow.
 final class StartingNode {
     private let loop = Loop()
     private var waker: Waker?
@@ -19,7 +20,7 @@ final class StartingNode {
         let loop = loop
         waker = loop.addWaker(loop.stop)
         Timer(loop: loop).start(milliseconds: Self.patienceMilliseconds) {
-            // The node itself says what is wrong with the port or the certificate.
+            // Ignore errors: the node itself reports problems with the port or the certificate.
             let certificate = try? settings.loadCertificate()
             _ = try? Listener.listen(loop: loop, host: endpoint.host, port: endpoint.port) {
                 $0.certificate = certificate
@@ -29,7 +30,7 @@ final class StartingNode {
         thread = startThread("starting", loop.run)
     }
 
-    /// Gives the port up; safe to call again.
+    /// Releases the port. Idempotent.
     func stop() {
         guard let waker = exchange(&waker, with: nil) else { return }
         waker.wake()
@@ -39,7 +40,7 @@ final class StartingNode {
     }
 }
 
-/// A connection that gets one answer.
+/// A connection that gets a single response.
 private final class Probe: StreamHandler {
     private let node: NodeID
     private var parser = HTTP1Parser()
@@ -49,7 +50,7 @@ private final class Probe: StreamHandler {
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         parser.feed(Array(bytes))
         guard let step = try? parser.next() else { return stream.close() }
-        // A body is not waited for: nothing is done with it.
+        // Do not wait for a body, which would be ignored anyway.
         guard step != .needsBytes || parser.isInBody else { return }
         var response = HTTPProblem(
             .serviceUnavailable, "Not ready", "This node is reading its data; nothing was done."
@@ -73,7 +74,7 @@ private final class Probe: StreamHandler {
 }
 
 extension HTTPResponse {
-    /// The answer to `/health`.
+    /// The response to `/health`.
     static func healthy(_ node: NodeID) -> HTTPResponse {
         .json { writer in
             writer.field("status", "ok")

@@ -2,30 +2,30 @@ import Glibc
 
 /// An open data directory, with what was recovered from it.
 public struct OpenedStorage {
-    /// The open directory.
     public let storage: Storage
-    /// Where the node starts from.
+    /// The recovered state that the node starts from.
     public let durable: DurableState
     /// The identity of the directory, with the current boot.
     public let identity: DirectoryIdentity
-    /// True if an incomplete batch at the end of the log was cut off. It was never acknowledged, unless
-    /// `durable.mayLackTail` is true.
+    /// True if an incomplete batch at the end of the log was truncated. It was never acknowledged,
+    /// unless `durable.mayLackTail` is true.
     public let tornTail: Bool
-    /// True when the directory was empty and is new now.
+    /// True if the directory was empty and has just been formatted.
     public let isNew: Bool
 }
 
-/// The data directory: makes log writes and snapshots durable and says when they are.
+/// The data directory: makes log writes and snapshots durable and reports their completion.
 ///
 /// ## Overview
-/// Group commit: at the end of a loop's turn all writes of the turn become one batch, which the storage thread writes
-/// and syncs. Writes that arrive meanwhile go into the next batch. `LogWriter` defines the format and the rules.
+/// Group commit: at the end of a loop iteration, all of its writes become one batch, which the
+/// storage thread writes and syncs. Writes that arrive in the meantime go into the next batch.
+/// `LogWriter` defines the format and the rules.
 ///
 /// ## Function
 /// `onPersisted` gets the highest token of a batch, which covers all lower ones. The first error is
 /// final: `onFailure` is called once, and nothing becomes durable after it.
 public final class Storage {
-    /// A batch of this many bytes or more takes no further writes.
+    /// A batch accepts no more writes once it has reached this many bytes.
     private static let batchLimit = 8 << 20
 
     private let loop: Loop
@@ -34,8 +34,7 @@ public final class Storage {
     private var writer: LogWriter
     private var waiting: [(write: LogWrite, token: PersistToken)] = []
     private var inFlight: (end: LogPosition, token: PersistToken)?
-    /// One completion for each list of the storage thread that is not done and does not belong to the
-    /// log, oldest first.
+    /// One completion for each unfinished background job of the storage thread, oldest first.
     private var completions: [() -> Void] = []
     private var failure: StorageFailure?
     private var isClosed = false
@@ -44,7 +43,7 @@ public final class Storage {
     public var onPersisted: ((PersistToken) -> Void)?
     /// The snapshot of this token is durable.
     public var onSnapshotSaved: ((PersistToken) -> Void)?
-    /// A write or a sync failed: the node must stop. Comes once.
+    /// A write or sync failed, and the node must stop. Called once.
     public var onFailure: ((StorageFailure) -> Void)?
 
     /// Syncs since the directory was opened, for metrics.
@@ -56,9 +55,9 @@ public final class Storage {
     /// How long the last batch took on the storage thread.
     public private(set) var lastBatch = Interval.zero
 
-    /// Opens the data directory at `path` for `node`, making it where it does not exist, locks it,
-    /// recovers what it holds and makes that durable. Reads and writes on the calling thread. `watcher`
-    /// is called after each file operation, on the thread that performed it.
+    /// Opens and locks the data directory at `path`, creating it if necessary, then recovers its
+    /// content and makes that durable. The I/O is synchronous. `observer` is called after each file
+    /// operation, on the thread that performed it.
     public static func open(
         loop: Loop, path: String, node: NodeID,
         segmentLimit: Int = LogWriter.usualSegmentLimit, lostTail: LostTail = .askMembers,
@@ -66,10 +65,11 @@ public final class Storage {
     ) throws(StorageError) -> OpenedStorage {
         let executor = try FileExecutor(path: path)
         executor.watcher = watcher
-        // The last run may have ended with a failed sync, so sync what is read now before it is used.
+        // The last run may have ended with a failed sync, so what is read here is synced before
+        // use.
         let names = try executor.names()
-        // Delete temporary files first: a crash may have left them on a full disk, and some file systems
-        // need free space even to overwrite a file.
+        // Delete temporary files first: a crash may have left them on a full disk, and some file
+        // systems need free space even to overwrite a file.
         try perform(names.filter { DataFile(name: $0) == .temporary }.map { .delete($0) }, executor)
         let last = names.filter { if case .log = DataFile(name: $0) { true } else { false } }.max()
         if let last {
@@ -85,8 +85,8 @@ public final class Storage {
         if lostTail == .askMembers, let found = recovered, found.durable.mayLackTail,
             isAlone(found)
         {
-            // The settings name other members, but the log has none: no member can send the lost end of
-            // the log again.
+            // The settings list other members but the log has none, so no peer can resend the lost
+            // tail.
             recovered = try recover(executor, path, node, segmentLimit, .refuse)
         }
         guard let recovered else { preconditionFailure("a formatted directory is not empty") }
@@ -97,7 +97,8 @@ public final class Storage {
             tornTail: recovered.tornTail, isNew: isNew)
     }
 
-    /// Reads the state in the directory at `path`, whatever its node id is. Its data stay as they are.
+    /// Reads the state in the directory at `path`, whatever its node ID, without modifying its
+    /// data.
     public static func read(path: String) throws(StorageError) -> DurableState {
         let executor = try FileExecutor(path: path, isReader: true)
         defer { executor.close() }
@@ -112,8 +113,8 @@ public final class Storage {
         }
     }
 
-    /// Changes the identity of the directory at `path`: its node id, for a node that has lost an earlier
-    /// directory, or its boot.
+    /// Changes the identity of the directory at `path`: its boot, or its node ID for a node that
+    /// has lost an earlier directory.
     public static func change(
         path: String, node: NodeID? = nil, boot: Boot? = nil
     ) throws(StorageError) {
@@ -154,7 +155,8 @@ public final class Storage {
         return node?.raft.quorum.voters == [id]
     }
 
-    /// Identifies the machine's current boot by the random UUID that Linux gives it; nil if that cannot be read.
+    /// Identifies the machine's current boot by the kernel's random boot ID; nil if that cannot be
+    /// read.
     static func machineBoot() -> MachineBoot? {
         guard let file = fopen("/proc/sys/kernel/random/boot_id", "r") else { return nil }
         defer { fclose(file) }
@@ -189,14 +191,14 @@ public final class Storage {
 
     deinit { precondition(isClosed, "storage was released before close") }
 
-    /// Makes a log write durable after all earlier ones; tokens ascend.
+    /// Makes a log write durable after all earlier ones. Tokens must increase.
     public func persist(_ write: LogWrite, _ token: PersistToken) {
         precondition(!isClosed)
         guard failure == nil else { return }
         waiting.append((write, token))
     }
 
-    /// Makes a snapshot durable; the log's writes go on meanwhile.
+    /// Makes a snapshot durable. Log writes continue in the meantime.
     public func saveSnapshot(_ snapshot: Snapshot, _ token: PersistToken) {
         precondition(!isClosed)
         guard failure == nil else { return }
@@ -208,7 +210,7 @@ public final class Storage {
         thread.perform(writer.save(snapshot))
     }
 
-    /// Removes the files of the log that a durable snapshot covers.
+    /// Deletes the log files that a durable snapshot covers.
     public func compact(through index: LogIndex) {
         precondition(!isClosed)
         guard failure == nil else { return }
@@ -218,8 +220,8 @@ public final class Storage {
         thread.perform(operations.makeIterator())
     }
 
-    /// Makes all requested writes durable, seals the log and releases the lock. Blocks until the disk is
-    /// done. No handler is called any more; a failure is returned instead.
+    /// Makes all requested writes durable, seals the log and releases the lock. Blocks until the
+    /// disk is done. No more handlers are called; a failure is returned instead.
     @discardableResult
     public func close() -> StorageFailure? {
         guard !isClosed else { return failure }
@@ -257,7 +259,7 @@ public final class Storage {
         thread.performLog(operations)
     }
 
-    /// Turns the oldest waiting writes into one batch; `nil` when nothing waits.
+    /// Turns the oldest pending writes into one batch; `nil` if there are none.
     private func nextBatch() -> [FileOperation]? {
         guard !waiting.isEmpty else { return nil }
         var count = 0
@@ -285,14 +287,14 @@ public final class Storage {
         onPersisted?(token)
     }
 
-    // MARK: - What the thread reports
+    // MARK: - Reports from the storage thread
 
     private func onReport() {
         guard failure == nil else { return }
         let report = thread.takeReport()
         syncs = report.syncs
         bytesWritten = report.bytesWritten
-        // Lists that were completed before a failure count.
+        // Jobs that completed before a failure still count.
         for _ in 0..<report.otherLists { completions.removeFirst()() }
         if report.logLists > 0 {
             precondition(report.logLists == 1, "one batch is under way at a time")

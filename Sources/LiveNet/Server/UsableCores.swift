@@ -1,6 +1,6 @@
 import CUV
 
-/// How many cores the process may use: those that it may run on, unless a control group allows fewer.
+/// The number of cores that the process may use, given its CPU affinity and cgroup quota.
 func usableCores() -> Int {
     let quota = CPUQuota.cores { path in
         (try? readBytes(path)).map { String(decoding: $0, as: UTF8.self) }

@@ -1,15 +1,17 @@
 import Glibc
 
-/// Keeps the keys of one issuer up to date, on a thread of its own.
+/// Keeps the keys of one issuer up to date on a background thread.
 ///
 /// ## Overview
-/// The keys are loaded periodically, and when a token has an unknown key. A source that fails keeps its last good keys.
+/// The keys are loaded periodically, and whenever a token has an unknown key. A source that fails
+/// keeps its last good keys.
 ///
 /// ## Function
-/// Anybody can send a token with an unknown key, so loads are at least `Schedule.minimum` apart. A request is not
-/// dropped meanwhile: it is served by the next load. So junk tokens can delay a valid one, but not get it refused.
+/// Anyone can send a token with an unknown key, so loads are at least `Schedule.minimum` apart. A
+/// refresh requested in between is not dropped but served by the next load. So junk tokens can
+/// delay a valid token, but cannot get it refused.
 public final class IdentityProvider: @unchecked Sendable {
-    /// The issuer whose keys are replaced.
+    /// The issuer whose keys are updated.
     public let issuer: Issuer
     private let sources: [KeySource]
     private let schedule: Schedule
@@ -27,7 +29,7 @@ public final class IdentityProvider: @unchecked Sendable {
 
     /// The time from the start of one load to the start of the next.
     struct Schedule {
-        /// If a token or an operator asks for it.
+        /// When a token or an operator requests a refresh.
         var minimum: Interval
         /// After a success.
         var regular: Interval
@@ -40,8 +42,8 @@ public final class IdentityProvider: @unchecked Sendable {
             minimum: .seconds(2), regular: .seconds(300), retry: .seconds(15))
     }
 
-    /// Reads the files among the sources, and throws if one is unusable. URLs are not requested yet: a node must be
-    /// able to start while its provider is down.
+    /// Reads the file sources, and throws if one is unusable. URLs are not fetched yet, because a
+    /// node must be able to start while its provider is down.
     init(_ issuer: Issuer, sources: [KeySource]) throws(SettingError) {
         self.issuer = issuer
         self.sources = sources
@@ -66,10 +68,10 @@ public final class IdentityProvider: @unchecked Sendable {
         return issuers
     }
 
-    /// One sentence for each key in the sources that cannot be used.
+    /// One explanation for each unusable key in the sources.
     public var skippedKeys: [String] { monitor.locked { loaded.flatMap(\.keys.skipped) } }
 
-    /// Loads all sources now, and returns one line for each that failed. It blocks.
+    /// Loads all sources synchronously. Returns one message for each that failed.
     public func refresh() -> [String] {
         var loaded = monitor.locked { self.loaded }
         var failures: [String] = []
@@ -79,7 +81,7 @@ public final class IdentityProvider: @unchecked Sendable {
                 guard bytes.isEmpty || bytes != loaded[index].bytes else { continue }
                 loaded[index] = (bytes, try KeySet(bytes))
             } catch {
-                // A set without keys is no outage: it is how a provider withdraws its last key.
+                // An empty key set is not an outage: it is how a provider withdraws its last key.
                 if case IssuerKeyError.empty = error { loaded[index] = ([], KeySet()) }
                 failures.append("\(source.location) \(error)")
             }
@@ -91,14 +93,14 @@ public final class IdentityProvider: @unchecked Sendable {
 
     // MARK: The thread
 
-    /// Begins to load the keys in the background.
+    /// Starts loading the keys in the background.
     public func start(log: Log) {
         guard thread == nil else { return }
         monitor.locked { isStopping = false }
         thread = startThread("issuer-keys") { self.run(log) }
     }
 
-    /// Ends the thread. A request that is under way is cancelled within a second.
+    /// Stops the thread. A request in flight is canceled within a second.
     public func stop() {
         guard let thread = exchange(&thread, with: nil) else { return }
         monitor.locked {
@@ -108,7 +110,8 @@ public final class IdentityProvider: @unchecked Sendable {
         pthread_join(thread, nil)
     }
 
-    /// Asks for a load that starts after this call, and returns its number to compare with `lastFinished`. It does not block.
+    /// Requests a load that starts after this call, without blocking. Returns its number, to
+    /// compare with `lastFinished`.
     @discardableResult
     public func requestRefresh() -> Int {
         monitor.locked {
@@ -118,7 +121,7 @@ public final class IdentityProvider: @unchecked Sendable {
         }
     }
 
-    /// The number of the last load that has ended, whether or not it succeeded.
+    /// The number of the last finished load, whether or not it succeeded.
     var lastFinished: Int { monitor.locked { finished } }
 
     private func run(_ log: Log) {
@@ -135,7 +138,8 @@ public final class IdentityProvider: @unchecked Sendable {
                 return (loaded.map(\.keys), isStopping)
             }
             guard !isCancelled else { return }
-            // An outage is logged once: the wording of its errors varies with each attempt.
+            // Compare counts so that an outage is logged once: its error messages vary between
+            // attempts.
             if failures.count != logged.failures.count || keys != logged.keys {
                 report(failures, to: log)
             }
@@ -147,7 +151,7 @@ public final class IdentityProvider: @unchecked Sendable {
         }
     }
 
-    /// Returns false if the thread is to end.
+    /// Returns false if the thread should exit.
     private func wait(atLeastUntil earliest: Instant, atMostUntil latest: Instant) -> Bool {
         monitor.locked {
             while !isStopping {

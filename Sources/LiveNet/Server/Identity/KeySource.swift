@@ -4,13 +4,13 @@ import CCurl
 enum KeySource: Equatable, Sendable {
     /// A PEM or JWKS file.
     case file(String)
-    /// A JWKS URL, with the files of the authorities to trust and of a token to send.
+    /// A JWKS URL, with optional paths of a CA file and of a bearer token file.
     case url(String, authorities: String? = nil, token: String? = nil)
 
     /// How long one request to a provider may take.
     static let timeout = Interval.seconds(5)
 
-    /// Reads a path or a URL. Relative paths are relative to `directory`.
+    /// Parses a path or a URL. Relative paths are resolved against `directory`.
     init(_ text: String, directory: String = "") throws(SettingError) {
         guard let separator = text.firstRange(of: "://") else {
             self = .file(Self.path(text, in: directory))
@@ -18,7 +18,7 @@ enum KeySource: Equatable, Sendable {
         }
         let scheme = text[..<separator.lowerBound].lowercased()
         let authority = text[separator.upperBound...].prefix { !"/?#".contains($0) }
-        // The URL is logged, so it must not hold a password.
+        // The URL is logged, so it must not contain a password.
         guard !authority.isEmpty, !authority.contains("@"),
             text.utf8.allSatisfy({ (0x21...0x7E).contains($0) })
         else { throw SettingError("expected a URL such as https://id.example.org/keys") }
@@ -30,7 +30,7 @@ enum KeySource: Equatable, Sendable {
         self = .url(text)
     }
 
-    /// A path that a settings file in `directory` names.
+    /// Resolves a path from a settings file in `directory`.
     static func path(_ text: String, in directory: String) -> String {
         let path = WrittenValue.path(text)
         return path.hasPrefix("/") ? path : directory + path
@@ -52,7 +52,7 @@ enum KeySource: Equatable, Sendable {
 
     var isFile: Bool { if case .file = self { true } else { false } }
 
-    /// Reads the file or requests the URL. It blocks, so it must not run on an event loop.
+    /// Reads the file or fetches the URL. It blocks, so it must not run on an event loop.
     func load(isCancelled: @escaping () -> Bool = { false }) throws(SettingError) -> [UInt8] {
         switch self {
         case .file(let path): try readBytes(path)
@@ -77,7 +77,8 @@ enum KeySource: Equatable, Sendable {
 
     private static let isCurlReady = curl_global_init(Int(CURL_GLOBAL_SSL)) == CURLE_OK
 
-    /// Redirects are not followed. The token and the authorities are read each time, because mounted secrets rotate.
+    /// Redirects are not followed. The token and CA files are read each time, because mounted
+    /// secrets rotate.
     private static func download(
         _ url: String, _ authorities: String?, _ token: String?, _ download: Download
     ) throws(SettingError) -> [UInt8] {
@@ -135,7 +136,6 @@ enum KeySource: Equatable, Sendable {
         } catch { throw SettingError("has the ca_file \(path), which \(error)") }
     }
 
-    /// The token in a file.
     static func readToken(_ path: String) throws(SettingError) -> String {
         do { return try PastedText.token(try readText(path)) } catch {
             throw SettingError("has the token_file \(path), which \(error)")

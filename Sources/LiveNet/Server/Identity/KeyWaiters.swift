@@ -1,7 +1,7 @@
 /// The requests of one event loop that wait for the keys of an identity provider.
 ///
-/// They are rare, so the loop polls while there are any. Then the provider's thread needs no reference to a loop that
-/// may be shutting down.
+/// Such requests are rare, so the loop polls while there are any. That way the provider's thread
+/// needs no reference to a loop that may be shutting down.
 final class KeyWaiters {
     /// The requests that the same load will serve.
     private struct Group {
@@ -14,12 +14,12 @@ final class KeyWaiters {
     private let timer: Timer
     private var groups: [Group] = []
 
-    /// The longest wait: for the rate limit, and then for a slow provider.
+    /// Long enough for the rate limit plus a slow provider.
     private static let timeout = IdentityProvider.Schedule.urls.minimum + KeySource.timeout
 
     init(loop: Loop) { timer = Timer(loop: loop) }
 
-    /// Has the provider load its keys, and calls `resume` when it has, or when the wait times out.
+    /// Requests a key refresh, and calls `resume` when it finishes or the wait times out.
     func add(for provider: IdentityProvider, _ resume: @escaping () -> Void) {
         let load = provider.requestRefresh()
         if let index = groups.lastIndex(where: { $0.provider === provider && $0.load == load }) {

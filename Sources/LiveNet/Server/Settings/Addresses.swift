@@ -1,18 +1,15 @@
-/// The address for links to a member.
+/// The address at which a node accepts peer links.
 public struct PeerAddress: Equatable, Sendable {
-    /// The protocol with which a connection begins.
+    /// How a connection starts.
     public enum Transport: Equatable, Sendable {
-        /// The link itself.
+        /// Directly with the link's handshake.
         case plain
         /// HTTP, with `Upgrade: parley-peer`.
         case upgrade
     }
 
-    /// The member.
     public var id: NodeID
-    /// The address.
     public var endpoint: Endpoint
-    /// The protocol with which a connection begins.
     public var transport: Transport
 
     /// The address in the form of `PEERS` or `ALL_NODES`.
@@ -20,7 +17,7 @@ public struct PeerAddress: Equatable, Sendable {
 }
 
 extension PeerAddress {
-    /// Reads the form that `text` returns.
+    /// Parses the format that `text` returns.
     init?(id: NodeID, _ text: String) {
         let isUpgrade = text.hasPrefix("http://")
         guard let endpoint = Endpoint(text.dropFirst(isUpgrade ? 7 : 0)) else { return nil }
@@ -28,7 +25,7 @@ extension PeerAddress {
     }
 }
 
-/// Reads lists of members, in any of these forms:
+/// Parses member lists in any of these formats:
 ///
 /// ```
 /// 1=host:port,2=host:port        node2:http://host:port, node3: http://host:port
@@ -42,7 +39,7 @@ enum PeerList {
         /// The part before `://`, in lower case.
         var scheme: String?
 
-        /// Reads `name=host:port`, `name:host:port`, `name:http://host:port` or an address alone.
+        /// Parses `name=host:port`, `name:host:port`, `name:http://host:port` or a bare address.
         init?(_ text: String) {
             var rest = text[...]
             name = ""
@@ -69,8 +66,8 @@ enum PeerList {
         }
     }
 
-    /// Reads `PEERS`: members with the addresses of their links. Each needs a number, or a host whose
-    /// name ends in one.
+    /// Parses `PEERS`: members with their link addresses. Each needs a number, or a host whose name
+    /// ends in one.
     static func tcp(_ text: String, variable: String) throws(SettingError) -> [PeerAddress] {
         let form = "expected 1=host:port,2=host:port,..."
         let entries = try entries(text, variable, form)
@@ -86,16 +83,18 @@ enum PeerList {
         return try sorted(members, variable, text)
     }
 
-    /// Reads `ALL_NODES` and `PEER_NODES`: members with their HTTP addresses. A member's id is the number at
-    /// the end of its name, or of its host's name. If no entry has a name and the hosts do not have different
-    /// numbers, the id is the position in the list, unless the list seems to leave out the node itself.
+    /// Parses `ALL_NODES` and `PEER_NODES`: members with their HTTP addresses. A member's ID is the
+    /// number at the end of its name or host name. If no entry has a name and the hosts lack
+    /// distinct numbers, the ID is the position in the list, unless the list seems to omit this
+    /// node.
     static func http(_ text: String, variable: String) throws(SettingError) -> [PeerAddress] {
         let entries = try entries(text, variable, "expected http://host:port,http://host:port,...")
         var ids = numbers(entries)
         let places = entries.indices.map { UInt32($0 + 1) }
         if entries.allSatisfy({ $0.name.isEmpty }) {
             if ids.contains(nil) || Set(ids).count < ids.count {
-                // Clusters have an odd number of members, so a list of an even number probably leaves out this node.
+                // Clusters have an odd number of members, so a list of even length probably omits
+                // this node.
                 guard variable != "PEER_NODES" || (ids.count > 1 && ids.count % 2 == 1) else {
                     throw SettingError(
                         variable, text, "say which member each is: node2:http://host:port,...")
@@ -123,8 +122,8 @@ enum PeerList {
         return value > 0 ? value : nil
     }
 
-    /// The entries of a list with commas, semicolons, spaces or ends of lines between them. A space beside `=` or
-    /// `:` is part of an entry: `node2: http://host:port`.
+    /// Splits a list at commas, semicolons, spaces and line breaks. A space next to `=` or `:` does
+    /// not split: `node2: http://host:port` is one entry.
     static func items(_ text: String) -> [String] {
         var items: [String] = []
         for part in text.split(whereSeparator: { $0 == "," || $0 == ";" }) {
@@ -146,7 +145,7 @@ enum PeerList {
         return items
     }
 
-    /// A list of members in JSON, rewritten as `name=address,...`; nil if it is something else.
+    /// Converts a JSON member list to `name=address,...`; nil if it has another shape.
     static func text(of json: HandwrittenJSON) -> String? {
         switch json {
         case .text(let text): return text
@@ -155,7 +154,7 @@ enum PeerList {
             return texts.contains(nil) ? nil : texts.compactMap { $0 }.joined(separator: ",")
         case .object(let fields):
             func field(_ names: String...) -> String? {
-                // Prefer the earlier names, whatever the order in the object is.
+                // Prefer the earlier names, regardless of the order in the object.
                 for name in names {
                     let found = fields.first { WrittenValue.folded($0.0) == name }?.1
                     if case .text(let text)? = found { return text }

@@ -1,5 +1,5 @@
 extension NodeSettings {
-    /// The key that `CLUSTER_KEY` or `CONFIG_FILE` names, for programs beside the node; nil if there is none.
+    /// The key from `CLUSTER_KEY` or `CONFIG_FILE`, for command-line tools; nil if there is none.
     public static func clusterKey(
         in environment: [String: String]
     ) throws(SettingError) -> EncryptionKey? {

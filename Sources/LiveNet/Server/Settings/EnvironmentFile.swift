@@ -1,17 +1,19 @@
 import Glibc
 
-/// The variables that systemd would pass to a node from an `EnvironmentFile=`, and what is misleading in that file.
+/// The variables that systemd would pass to a node from an `EnvironmentFile=`, with warnings about
+/// misleading lines.
 public struct EnvironmentFile {
-    /// The values by their names.
     public private(set) var variables: [String: String] = [:]
-    /// One sentence for each line that does not do what it appears to do. None shows a value, which may be a secret.
+    /// One warning for each line that does not do what it appears to do. Warnings never include
+    /// values, which may be secrets.
     public private(set) var warnings: [String] = []
 
     private let bytes: [UInt8]
     /// The line that last set each variable.
     private var lines: [String: Int] = [:]
 
-    /// Reads a file as the systemd of this machine does. Throws if systemd would refuse to start the unit.
+    /// Parses a file as the installed systemd does. Throws if systemd would refuse to start the
+    /// unit.
     public init(path: String) throws(SettingError) {
         try self.init(try readBytes(path), systemdVersion: Self.installedVersion)
     }
@@ -36,7 +38,7 @@ public struct EnvironmentFile {
         }
     }
 
-    /// The version in the name of systemd's own library. Without systemd it is 252, that of Debian 12.
+    /// The version in the file name of systemd's shared library. Defaults to 252, as in Debian 12.
     private static var installedVersion: Int {
         var found = glob_t()
         defer { globfree(&found) }
@@ -59,7 +61,7 @@ public struct EnvironmentFile {
         }
         checkFollowingLines(of: statement, line)
         guard Self.isName(name[...]) else {
-            // After a byte order mark, a comment is no comment any more, but it is still ignored.
+            // A comment after a byte order mark is not parsed as a comment, but is still ignored.
             if !Self.isComment(name) {
                 warn("systemd ignores line \(line): \(Self.fault(in: name))")
             }
@@ -90,7 +92,8 @@ public struct EnvironmentFile {
                 "line \(line): \(PastedText.name(of: separator)) is no line break for systemd, "
                     + "so what follows it is part of the comment")
         }
-        // The file may be copied to a machine with an older systemd, so this does not depend on the version here.
+        // The file may be copied to a machine with an older systemd, so warn regardless of the
+        // installed version.
         let rest = bytes[comment.range.lowerBound...]
         var older = EnvironmentParser(Array(rest.prefix(64 << 10)), systemdVersion: 253)
         let length = older.next()?.range.count ?? 0
@@ -123,7 +126,8 @@ public struct EnvironmentFile {
         }
     }
 
-    /// With a newer systemd, each comment of a continued run reports the same line.
+    /// Drops consecutive duplicates: with a newer systemd, each comment in a run of continued
+    /// comments reports the same line.
     private mutating func warn(_ sentence: String) {
         if warnings.last != sentence { warnings.append(sentence) }
     }

@@ -1,6 +1,7 @@
 /// Splits a file into assignments as systemd's `EnvironmentFile=` does (systemd.exec(5)).
 ///
-/// It works on bytes, as systemd does: only space, tab, CR and LF are white space, and both CR and LF end a line.
+/// It works on bytes, like systemd: only space, tab, CR and LF are white space, and both CR and LF
+/// end a line.
 struct EnvironmentParser {
     /// A comment, an assignment, or a line that is neither.
     struct Statement {
@@ -11,7 +12,8 @@ struct EnvironmentParser {
         var range: Range<Int>
         var name: [UInt8] = []
         var value: [UInt8] = []
-        /// The bytes of the value that are not in quotes or escaped, with an underscore for each that is.
+        /// The value's unquoted bytes, with an underscore in place of each quoted string or escaped
+        /// byte.
         var unquoted: [UInt8] = []
         /// The value has a `$` or a backquote where a shell would expand it.
         var hasExpansion = false
@@ -64,7 +66,7 @@ struct EnvironmentParser {
         return statement
     }
 
-    /// Quotes count only at the beginning of a value and right after other quotes.
+    /// Quotes are special only at the start of a value and directly after a quoted string.
     private mutating func readValue(into statement: inout Statement) {
         while let byte = peek, !Self.isLineBreak(byte) {
             if Self.isBlank(byte) {
@@ -96,7 +98,7 @@ struct EnvironmentParser {
     }
 
     private mutating func readUnquoted(into statement: inout Statement) {
-        // Blanks at the end are removed, unless a backslash follows them.
+        // Trailing blanks are removed, unless a backslash follows them.
         var length = statement.value.count
         while let byte = takeInLine() {
             if byte == Self.backslash {
@@ -132,7 +134,7 @@ struct EnvironmentParser {
         return byte
     }
 
-    /// Leaves a line break where it is.
+    /// Like `take`, but returns nil at a line break without consuming it.
     private mutating func takeInLine() -> UInt8? {
         peek.map(Self.isLineBreak) == true ? nil : take()
     }

@@ -1,20 +1,20 @@
-/// JSON as people write it by hand: with comments, a comma after the last value, or the quotation marks
-/// of a word processor. For settings only: `JSONReader` reads what clients send, and is strict.
+/// Lenient JSON for handwritten files: it allows comments, trailing commas and typographic quotes.
+/// For settings only; client input goes through the strict `JSONReader`.
 ///
-/// The document keeps the order of its fields, even if a name comes twice, and an error names the line.
+/// Objects keep their fields in order, including duplicates, and errors include the line number.
 ///
 /// This is not a mode of `JSONScanner`: white space, strings, escapes, numbers, literals and error
 /// messages all differ, and the scanner is on the path of client requests.
 enum HandwrittenJSON {
     case null
     case bool(Bool)
-    /// As it was written.
+    /// The number's source text.
     case number(String)
     case text(String)
     case list([HandwrittenJSON])
     case object([(key: String, value: HandwrittenJSON)])
 
-    /// Why a text is not JSON, and where.
+    /// A syntax error and its line.
     struct Fault: Error, CustomStringConvertible {
         let line: Int
         let what: String
@@ -33,7 +33,7 @@ enum HandwrittenJSON {
         private let scalars: [Unicode.Scalar]
         private var place = 0
 
-        /// The quotation marks that may close a text, for each one that may open it.
+        /// The valid closing quotes for each opening quote.
         private static let marks: [Unicode.Scalar: Set<Unicode.Scalar>] = [
             "\"": ["\""], "'": ["'"], "\u{201C}": ["\u{201D}", "\u{201C}"],
             "\u{201D}": ["\u{201D}"], "\u{201E}": ["\u{201C}", "\u{201D}"],
@@ -134,7 +134,7 @@ enum HandwrittenJSON {
                             ? "a value is missing before \(scalars[place])"
                             : "\(word) needs quotation marks around it")
                 }
-                // Some programs write the whole number 5 as 5.0.
+                // Some programs write the integer 5 as 5.0.
                 return .number(word.hasSuffix(".0") ? String(word.dropLast(2)) : word)
             }
         }

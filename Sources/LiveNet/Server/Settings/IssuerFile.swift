@@ -5,7 +5,8 @@
 ///  "rules": [{"when": {"roles": "Jobs.Write"}, "write": ["queue*:"]}]}
 /// ```
 ///
-/// Unknown and repeated fields are errors: a rule whose `when` is misspelled would apply to every token.
+/// Unknown and repeated fields are errors: a rule whose `when` is misspelled would apply to every
+/// token.
 struct IssuerFile {
     private(set) var sources: [KeySource] = []
     private(set) var policy = IssuerPolicy()
@@ -15,7 +16,7 @@ struct IssuerFile {
         "keys_from", "ca_file", "token_file", "audience", "user_claim", "aliases", "rules",
     ]
 
-    /// Reads a file; nil if it holds keys, not settings.
+    /// Reads a file; nil if it contains keys rather than settings.
     init?(path: String) throws(SettingError) {
         let bytes = try readBytes(path)
         guard let text = try? SavedText.read(bytes),
@@ -27,7 +28,7 @@ struct IssuerFile {
             throw SettingError("is not JSON: \(error)")
         }
         guard case .object(let all) = json else { return nil }
-        // A JWK set with settings in it is refused below: its settings would be ignored.
+        // A JWK set that also has settings is rejected below, because they would be ignored.
         let hasKeys = all.contains { ["keys", "kty", "jwks_uri"].contains($0.key) }
         if hasKeys, !all.contains(where: { Self.names.contains($0.key) }) { return nil }
         let fields = try Self.fields(all, among: Self.names)

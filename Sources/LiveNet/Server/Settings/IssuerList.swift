@@ -1,6 +1,6 @@
 import Glibc
 
-/// Reads `ACCESS_ISSUERS`: entries `ISSUER=SOURCE`, separated like those of other lists.
+/// Parses `ACCESS_ISSUERS`: `ISSUER=SOURCE` entries, with the same separators as other lists.
 ///
 /// ```
 /// https://a.example.org=/etc/parley/a.pem             public keys in PEM, or a JWK set
@@ -8,7 +8,7 @@ import Glibc
 /// https://c.example.org=/etc/parley/c.json            an `IssuerFile`
 /// ```
 ///
-/// An issuer that is named several times has the keys of all its entries.
+/// An issuer that is listed several times gets the keys of all its entries.
 enum IssuerList {
     private static let variable = "ACCESS_ISSUERS"
     private static let form =
@@ -41,7 +41,8 @@ enum IssuerList {
         }
     }
 
-    /// A list of entries, or an object from issuers to sources, in the form of the variable.
+    /// Converts a JSON list of entries, or an object that maps issuers to sources, to the
+    /// variable's format.
     static func text(of json: HandwrittenJSON) throws(SettingError) -> String {
         let entries: [String?] =
             switch json {
@@ -67,7 +68,7 @@ enum IssuerList {
             text = try self.text(of: json)
         }
         return text.split(separator: ",").flatMap { part -> [String] in
-            // A path may have spaces and semicolons, if there is such a file.
+            // A path may contain spaces and semicolons if the file exists.
             let part = WrittenValue.plain(String(part))
             let halves = part.split(separator: "=")
             let isOneEntry =
@@ -90,7 +91,8 @@ enum IssuerList {
         let name = WrittenValue.plain(String(item[..<separator]))
         let location = WrittenValue.plain(String(item[separator...].dropFirst()))
         guard !name.isEmpty, !location.isEmpty else { throw SettingError(variable, item, form) }
-        // A name with a colon must be a URI (RFC 7519, section 2). Anything else is the rest of another entry.
+        // A name with a colon must be a URI (RFC 7519, section 2). Anything else means that two
+        // entries ran together.
         let isMerged =
             name.contains(":") && name.contains { $0.isWhitespace || $0 == ";" }
             || name.contains("=") && !name.contains("?")

@@ -1,12 +1,13 @@
-/// The settings that say who may use a node.
+/// Access control settings.
 extension NodeSettings {
-    /// Where browsers reach the nodes.
+    /// The addresses at which browsers reach the nodes.
     ///
-    /// A node knows only its own HTTP port, and assumes that all members are laid out alike: if it has the ports
-    /// 7001 and 8001, the member at 7002 serves HTTP at 8002. Without an HTTP port, clients use the members' ports.
+    /// A node knows only its own HTTP port, so it assumes the same port offset on all nodes: if it
+    /// uses 7001 and 8001, the peer at 7002 serves HTTP on 8002. Without an HTTP port, clients use
+    /// the peer ports.
     var publicURLs: [String] {
         guard namedURLs.isEmpty else { return namedURLs }
-        // Without an address of its own, the node's entry only completes the list.
+        // If this node has no configured address, its entry is only a placeholder.
         let listed = members.filter { $0.id != node || !address.isEmpty }
         guard let http else { return listed.map { "\($0.endpoint)" } }
         let own = listed.first { $0.id == node }
@@ -23,7 +24,7 @@ extension NodeSettings {
     /// The identity providers, by every `iss` that their tokens may have.
     public var issuers: [String: Issuer] { IdentityProvider.issuers(of: providers) }
 
-    /// The identity providers that `ACCESS_ISSUERS` or `CONFIG_FILE` names, for programs beside the node.
+    /// The identity providers from `ACCESS_ISSUERS` or `CONFIG_FILE`, for command-line tools.
     public static func providers(
         in environment: [String: String]
     ) throws(SettingError) -> [IdentityProvider] {

@@ -1,23 +1,19 @@
 import Glibc
 
-/// The settings for other clusters.
+/// The settings for federation with other clusters.
 public struct FederationSettings: Equatable, Sendable {
     /// The name that the other clusters use for this one.
     public var name: ClusterName
-    /// The other clusters, ascending by name.
+    /// The other clusters, sorted by name.
     public var peers: [FederationPeer] = []
-    /// How often each of them gets a heartbeat.
     public var heartbeatInterval = Interval.seconds(30)
-    /// How long the answer to a heartbeat may take.
     public var heartbeatTimeout = Interval.seconds(2)
-    /// The XML-RPC address that the other clusters are told; `nil` if this node has none.
+    /// The XML-RPC address advertised to other clusters; `nil` if this node has none.
     public var address: String?
 
-    /// Makes settings without peers.
     public init(name: ClusterName) { self.name = name }
 }
 
-/// The settings that concern other clusters.
 extension NodeSettings {
     mutating func readFederation(_ source: SettingSource) throws(SettingError) {
         let peers = try Self.peers(source)
@@ -58,7 +54,7 @@ extension NodeSettings {
             }
     }
 
-    /// `node2:http://host:port,...`; a name that comes several times has several addresses.
+    /// Parses `node2:http://host:port,...`. A repeated name adds another address for that cluster.
     private static func peers(_ source: SettingSource) throws(SettingError) -> [FederationPeer] {
         guard let text = source["FEDERATION_PEERS"] else { return [] }
         var peers: [FederationPeer] = []
@@ -81,7 +77,7 @@ extension NodeSettings {
         return peers.sorted { $0.name < $1.name }
     }
 
-    /// A time in seconds, with a fraction if need be.
+    /// Parses a duration in seconds, which may be fractional.
     private static func seconds(
         _ source: SettingSource, _ variable: String, upTo most: Int
     ) throws(SettingError) -> Interval? {

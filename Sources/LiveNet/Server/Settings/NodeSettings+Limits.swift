@@ -8,13 +8,14 @@ extension NodeSettings {
             try source.size(
                 "CLIENT_MEMORY", from: 16 << 20, "a size of at least 16M, as 256M or 1G")
             ?? clientMemory
-        // A token may have 16 KiB, and a third more in Basic authentication.
+        // A token may be 16 KiB long, and a third longer in Basic authentication.
         edge.http.maximumRequestLineBytes = 24 << 10
         edge.http.maximumFieldBytes = 32 << 10
         threads =
             try source.number("THREADS", of: "threads", in: 1...64)
             ?? Self.threads(cores: usableCores())
-        // Every event applies so much while the node catches up, and a request to /health takes about ten events.
+        // Keep this small: while the node catches up, every event applies this many entries, and a
+        // request to /health takes about ten events.
         limits.applyBatch = 96
         limits.imageQuota = UInt64(
             try source.size("IMAGE_QUOTA", from: 1, "a size, as 500M or 50G") ?? 0)
@@ -50,7 +51,8 @@ extension NodeSettings {
         edge.pongTimeout = try source.seconds("PING_TIMEOUT", in: 1...3_600) ?? .seconds(20)
     }
 
-    /// One core is left to the node's machine. With two, handing requests over would cost more than it gains; more
-    /// than eight threads would only wait for that machine.
+    /// Leaves one core for the node's state machine. With two cores, a separate client thread would
+    /// cost more in handoffs than it gains. More than eight threads would only wait for the state
+    /// machine.
     static func threads(cores: Int) -> Int { max(1, min(cores - 1, 8)) }
 }

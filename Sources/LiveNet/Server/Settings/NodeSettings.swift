@@ -1,70 +1,61 @@
-/// All settings of a node process, checked.
+/// The validated settings of a node process.
 ///
-/// The first of these that has a value counts: flags, environment, file, defaults. The error for a bad
-/// value is one line that names the variable, the value and what would be right.
+/// In order of precedence, values come from flags, the environment, a file, or defaults. The error
+/// for a bad value is one line with the variable, the value and what is expected.
 public struct NodeSettings: Sendable {
-    /// Which member the node is.
     public var node: NodeID
-    /// All members, the node itself too, ascending.
+    /// All members, including this node, sorted by ID.
     public var members: [PeerAddress]
-    /// The node's address for the other members; empty if no list has it.
+    /// The address at which peers reach this node; empty if no member list includes it.
     public var address = ""
     /// Keys in `CONFIG_FILE` that are not settings.
     public private(set) var ignoredKeys: [String] = []
-    /// Where chat clients connect; `nil`: nowhere.
+    /// Where chat clients connect; `nil` if disabled.
     public var webSocket: Endpoint?
     /// Where other clusters connect.
     public var xmlRPC: Endpoint?
-    /// The settings for other clusters.
     public var federation = FederationSettings(name: ClusterName("node1"))
     /// Where HTTP clients connect.
     public var http: Endpoint?
-    /// Where members connect without HTTP.
+    /// Where peers connect without HTTP.
     public var tcp: Endpoint?
-    /// The data directory.
     public var dataDirectory: String
-    /// The directory of the images.
     public var imageDirectory: String
     /// What to do if the end of the log is damaged and may have been acknowledged.
     public var lostTail = LostTail.askMembers
     /// The members' shared key.
     public var key = EncryptionKey.none
-    /// Where that key came from.
     public var keySource = KeySource.none
     /// The key of clients that send images in frames.
     public var clientKey = EncryptionKey.none
     /// Whether clients need tokens.
     public var access = AccessMode.open
-    /// The identity providers whose tokens count.
+    /// The identity providers whose tokens are accepted.
     public var providers: [IdentityProvider] = []
     /// `PUBLIC_URLS`; empty if it is not set.
     var namedURLs: [String] = []
-    /// The files of the certificate for clients that use TLS, and of its key.
+    /// The paths of the TLS certificate for clients and of its private key.
     public var certificate: (certificate: String, key: String)?
-    /// Times of consensus.
     public var raft = RaftConfiguration()
-    /// Bounds of the node's own work.
     public var limits = NodeLimits()
-    /// Bounds and times of one client's connection.
+    /// Per-connection limits and timeouts.
     public var edge = EdgeLimits()
-    /// The most bytes that the node holds for all clients together.
+    /// The memory limit for all clients together, in bytes.
     public var clientMemory = 256 << 20
-    /// How many threads serve clients. A single one is the node's own.
+    /// The number of client threads. With 1, clients are served on the node's thread.
     public var threads = 1
-    /// Where the queues are copied to; `nil`: nowhere.
+    /// Where the queues are copied to; `nil` if disabled.
     public var redis: RedisSettings?
-    /// Where the node's inputs are recorded; `nil`: nowhere.
+    /// Where the node's inputs are recorded; `nil` if disabled.
     public var recordDirectory: String?
-    /// The most bytes that recordings of the node take there.
+    /// The size limit of the node's recordings, in bytes.
     public var recordLimit = 256 << 20
-    /// The log.
     public var logLevel = LogLevel.info
-    /// How its lines look.
     public var logFormat = LogFormat.text
-    /// Where it goes; `nil`: standard error.
+    /// `nil` for standard error.
     public var logFile: String?
 
-    /// The same settings for a data directory whose node has this id.
+    /// A copy of the settings that uses the node ID stored in the data directory.
     func of(_ directory: NodeID) -> NodeSettings {
         var settings = self
         settings.node = directory
@@ -75,7 +66,6 @@ public struct NodeSettings: Sendable {
         return settings
     }
 
-    /// Reads all settings.
     public init(arguments: [String], environment: [String: String]) throws(SettingError) {
         let source = try SettingSource(arguments: arguments, environment: environment)
         let node = try Self.node(source)
@@ -84,7 +74,7 @@ public struct NodeSettings: Sendable {
         members = try Self.members(source, node)
         address = members.first { $0.id == node }?.text ?? ""
         if address.isEmpty {
-            // This entry only completes the list: other machines cannot connect to this address.
+            // Only a placeholder: other machines cannot connect to this address.
             let own = Endpoint(host: "127.0.0.1", port: 9090)
             members.append(PeerAddress(id: node, endpoint: own, transport: .upgrade))
             members.sort { $0.id < $1.id }
@@ -112,7 +102,7 @@ public struct NodeSettings: Sendable {
         return NodeID(number ?? 1)
     }
 
-    /// The members in the lists. This node may be missing.
+    /// The members from the configured lists, which may omit this node.
     private static func members(
         _ source: SettingSource, _ node: NodeID
     ) throws(SettingError) -> [PeerAddress] {
@@ -131,7 +121,7 @@ public struct NodeSettings: Sendable {
         where ids(other.members, with: node) != ids(first.members, with: node) {
             throw SettingError("\(first.variable) and \(other.variable) name different members")
         }
-        // The guides say that `PEER_NODES` lists only the other members.
+        // In the legacy chat system, `PEER_NODES` lists only the other nodes.
         guard first.variable == "PEER_NODES" || first.members.contains(where: { $0.id == node })
         else {
             throw SettingError("\(first.variable) does not name this node, which is \(node)")
@@ -153,11 +143,11 @@ public struct NodeSettings: Sendable {
 
     /// Where the members' key came from.
     public enum KeySource: Sendable {
-        /// `CLUSTER_KEY`, which only members have.
+        /// `CLUSTER_KEY`, which only nodes have.
         case cluster
         /// `ENCRYPTION_KEY`, which clients have too.
         case clients
-        /// There is no key: anyone who can listen in on the network can read the links.
+        /// There is no key, so the links are not protected against eavesdropping.
         case none
     }
 
@@ -191,7 +181,7 @@ public struct NodeSettings: Sendable {
         }
     }
 
-    /// Reads the certificate for clients that use TLS, and its key; nil if there is none. The error names
+    /// Loads the TLS certificate for clients and its key; nil if none is configured. Errors name
     /// the setting.
     public func loadCertificate() throws(SettingError) -> TLSContext? {
         guard let files = certificate else { return nil }
@@ -211,7 +201,7 @@ public struct NodeSettings: Sendable {
         }
     }
 
-    /// The addresses of the members as `PEERS` or `CONFIG_FILE` names them; for clients.
+    /// The members' addresses from `PEERS` or `CONFIG_FILE`, for clients.
     public static func peers(
         in environment: [String: String]
     ) throws(SettingError) -> [Endpoint] {
@@ -240,7 +230,7 @@ public struct NodeSettings: Sendable {
             } ?? true
         xmlRPC = endpoint(source["XMLRPC_HOST"], try port("XMLRPC_PORT", 9090))
         http = endpoint(bind.host, try port("PORT", 8000))
-        // In a list of TCP addresses, this node's own entry says where it listens for links.
+        // In a list of TCP addresses, this node's entry determines where it listens for peer links.
         let named = own?.transport == .plain && members.count > 1 ? own?.endpoint : nil
         tcp = endpoint(
             bind.host ?? (named?.isLoopback == true ? named?.host : nil),
@@ -258,7 +248,7 @@ public struct NodeSettings: Sendable {
         return (text.hasPrefix("[") ? text.filter { !"[]".contains($0) } : text, nil)
     }
 
-    // MARK: The rest
+    // MARK: Other settings
 
     private mutating func readTimes(_ source: SettingSource) throws(SettingError) {
         if let time = try source.number("RAFT_HEARTBEAT_MS", of: "milliseconds", in: 10...10_000) {
@@ -288,7 +278,7 @@ public struct NodeSettings: Sendable {
 
     private mutating func readRedis(_ source: SettingSource) throws(SettingError) {
         guard var host = source["REDIS_HOST"] else { return }
-        // Its value may hold a password, so it is not shown.
+        // The value may contain a password, so the error omits it.
         guard !host.contains("@") else {
             throw SettingError(
                 "REDIS_HOST takes a host alone: put the user into REDIS_USER and the password into REDIS_PASSWORD"

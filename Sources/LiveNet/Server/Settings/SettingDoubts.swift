@@ -1,8 +1,9 @@
 extension Setting {
-    /// A warning for each name that looks like a typo of a vital setting. Without its members a node
-    /// would begin a cluster of its own, and without its key it could not connect to any other member.
+    /// A warning for each name that looks like a misspelled critical setting. Without its member
+    /// list a node would bootstrap a cluster of its own, and without its key it could not connect
+    /// to any peer.
     public static func doubts(about names: some Sequence<String>) -> [String] {
-        // Only vital settings: other programs have variables such as NODE_IP.
+        // Check only critical settings, because other programs have variables such as NODE_IP.
         let vital = [
             "PEERS", "ALL_NODES", "PEER_NODES", "CONFIG_FILE", "CLUSTER_KEY", "ENCRYPTION_KEY",
             "ACCESS", "ACCESS_ISSUERS",
@@ -10,7 +11,7 @@ extension Setting {
         return names.sorted().compactMap { doubt(about: $0, among: vital) }
     }
 
-    /// A warning if the name is no setting, but looks like a typo of one of these.
+    /// A warning if the name is not a setting but looks like a typo of one of `settings`.
     static func doubt(about name: String, among settings: [String]) -> String? {
         guard !all.contains(where: { $0.variable == name }),
             let near = WrittenValue.nearest(to: name, among: settings),

@@ -1,16 +1,18 @@
-/// The sources of settings: flags, the environment, a file, defaults. The first one that has a value counts.
+/// Looks up settings in flags, the environment and a file, in that order of precedence.
 struct SettingSource {
     private var flags: [String: String] = [:]
     private let environment: [String: String]
     private var file: [String: String] = [:]
-    /// The members that the file names, as text in the form of `PEERS`.
+    /// The file's member list, in the format of `PEERS`.
     private(set) var filePeers: String?
-    /// Keys of the file that are no settings.
+    /// Keys in the file that are not settings.
     private(set) var ignored: [String] = []
-    /// Used as they are, without line ends: a password may have spaces and quotation marks around it.
+    /// Only trailing line breaks are trimmed from these: a password may start or end with spaces or
+    /// quotes.
     private static let secrets = ["REDIS_PASSWORD", "REDIS_USER"]
 
-    /// Reads flags (`--name value`, `--name=value`, or `--name` for a switch) and the file they or the environment name.
+    /// Parses flags (`--name value`, `--name=value`, or `--name` for a switch), then reads
+    /// `CONFIG_FILE` if a flag or the environment sets it.
     init(arguments: [String], environment: [String: String]) throws(SettingError) {
         self.environment = environment
         var rest = arguments[...]
@@ -40,7 +42,7 @@ struct SettingSource {
         }
     }
 
-    /// The value of a variable, cleaned up (`WrittenValue`). An empty value counts as absent.
+    /// The normalized value of a variable (see `SettingValue`). An empty value counts as absent.
     subscript(variable: String) -> String? {
         let isSecret = Self.secrets.contains(variable)
         return value(of: variable) { isSecret ? WrittenValue.secret($0) : WrittenValue.plain($0) }
@@ -56,8 +58,8 @@ struct SettingSource {
         return nil
     }
 
-    /// Parses a variable's value with `form`; nil without a value. If `form` returns nil, the error says
-    /// what was expected.
+    /// Parses a variable's value with `parse`; nil if it is not set. If `parse` returns nil, the
+    /// error says what was expected.
     func value<Value>(
         _ variable: String, _ expected: String, _ form: (String) -> Value?
     ) throws(SettingError) -> Value? {
@@ -66,12 +68,12 @@ struct SettingSource {
         throw SettingError(variable, text, "expected \(expected)")
     }
 
-    /// True for 1, false for 0 and without a value.
+    /// True for 1; false for 0 or if not set.
     func flag(_ variable: String) throws(SettingError) -> Bool {
         try value(variable, "1 or 0") { ["0": false, "1": true][$0] } ?? false
     }
 
-    /// A whole number in this range; the error names the unit.
+    /// An integer in this range. The error names the unit.
     func number(
         _ variable: String, of unit: String, in range: ClosedRange<Int>
     ) throws(SettingError) -> Int? {
@@ -80,12 +82,11 @@ struct SettingSource {
         }
     }
 
-    /// A time in whole seconds.
+    /// A duration in whole seconds.
     func seconds(_ variable: String, in range: ClosedRange<Int>) throws(SettingError) -> Interval? {
         try number(variable, of: "seconds", in: range).map { .seconds(Int64($0)) }
     }
 
-    /// A port.
     func port(_ variable: String) throws(SettingError) -> UInt16? {
         try number(variable, of: "a port", in: 1...65_535).map { UInt16($0) }
     }

@@ -1,15 +1,15 @@
 import Glibc
 
-/// One setting of a node. It is given by its key in a configuration file (`data_dir`), its variable in
-/// the environment (`DATA_DIR`) or its flag (`--data-dir`).
+/// One setting of a node. It can be set by a key in a configuration file (`data_dir`), an
+/// environment variable (`DATA_DIR`) or a flag (`--data-dir`).
 public struct Setting: Sendable {
     /// The key in a configuration file.
     public let key: StaticString
-    /// The variable's name.
+    /// The name of the environment variable.
     public let variable: String
-    /// What a value looks like, for the help.
+    /// The value's placeholder in the help text.
     public let form: String
-    /// What it does, for the help.
+    /// The description in the help text.
     public let meaning: String
 
     /// True if a configuration file may have the value as a list.
@@ -22,7 +22,7 @@ public struct Setting: Sendable {
 }
 
 extension Setting {
-    /// All settings, in the order of the help.
+    /// All settings, in the order of the help text.
     public static let all: [Setting] = [
         .init("node_id", "1 | node1", "which member this node is"),
         .init(
@@ -143,9 +143,8 @@ extension Setting {
     }
 }
 
-/// A value that cannot be used, in one line: the variable, the value, what would be right.
+/// A one-line error for an invalid setting: the variable, the value and what is expected.
 public struct SettingError: Error, Equatable, Sendable, CustomStringConvertible {
-    /// The line.
     public let description: String
 
     init(_ variable: String, _ value: String, _ right: String) {

@@ -1,10 +1,10 @@
-/// Reads `CONFIG_FILE`: one JSON object whose keys are settings, in any letter case.
+/// Reads `CONFIG_FILE`: one JSON object whose keys are setting names, ignoring case.
 struct SettingsFile {
-    /// The values by the names of variables.
+    /// Keyed by variable name.
     private(set) var values: [String: String] = [:]
     /// Keys that are neither settings nor typos of one.
     private(set) var ignored: [String] = []
-    /// The members that it lists, as text in the form of `PEERS`.
+    /// The member list, in the format of `PEERS`.
     private(set) var peers: String?
 
     init(path: String) throws(SettingError) {
@@ -19,7 +19,7 @@ struct SettingsFile {
         let known = Setting.all.map { (WrittenValue.folded($0.variable), $0) }
         var seen: [String: String] = [:]
         for (key, value) in fields {
-            // Skip notes, and the `$schema` that an editor reads.
+            // Skip keys used as comments, and the `$schema` that editors read.
             if let first = key.first, "_$#/".contains(first) { continue }
             let folded = WrittenValue.folded(key)
             guard let setting = known.first(where: { $0.0 == folded || "\($0.1.key)" == key })?.1

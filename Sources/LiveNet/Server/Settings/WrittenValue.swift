@@ -1,14 +1,14 @@
 import Glibc
 
-/// Cleans up values: editors, shells and environment files may leave quotation marks, spaces or line ends
-/// around them.
+/// Normalizes setting values, around which editors, shells and environment files may leave quotes,
+/// spaces or line breaks.
 public enum WrittenValue {
     private static let quotes: [Unicode.Scalar: Unicode.Scalar] = [
         "\"": "\"", "'": "'", "\u{201C}": "\u{201D}", "\u{2018}": "\u{2019}",
     ]
 
-    /// The value without surrounding white space and quotation marks. Docker keeps the quotation marks
-    /// that a shell removes, and a file saved on Windows leaves a CR at the end.
+    /// Trims white space and quotes. Docker keeps the quotes that a shell removes, and a file saved
+    /// on Windows leaves a trailing CR.
     public static func plain(_ text: String) -> String {
         var rest = text.unicodeScalars[...]
         while true {
@@ -20,21 +20,23 @@ public enum WrittenValue {
         return String(rest)
     }
 
-    /// A secret. Only line ends after it are removed, because it may begin or end with a space or a quotation mark.
+    /// Trims only trailing line breaks, because a secret may start or end with a space or a quote.
     static func secret(_ text: String) -> String {
         var rest = text.unicodeScalars[...]
         while let last = rest.last, last == "\r" || last == "\n" { rest.removeLast() }
         return String(rest)
     }
 
-    /// No-break spaces come from web pages, the marks of zero width from editors.
+    /// Includes no-break spaces, which come from web pages, and zero-width characters, from
+    /// editors.
     private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
         scalar.properties.isWhitespace || ["\u{FEFF}", "\u{200B}", "\u{2060}"].contains(scalar)
     }
 
-    /// A path. `~/data` means the same as in a shell, also in a file.
+    /// Trims a path and expands a leading `~/` as a shell does.
     ///
-    /// Earlier versions used every path as it was written. If only that one exists, it is used.
+    /// Earlier versions used paths verbatim, so the verbatim path is used if it is the only one
+    /// that exists.
     public static func path(_ text: String) -> String {
         var path = plain(text)
         if path.hasPrefix("~/"), let home = getenv("HOME") {
@@ -48,7 +50,7 @@ public enum WrittenValue {
         String(name.lowercased().filter { $0.isLetter || $0.isNumber })
     }
 
-    /// The name that needs the fewest changes to become this one.
+    /// The name with the smallest edit distance to `name`.
     static func nearest(to name: String, among names: [String]) -> String? {
         names.min { differences(name, $0) < differences(name, $1) }
     }
@@ -59,7 +61,7 @@ public enum WrittenValue {
         return differences(name, known) < 2 || short.count > 4 && long.hasPrefix(short)
     }
 
-    /// How many characters must be inserted, removed or replaced (Levenshtein distance).
+    /// The Levenshtein distance between the folded names.
     static func differences(_ one: String, _ other: String) -> Int {
         let (a, b) = (Array(folded(one)), Array(folded(other)))
         var row = Array(0...b.count)
@@ -76,13 +78,13 @@ public enum WrittenValue {
     }
 }
 
-/// Reads the text of a small file, in any encoding that editors use.
+/// Reads a small text file, in any encoding that editors commonly use.
 func readText(_ path: String) throws(SettingError) -> String {
     let bytes = try readBytes(path)
     do { return try SavedText.read(bytes) } catch { throw SettingError("\(error)") }
 }
 
-/// Reads a file of 1 MB at most.
+/// Reads a file of at most 1 MB.
 func readBytes(_ path: String) throws(SettingError) -> [UInt8] {
     guard let file = fopen(path, "re") else {
         throw SettingError("cannot be read: \(reason(errno))\(hiddenHint(path))")
@@ -100,8 +102,8 @@ func readBytes(_ path: String) throws(SettingError) -> [UInt8] {
     return bytes
 }
 
-/// An explanation for a file in a home directory: systemd hides these directories from the node, so the
-/// system's own reason misleads.
+/// A hint for a file in a home directory. systemd hides these directories from the node, which
+/// makes the system's error message misleading.
 func hiddenHint(_ path: String) -> String {
     let isHidden = ["/home/", "/root/", "/run/user/"].contains { path.hasPrefix($0) }
     return isHidden && getenv("NOTIFY_SOCKET") != nil
