@@ -1,14 +1,12 @@
 import ParleyKernel
 
-/// What is wrong with a command line, in words for the person who typed it.
+/// An invalid command line, with a message for the user.
 public struct UsageError: Error {
-    /// Says it.
     public let text: String
 
-    /// True for an option that asks what there is.
+    /// True if the unknown option is `--help` or `-h`.
     let asksForHelp: Bool
 
-    /// Makes the error.
     public init(_ text: String) { self.init(text, asksForHelp: false) }
 
     private init(_ text: String, asksForHelp: Bool) {
@@ -16,7 +14,7 @@ public struct UsageError: Error {
         self.asksForHelp = asksForHelp
     }
 
-    /// There is no such option, or the word is none.
+    /// The error for an unknown option or an unexpected argument.
     public static func unknown(_ word: String) -> UsageError {
         let parts = word.split(separator: "=", maxSplits: 1)
         if word.hasPrefix("--"), parts.count == 2 {
@@ -30,23 +28,22 @@ public struct UsageError: Error {
     }
 }
 
-/// The words of a command line, taken from the front: options with their values, and the rest.
+/// Command-line arguments, consumed from the front.
 ///
-/// `--option=value` is the same as `--option value`. Behind `--` every word stays as it is.
+/// `--option=value` is the same as `--option value`. Arguments after `--` are never split.
 public struct Arguments {
-    /// What is not taken yet.
+    /// The arguments that have not been consumed.
     public private(set) var rest: ArraySlice<String>
-    /// The value of the option that `next` has returned, if it was given with `=`.
+    /// The option that `next` last returned and its value, if they were joined by `=`.
     private var attached: (option: String, value: String)?
     private var hasPlainWords = false
 
-    /// Takes the words behind a program's or a command's name.
+    /// Takes the arguments that follow the name of a program or command.
     public init(_ words: some Sequence<String>) { rest = Array(words)[...] }
 
-    /// The next word.
     public mutating func next() -> String? {
         if let (option, value) = attached {
-            // Nobody has asked for the value. Nor does anybody know this word, so it is refused.
+            // The option takes no value. No caller knows the joined form, so it is rejected.
             attached = nil
             return "\(option)=\(value)"
         }
@@ -60,13 +57,13 @@ public struct Arguments {
         return option
     }
 
-    /// All words that are left, as they are.
+    /// Consumes all remaining arguments verbatim.
     public mutating func takeRest() -> [String] {
         defer { rest = [] }
         return Array(rest)
     }
 
-    /// The value of an option.
+    /// Consumes an option's value, which must be valid UTF-8.
     public mutating func value(of option: String) throws(UsageError) -> String {
         let value = attached?.value ?? rest.popFirst()
         attached = nil
@@ -74,14 +71,14 @@ public struct Arguments {
         return try SystemText.checked(value)
     }
 
-    /// The value of an option, a whole number in a range.
+    /// Consumes an option's value as an integer in `range`.
     public mutating func number(
         of option: String, in range: ClosedRange<Int>
     ) throws(UsageError) -> Int {
         try Self.number(value(of: option), of: option, in: range)
     }
 
-    /// The values of an option, with commas, semicolons or spaces between them.
+    /// Consumes an option's value as a list separated by commas, semicolons or whitespace.
     public mutating func list(of option: String) throws(UsageError) -> [String] {
         let parts = try value(of: option).split { ",;".contains($0) || $0.isWhitespace }
             .map(String.init)
@@ -89,7 +86,7 @@ public struct Arguments {
         return parts
     }
 
-    /// The values of an option, whole numbers with commas between them.
+    /// Consumes an option's value as a list of integers in `range`.
     public mutating func numbers(
         of option: String, in range: ClosedRange<Int>
     ) throws(UsageError) -> [Int] {
@@ -100,7 +97,8 @@ public struct Arguments {
         return numbers
     }
 
-    /// The value of an option, a time such as 500ms, 2.5s or 2m; a number alone means seconds.
+    /// Consumes an option's value as a duration such as 500ms, 2.5s or 2m. The default unit is
+    /// seconds.
     public mutating func time(
         of option: String, upTo most: Interval = .seconds(86_400)
     ) throws(UsageError) -> Interval {

@@ -1,9 +1,9 @@
 import Glibc
 import ParleyKernel
 
-/// Whole files and directories.
+/// Blocking helpers for files and directories.
 public enum Files {
-    /// The content of a file, or of the standard input for `-`; nil when it cannot be read.
+    /// The contents of a file, or of standard input for `-`; nil on error.
     public static func content(of path: String) -> [UInt8]? {
         let file = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
@@ -16,7 +16,8 @@ public enum Files {
         return nil
     }
 
-    /// What can be read now of an open file or pipe; empty at its end, nil when it cannot be read.
+    /// Reads up to 64 KiB from a file or pipe. Returns an empty array at end of file and nil on
+    /// error.
     public static func part(of descriptor: Int32) -> [UInt8]? {
         while true {
             var count = 0
@@ -29,7 +30,7 @@ public enum Files {
         }
     }
 
-    /// The text of a file, however it was saved.
+    /// Reads a text file in any encoding that `SavedText` accepts.
     public static func text(of path: String) throws(UsageError) -> String {
         guard let bytes = content(of: path) else {
             throw UsageError("\(path) cannot be read: \(String(cString: strerror(errno)))")
@@ -37,7 +38,7 @@ public enum Files {
         do { return try SavedText.read(bytes) } catch { throw UsageError("\(path): \(error)") }
     }
 
-    /// Writes a text file, or to the standard output for `-`; false when that fails.
+    /// Writes a text file, or standard output for `-`. Returns false on error.
     public static func write(_ text: String, to path: String) -> Bool {
         guard let file = path == "-" ? fdopen(dup(STDOUT_FILENO), "w") : fopen(path, "w") else {
             return false
@@ -46,7 +47,7 @@ public enum Files {
         return fclose(file) == 0
     }
 
-    /// What is in a directory, by name; nothing when it cannot be read.
+    /// The sorted names in a directory; empty if it cannot be read.
     public static func names(in path: String) -> [String] {
         guard let directory = opendir(path) else { return [] }
         defer { closedir(directory) }

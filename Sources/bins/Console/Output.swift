@@ -1,10 +1,10 @@
 import Glibc
 
-/// Where a program's words go; each line at once. A terminal gets nothing that would steer it, while
-/// pipes and files get every byte.
+/// Unbuffered, line-by-line output. Control characters are replaced on a terminal; pipes and files
+/// get every byte.
 public enum Output {
-    /// Writes a line to the standard output. If that fails the program ends: with 141 when nobody reads
-    /// any more, as by SIGPIPE, else with 1.
+    /// Writes a line to standard output. On failure the program exits: with 141 if the pipe is
+    /// broken, as after SIGPIPE, and otherwise with 1.
     public static func line(_ text: String) {
         let code = write(1, text)
         guard code != 0 else { return }
@@ -13,10 +13,10 @@ public enum Output {
         exit(1)
     }
 
-    /// Writes a line to the standard error, if that is possible.
+    /// Writes a line to standard error and ignores failures.
     public static func error(_ text: String) { _ = write(2, text) }
 
-    /// How wide the terminal is that shows the standard output; nil for a pipe or a file.
+    /// The width of the terminal on standard output; nil for a pipe or a file.
     public static var columns: Int? {
         var size = winsize()
         guard isatty(STDOUT_FILENO) == 1 else { return nil }
@@ -24,7 +24,7 @@ public enum Output {
         return Int(size.ws_col)
     }
 
-    /// Returns the number of the error, or 0.
+    /// Returns `errno` on failure, or 0.
     private static func write(_ descriptor: Int32, _ text: String) -> Int32 {
         let text = isatty(descriptor) == 1 ? harmless(text) : text
         var bytes = Array((text + "\n").utf8)[...]
@@ -39,7 +39,7 @@ public enum Output {
         return 0
     }
 
-    /// The text without anything that would steer a terminal; further lines are indented.
+    /// Replaces control characters and indents continuation lines.
     public static func plain(_ text: String) -> String { harmless(text, lineEnd: "\n    ") }
 
     private static func harmless(_ text: String, lineEnd: String = "\n") -> String {

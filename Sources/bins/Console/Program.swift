@@ -3,21 +3,19 @@ import CBuild
 /// The commit that this program was built from.
 public let builtFrom = String(cString: build_commit())
 
-/// A program that has several commands, such as `parley chat`.
+/// A program with subcommands, such as `parley chat`.
 public struct Program: Sendable {
-    /// One of them.
+    /// A subcommand and its help text.
     public struct Command: Sendable {
         let name: String
         let usage: String
         let takesForeignWords: Bool
         let run: @Sendable (inout Arguments) throws -> Int32
 
-        /// Makes a command.
-        ///
         /// - Parameters:
-        ///   - takesForeignWords: some words are another program's, or names of files. Then `run` itself must meet
-        ///     `--help`, and words that are not UTF-8 (`SystemText`).
-        ///   - run: does what the words after the name say, and returns the exit code.
+        ///   - takesRawArguments: Some arguments are file names or belong to another program. `run`
+        ///     must then handle `--help` and invalid UTF-8 (see `SystemText`) itself.
+        ///   - run: Receives the arguments after the command's name and returns the exit code.
         public init(
             _ name: String, _ usage: String, takesForeignWords: Bool = false,
             run: @escaping @Sendable (inout Arguments) throws -> Int32
@@ -33,16 +31,14 @@ public struct Program: Sendable {
     private let overview: String
     private let commands: [Command]
 
-    /// Makes a program.
-    ///
-    /// - Parameter overview: what `--help` prints when no command is named.
+    /// - Parameter overview: The text that `--help` prints when no command is given.
     public init(_ name: String, _ overview: String, _ commands: [Command]) {
         self.name = name
         self.overview = overview
         self.commands = commands
     }
 
-    /// Does what the words say; returns the exit code, which is 2 for words that make no sense.
+    /// Runs the command that the arguments name and returns its exit code, or 2 for a usage error.
     public func run(_ words: some Collection<String>) -> Int32 {
         guard let first = words.first else {
             Output.error(overview)
@@ -62,7 +58,7 @@ public struct Program: Sendable {
             return misuse("there is no command '\(first)'", "\(name) --help")
         }
         let isHelp = { $0 == "--help" || $0 == "-h" }
-        // What stands behind `--` is for another program.
+        // Arguments after `--` belong to another program.
         if !command.takesForeignWords,
             rest.rest.prefix(while: { $0 != "--" }).contains(where: isHelp)
         {
@@ -92,8 +88,7 @@ public struct Program: Sendable {
     }
 }
 
-/// An error after which a program ends with another code than 1.
+/// An error that sets the program's exit code. Other errors exit with 1.
 public protocol ExitCoded: Error {
-    /// The code.
     var exitCode: Int32 { get }
 }

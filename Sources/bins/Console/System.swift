@@ -1,13 +1,12 @@
 import Glibc
 
-/// Nanoseconds of a clock that never goes back.
 public func monotonicNanoseconds() -> Int64 {
     var now = timespec()
     clock_gettime(CLOCK_MONOTONIC, &now)
     return Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
 }
 
-/// Lets this program open as many files and sockets as the system allows; returns how many.
+/// Raises the limit on open files to the hard limit and returns it.
 @discardableResult
 public func raiseDescriptorLimit() -> Int {
     var limit = rlimit()

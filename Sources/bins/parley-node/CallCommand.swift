@@ -3,7 +3,8 @@ import EdgeCodecs
 import LiveNet
 import Protocols
 
-/// `parley-node call METHOD URL [argument ...]`: one call of XML-RPC, and its answer as JSON.
+/// `parley-node call METHOD URL [ARGUMENT ...]`: makes one XML-RPC call and prints the result as
+/// JSON.
 struct CallCommand {
     static let usage = """
         usage: parley-node call [--timeout SECONDS] METHOD URL [ARGUMENT ...]

@@ -2,7 +2,7 @@ import Console
 import LiveNet
 import Protocols
 
-/// `parley-node healthcheck`: whether the node with the same settings does its work.
+/// `parley-node healthcheck`: checks the health of the local node that has the same settings.
 enum HealthCommand {
     static let usage = """
         usage: parley-node healthcheck [--flag value ...]

@@ -3,9 +3,10 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// The server: `parley-node [--flag value ...]`; and what it can be asked about one that runs.
+/// The server, `parley-node [--flag value ...]`, and the subcommands that query a running node.
 ///
-/// Exit status: 0 stopped as asked, 1 could not start or go on, 2 bad settings, or no member any more.
+/// Exit status: 0 stopped on request, 1 failed to start or continue, 2 bad settings or no longer a
+/// member.
 
 let arguments = Array(CommandLine.arguments.dropFirst())
 let program = Program(
@@ -40,7 +41,7 @@ func run(_ settings: NodeSettings) -> Int32 {
         complain("\(error)")
         return 2
     }
-    // Here, for systemd must not start it again with the same files.
+    // Checked here to exit with 2, so that systemd does not restart the node with the same files.
     do { _ = try settings.loadCertificate() } catch {
         log.error("\(error)", [:])
         if settings.logFile != nil { complain("\(error)") }
@@ -50,13 +51,14 @@ func run(_ settings: NodeSettings) -> Int32 {
     for key in settings.ignoredKeys {
         log.warning("CONFIG_FILE: there is no setting \"\(key)\"; it is ignored", [:])
     }
-    // systemd passes over lines with `export` or a mark before them, and then nobody names the other members.
+    // systemd ignores lines that start with `export` or a byte order mark, so the list of members
+    // can go missing unnoticed.
     if settings.address.isEmpty, settings.members.count == 1, settings.node != NodeID(1) {
         log.warning(
             "no PEERS, ALL_NODES or PEER_NODES: a new \(settings.node) is a cluster of its own", [:]
         )
     }
-    // Each client takes a descriptor.
+    // Each client needs a file descriptor.
     raiseDescriptorLimit()
     unblockSignals()
     for provider in settings.providers { provider.start(log: log) }
@@ -67,7 +69,7 @@ func run(_ settings: NodeSettings) -> Int32 {
         node = try LiveNode(loop: loop, log: log, settings: settings)
     } catch {
         log.error("cannot start: \(error)", [:])
-        // Whoever started it reads this, and the log may be on the disk that failed.
+        // Also report on standard error: the log file may be on the disk that failed.
         if settings.logFile != nil { complain("cannot start: \(error)") }
         loop.shutDown()
         return 1
@@ -89,7 +91,7 @@ func run(_ settings: NodeSettings) -> Int32 {
         node.renewCertificate()
         for provider in settings.providers { provider.requestRefresh() }
     }
-    // The first signal hands over and lets clients go; a second one ends at once.
+    // The first signal drains the node; a second one stops it immediately.
     for signal in [SIGTERM, SIGINT] {
         loop.onSignal(signal) { node.isDraining ? node.end(.stopped) : node.drain() }
     }
@@ -115,7 +117,7 @@ func run(_ settings: NodeSettings) -> Int32 {
     }
 }
 
-/// A parent may have left signals blocked, and then nothing but SIGKILL would end the node.
+/// The parent process may have blocked signals, in which case only SIGKILL would stop the node.
 func unblockSignals() {
     var signals = sigset_t()
     sigemptyset(&signals)

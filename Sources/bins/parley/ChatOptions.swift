@@ -4,17 +4,17 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// What `parley chat` is told.
+/// The options of `parley chat`.
 struct ChatOptions {
     var urls: [WebSocketURL] = []
-    /// Who wants to be where.
     var chat = ChatApp.Settings(nodes: "", user: "", seed: randomNumber())
     var timeout = Interval.seconds(10)
     var isPlain = false
-    /// Lines that begin with a slash are commands: they are typed, or the program that writes them says so.
+    /// True if lines that start with a slash are commands: the input is a terminal, or `--commands`
+    /// was given.
     var obeysCommands: Bool
 
-    /// Where `make up` puts its nodes.
+    /// The nodes that `make up` starts.
     private static let localNodes = "127.0.0.1:8081,127.0.0.1:8082,127.0.0.1:8083"
 
     static let usage = """
@@ -62,7 +62,7 @@ struct ChatOptions {
         If the nodes want a token: parley access --help says where it is looked for.
         """
 
-    /// Reads arguments and variables; the latter give what the former leave out.
+    /// Parses the arguments. Environment variables supply the defaults.
     init(
         _ words: inout Arguments, environment: (String) -> String?, isTerminal: Bool,
         isTyped: Bool
@@ -83,7 +83,7 @@ struct ChatOptions {
         }
         if !isTerminal { isPlain = true }
         if urls.isEmpty {
-            // An empty variable says nothing.
+            // An empty variable counts as unset.
             let named = environment("PARLEY_NODES") ?? ""
             try addNodes(named.isEmpty ? Self.localNodes : named, of: "PARLEY_NODES")
         }
@@ -99,7 +99,7 @@ struct ChatOptions {
         }
     }
 
-    /// A name that was given and not guessed.
+    /// An explicit user name, unlike the login name, skips the connection form.
     private mutating func setUser(_ name: String, of option: String) throws(UsageError) {
         chat.user = try checked(name, of: option)
         chat.connectsAtOnce = true

@@ -45,7 +45,7 @@ private func chat(_ words: inout Arguments) throws(UsageError) -> Int32 {
     return options.isPlain ? LineFace.run(options) : ScreenFace.run(options)
 }
 
-/// Minutes from UTC to the time of the day here, as it is now.
+/// The current offset of local time from UTC, in minutes.
 private var localOffset: Int {
     var now = time(nil)
     var local = tm()

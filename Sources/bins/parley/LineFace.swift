@@ -5,7 +5,7 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// `parley chat --plain`: one room, line by line, for pipes and for terminals without a screen.
+/// `parley chat --plain`: one room, line by line, for pipes and dumb terminals.
 final class LineFace {
     private let options: ChatOptions
     private let loop = Loop()
@@ -16,9 +16,9 @@ final class LineFace {
     private var timer: Timer
     private var input: StandardInput?
     private var reader = InputLines(limit: 64 << 10)
-    /// Lines that the session has not got yet.
+    /// Input lines that have not been passed to the session yet.
     private var waiting: ArraySlice<InputLines.Line> = []
-    /// The numbers of the session's lines, in the same order.
+    /// The input line number of each entry of `session.lines`.
     private var numbers: [Int] = []
     private var isSaying = false
     private var isAtEnd = false
@@ -26,7 +26,7 @@ final class LineFace {
     private var hasLostLines = false
     private var exitCode: Int32?
 
-    /// Lines beyond so many wait in the input.
+    /// The maximum number of unacknowledged lines. Further input is not read until there is room.
     private static let lineLimit = 256
 
     private init(_ options: ChatOptions) {
@@ -38,12 +38,11 @@ final class LineFace {
         link = NodeLink(loop: loop) { [unowned self] in feed($0) }
     }
 
-    /// Runs until the end of the input or `/quit`; returns the exit code.
+    /// Runs until the input ends or the user types `/quit`, then exits the process.
     static func run(_ options: ChatOptions) -> Int32 {
         let face = LineFace(options)
         face.start()
-        // The input's thread may wait in `read` for ever, so the loop is not shut down: the
-        // process ends.
+        // The input thread may block in `read` forever, so exit without shutting down the loop.
         while face.exitCode == nil { face.loop.runOnce() }
         exit(face.exitCode ?? 0)
     }
@@ -51,7 +50,8 @@ final class LineFace {
     private func start() {
         loop.onSignal(SIGINT) { [unowned self] in end(130) }
         loop.onSignal(SIGTERM) { [unowned self] in finish() }
-        // `grep -m1` behind the pipe may have ended long before the next message comes.
+        // Exit as soon as the pipe's reader does: `grep -m1` may be gone long before the next
+        // write.
         pthread_detach(
             startThread("output") {
                 var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
@@ -62,7 +62,7 @@ final class LineFace {
         feed(.connect)
     }
 
-    /// Gives the session something; what comes of that is dealt with before the next.
+    /// Steps the session. Inputs that its effects cause are queued, so steps never nest.
     private func feed(_ input: ChatSession.Input) {
         queue.append(input)
         guard !isStepping else { return }
@@ -73,7 +73,7 @@ final class LineFace {
             for effect in effects {
                 if case .tell(let news) = effect { hear(news) } else { link.perform(effect) }
             }
-            // A line that was dealt with was the oldest.
+            // The session completes lines oldest first.
             numbers.removeFirst(max(0, numbers.count - session.lines.count))
         }
         isStepping = false
@@ -83,7 +83,7 @@ final class LineFace {
         }
     }
 
-    // MARK: - What the session tells
+    // MARK: - Session events
 
     private func hear(_ news: ChatSession.News) {
         switch news {
@@ -128,7 +128,7 @@ final class LineFace {
     }
 
     private func show(_ rooms: [RoomSummary]) {
-        // A list that is too long for one message, or old, may lack the room in which the person is.
+        // A truncated or stale list may lack the user's current room.
         let isListed = rooms.contains { $0.id == session.room }
         Output.line("\(rooms.count + (isListed ? 0 : 1)) rooms:")
         if !isListed {
@@ -156,9 +156,9 @@ final class LineFace {
         }
     }
 
-    // MARK: - What the person says
+    // MARK: - User input
 
-    /// Says what waits, as far as the session has place for it, and then reads on.
+    /// Sends pending lines while the session has room for them, then reads more input.
     private func sayWaiting() {
         guard !isStepping, !isSaying, !isFinishing, exitCode == nil, input != nil else { return }
         isSaying = true
@@ -206,25 +206,25 @@ final class LineFace {
         feed(.say(text))
     }
 
-    /// Nothing more is said.
+    /// Stops sending input. The session leaves once its lines are acknowledged.
     private func finish() {
         isFinishing = true
         feed(.finish)
     }
 
-    /// Says where to go on, so that nothing is said twice.
+    /// Reports the line to resume from, so that a second run sends no duplicates.
     private func noticeUnsaid() {
-        // Lines go out one at a time, and only the answer to the first can be lost.
+        // Lines are sent one at a time, so only the first one's outcome can be unknown.
         guard !options.obeysCommands, let first = numbers.first else { return }
         notice("line \(first) of the input may be in the room, and none after it")
     }
 
-    /// Ends the process with this code.
+    /// Stops the loop. The first exit code wins.
     private func end(_ code: Int32) {
         if exitCode == nil { exitCode = code }
         loop.stop()
     }
 
-    /// Tells the person something that nobody said.
+    /// Prints a status line, as opposed to a chat message, on standard error.
     private func notice(_ text: String) { Output.error("* \(Output.plain(text))") }
 }

@@ -3,54 +3,53 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// The connection of a chat session: does what the session wants done and says what happens.
+/// The WebSocket connection of a chat session: performs its effects and delivers its inputs.
 final class NodeLink: WebSocketClientHandler {
     private let loop: Loop
     private let reader = JSONReader(maximumBytes: 16 << 20)
     private var client: WebSocketClient?
     /// The host of the latest connection.
     private var host = ""
-    /// The IP addresses of each node that were tried, the latest last. A name may stand for several nodes, and the next
-    /// connection goes to the one that has waited longest.
+    /// The IP addresses tried for each authority, most recent last. A host name may resolve to
+    /// several nodes; the next connection goes to the least recently used one.
     private var usedAddresses: [String: [String]] = [:]
     private var hasOpened = false
-    /// False once the session has given the connection up.
+    /// False once the session has closed or abandoned the connection.
     private var isWanted = false
     /// The token that was last sent on this connection.
     private var sentToken: String?
     /// True once the node has accepted a token that expires.
     private var needsRenewal = false
-    /// True after a refusal that led to another connection, until a node accepts a token.
+    /// True from a reconnect with a changed token until a node accepts a token.
     private var isRetryingToken = false
     private let onInput: (ChatSession.Input) -> Void
     /// Sends a new token before the last one expires.
     private let renewal: Timer
-    /// True until the node has answered to the token.
+    /// True while the node's response to the token is outstanding.
     private var isAuthenticating = false
-    /// Why the node does nothing for this connection, if it wants tokens; nil once it has accepted one.
+    /// The message to show if the node demands authentication; nil once it has accepted a token.
     private var refusal: String?
-    /// How a node closes a connection without a valid token.
+    /// The close code for a connection without a valid token.
     private static let unauthenticated: UInt16 = 4401
-    /// A node that does not take a connection within this time is passed over.
     private static let connectLimit: Int64 = 3000
-    /// Seconds until a token that could not be renewed is looked for again.
+    /// Seconds to wait before retrying a failed token renewal.
     private static let renewalRetry = 10.0
     private static let maxUsedAddresses = 256
 
-    /// Makes a link without a connection; `onInput` is called on the loop, also from `perform`.
+    /// Does not connect yet. `onInput` is called on the loop, possibly from within `perform`.
     init(loop: Loop, onInput: @escaping (ChatSession.Input) -> Void) {
         self.loop = loop
         self.onInput = onInput
         renewal = Timer(loop: loop)
     }
 
-    /// When the node was last heard of; `nil` without a connection.
+    /// When data last arrived from the node; nil without a connection.
     var lastHeard: Instant? { client?.lastHeard }
 
-    /// True when there is no connection, nor one that is being made or closed.
+    /// True if no connection is open, opening or closing.
     var isOver: Bool { client == nil }
 
-    /// Does what the session wants done; `tell` is the caller's matter.
+    /// Performs an effect of the session. Notifications for the user are left to the caller.
     func perform(_ effect: ChatSession.Effect) {
         switch effect {
         case .connect(let url): connect(to: url)
@@ -79,7 +78,7 @@ final class NodeLink: WebSocketClientHandler {
                 loop: loop, url: url, limitMilliseconds: Self.connectLimit, trust: trust,
                 avoiding: usedAddresses[url.authority] ?? [], handler: self)
         } catch {
-            // Never in plain text instead.
+            // Never fall back to plaintext.
             onInput(.ended(why: error.text))
         }
     }
@@ -94,9 +93,9 @@ final class NodeLink: WebSocketClientHandler {
         onInput(.opened)
     }
 
-    // MARK: - The token
+    // MARK: - Authentication
 
-    /// Sends the token, if there is one. The node reads it before all that is asked after it.
+    /// Sends the token, if there is one. The node processes it before any later request.
     private func authenticate() {
         do {
             guard let token = try OwnToken.find(for: host) else { return }
@@ -120,7 +119,8 @@ final class NodeLink: WebSocketClientHandler {
         renewal.start(milliseconds: Int64(seconds * 1000)) { [unowned self] in authenticate() }
     }
 
-    /// The node does nothing without another token. If there is one by now, it is tried once.
+    /// The node requires a different token. If the token has changed since it was sent, reconnects
+    /// once with the new one.
     private func onUnauthenticated(_ why: String) {
         guard !isRetryingToken, let sentToken, let token = try? OwnToken.find(for: host),
             token.text != sentToken
@@ -130,25 +130,25 @@ final class NodeLink: WebSocketClientHandler {
         if let client { client.abandon(why) } else { onInput(.ended(why: why)) }
     }
 
-    /// Takes the node's answer to the token; false for any other message.
+    /// Handles the node's response to the token. Returns false for any other message.
     private func takesAnswer(_ text: [UInt8]) -> Bool {
         guard (try? reader.parse(text)) != nil else { return false }
         switch reader.string("type") {
         case "authenticated":
             refusal = nil
             isRetryingToken = false
-            // An open node names no time.
+            // A node with open access reports no expiry.
             if let left = reader.double("data", "expires_in") {
                 needsRenewal = true
-                // A file may get a new token late, so it is looked at more than once.
+                // The token file may be updated late, so renew early enough to try more than once.
                 renew(after: min(max(Self.renewalRetry, left * 0.75), 86_400))
             }
         case "authenticate_error":
             let why = reader.string("data", "error") ?? ""
             if needsRenewal { renew(after: Self.renewalRetry) }
-            // An open node says so, too, and goes on.
+            // A node with open access also sends this error, but keeps serving.
             refusal = "the node refuses the token: \(why)"
-        // An older node does not know the message, and wants no token.
+        // An older node does not know this message and needs no token.
         case "error": break
         default: return false
         }
@@ -197,13 +197,13 @@ final class NodeLink: WebSocketClientHandler {
 }
 
 extension Timer {
-    /// Starts the timer for a deadline, or stops it.
+    /// Starts the timer for `deadline`, or stops it if that is nil.
     func set(_ deadline: Instant?, now: Instant, _ handler: @escaping () -> Void) {
         guard let deadline else {
             stop()
             return
         }
-        // Rounded up, so that the deadline has come when the handler is called.
+        // Round up, so that the handler never runs before the deadline.
         let wait = max(0, (deadline - now).nanoseconds + 999_999) / 1_000_000
         start(milliseconds: wait, handler)
     }

@@ -5,16 +5,16 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// The token that `parley` sends with everything it asks.
+/// The access token that `parley` sends with every request.
 ///
-/// It is looked up for each request: `parley lock run` may run longer than a token is valid, and another
-/// program may write a new one into the file.
+/// It is looked up anew each time: `parley lock run` may outlive a token, and another program may
+/// write a new one to the file.
 struct OwnToken {
     let text: String
-    /// Where it was found, for people.
+    /// Where the token was found, for error messages.
     let source: String
 
-    /// How long one is valid that is signed here.
+    /// The lifetime of a locally signed token.
     private static let life = Interval.seconds(300)
 
     static let usage = """
@@ -25,8 +25,8 @@ struct OwnToken {
         and such a token goes only to this machine and to the nodes in PEERS and PARLEY_HTTP_NODES.
         """
 
-    /// The token for a node; nil if there is none. One that is signed here allows everything, so it is only for this
-    /// machine and for the cluster's own nodes.
+    /// The token to send to `host`, if any. A locally signed token allows everything, so it goes
+    /// only to this machine and to the cluster's own nodes.
     static func find(for host: String) throws(UsageError) -> OwnToken? {
         if let named = variable("PARLEY_ACCESS").map(WrittenValue.plain) {
             guard named.hasPrefix("/") || named.hasPrefix("@") else {
@@ -57,8 +57,9 @@ struct OwnToken {
         self.source = source
     }
 
-    /// Who gives the command, for the nodes' logs. The name of the machine keeps it apart from the users
-    /// that tokens are made for: revoking ann's token must not lock out ann as an administrator.
+    /// `login@host`, which identifies the operator in the nodes' logs. The host name keeps it
+    /// distinct from ordinary users: revoking ann's token must not lock her out as an
+    /// administrator.
     private static var person: String {
         var host = [CChar](repeating: 0, count: 256)
         gethostname(&host, host.count - 1)
@@ -67,7 +68,7 @@ struct OwnToken {
         return "\(login)@\(host.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })"
     }
 
-    /// The cluster's key, on a machine that has it.
+    /// The cluster key, if this machine has it.
     static func clusterKey() throws(UsageError) -> EncryptionKey? { try cluster()?.key }
 
     private static func cluster() throws(UsageError) -> (key: EncryptionKey, hosts: Set<String>)? {
@@ -85,7 +86,7 @@ struct OwnToken {
         do {
             if let cluster = try found(environment) { return cluster }
         } catch {
-            // CONFIG_FILE alone may be another program's.
+            // Without CLUSTER_KEY, ignore the error: CONFIG_FILE may belong to another program.
             if environment["CLUSTER_KEY"] != nil { throw UsageError("\(error)") }
         }
         var places: [[String: String]] = []
@@ -97,29 +98,27 @@ struct OwnToken {
         return nil
     }
 
-    /// The settings of the nodes on this machine; nil if it has none, or this user cannot read them.
+    /// The settings of the nodes on this machine; nil if the file is missing or unreadable.
     static var serverVariables: [String: String]? {
         try? EnvironmentFile(path: "/etc/parley/parley.env").variables
     }
 
-    /// A variable of the environment; an empty one says nothing.
+    /// An environment variable. An empty one counts as unset.
     private static func variable(_ name: String) -> String? {
         getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 }
 
-/// A node did not do what it was asked, because of the token or for want of one.
+/// A node refused a request because the token is missing, invalid or insufficient.
 struct AccessRefusal: Error, CustomStringConvertible {
-    /// What a node says that wants a token, and what to do.
+    /// The message for a node that requires a token when none was sent.
     static let noToken =
         "this node wants a token: set PARLEY_ACCESS, or run this on a server of the cluster"
 
-    /// The node's answer.
     let response: HTTPResponse
-    /// One line that says what to do.
     let description: String
 
-    /// Nil if the answer is about something else.
+    /// Returns nil unless the response is an authentication or authorization failure.
     init?(_ response: HTTPResponse, to token: OwnToken?) {
         switch (response.status.code, token) {
         case (401, nil): description = Self.noToken
@@ -134,7 +133,7 @@ struct AccessRefusal: Error, CustomStringConvertible {
 }
 
 extension HTTPClient {
-    /// Asks with the token of this user. Throws an `AccessRefusal` if that does not do.
+    /// Sends a request with the user's token. Throws `AccessRefusal` if the node denies access.
     func askWithToken(
         _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],
         within time: Interval

@@ -5,7 +5,7 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// `parley chat` on a terminal: hands keys and news to the client's value and shows what it says.
+/// `parley chat` on a terminal: feeds keys and network events to `ChatApp` and draws its frames.
 final class ScreenFace {
     private let loop: Loop
     private let screen: TerminalScreen
@@ -18,7 +18,7 @@ final class ScreenFace {
     private var shown: Frame?
     private var exitCode: Int32?
 
-    /// How long the goodbye to the node may take.
+    /// How long to wait for the closing handshake on exit.
     private static let goodbye = Interval.milliseconds(500)
 
     private init(_ options: ChatOptions, _ screen: TerminalScreen, _ loop: Loop) {
@@ -29,15 +29,15 @@ final class ScreenFace {
         link = NodeLink(loop: loop) { [unowned self] in feed(.link($0)) }
     }
 
-    /// Runs until the person quits; returns the exit code. The terminal is as before then.
+    /// Runs until the user quits, restores the terminal and returns the exit code.
     static func run(_ options: ChatOptions) -> Int32 {
         let loop = Loop()
         var face: ScreenFace?
-        // Before the screen is opened, for ncurses handles the signals that nobody does.
+        // Install these before opening the screen: ncurses claims any signal that has no handler.
         for number in [SIGINT, SIGTERM, SIGHUP] {
             loop.onSignal(number) { face?.feed(.quit(128 + number)) }
         }
-        // A stopped process does not hear that its terminal has another size.
+        // A stopped process misses SIGWINCH, so SIGCONT checks the size too.
         for number in [SIGWINCH, SIGCONT] { loop.onSignal(number) { face?.onResize() } }
         guard let screen = TerminalScreen() else {
             Output.error("parley chat: this terminal cannot show a screen; use --plain")
@@ -62,7 +62,7 @@ final class ScreenFace {
         show()
     }
 
-    /// Gives the client something; what comes of that is dealt with before the next.
+    /// Steps the app. Events that its effects cause are queued, so steps never nest.
     private func feed(_ event: ChatApp.Event) {
         queue.append(event)
         guard !isStepping else { return }
@@ -89,7 +89,8 @@ final class ScreenFace {
         feed(.resized(screen.size))
     }
 
-    /// Shows what has changed; a burst of news is drawn once.
+    /// Redraws if the frame has changed. Runs once per loop iteration, so a burst of events is
+    /// drawn once.
     private func show() {
         guard exitCode == nil else { return }
         let frame = app.render()
@@ -98,7 +99,7 @@ final class ScreenFace {
         screen.draw(frame)
     }
 
-    /// Lets the last words out and the node answer them.
+    /// Runs the loop until the last requests are sent and the connection has closed, or time is up.
     private func sayGoodbye() {
         let end = loop.now + Self.goodbye
         timer.set(end, now: loop.now) {}

@@ -2,17 +2,17 @@ import CNcurses
 import Glibc
 import TerminalClient
 
-/// The terminal as ncurses has it: keys in, frames out; from `init` to `close`.
+/// Reads keys and draws frames through ncurses. Owns the terminal from `init` to `close`.
 final class TerminalScreen {
-    /// Becomes readable when keys wait. An open file of its own, for the standard input's is shared
-    /// with the shell and must stay as it is.
+    /// Becomes readable when keys are pending. The terminal is opened again for this, because
+    /// standard input shares its file status flags with the shell and they must not change.
     let descriptor: Int32
-    /// The terminal is not there any more.
+    /// True once the terminal has hung up.
     private(set) var isGone = false
     private var isClosed = false
 
-    /// Takes over the terminal of the standard input and output; `nil`, and nothing changed, if that
-    /// cannot be done.
+    /// Takes over the terminal on standard input and output. On failure, returns nil and leaves the
+    /// terminal unchanged.
     init?() {
         Self.useUTF8()
         guard let name = ttyname(STDIN_FILENO) else { return nil }
@@ -25,21 +25,21 @@ final class TerminalScreen {
         resize()
     }
 
-    /// Text is UTF-8 whatever the locale says; without one ncurses would show question marks.
+    /// Forces a UTF-8 locale. Without one, ncurses would show question marks.
     private static func useUTF8() {
         setlocale(LC_ALL, "")
         let codes = nl_langinfo(nl_item(CODESET)).map { String(cString: $0) }
         if codes != "UTF-8" { setlocale(LC_CTYPE, "C.UTF-8") }
     }
 
-    /// Gives the terminal back as it was found; safe to call again.
+    /// Restores the terminal. Idempotent.
     func close() {
         guard !isClosed else { return }
         isClosed = true
         screen_close()
     }
 
-    /// The terminal's size as the kernel knows it.
+    /// The size that the kernel reports, or 24 by 80.
     var size: ScreenSize {
         var found = winsize()
         guard ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &found) == 0, found.ws_row > 0,
@@ -48,7 +48,7 @@ final class TerminalScreen {
         return ScreenSize(rows: Int(found.ws_row), columns: Int(found.ws_col))
     }
 
-    /// Follows the terminal's size.
+    /// Resizes the ncurses screen to match the terminal.
     func resize() {
         let size = size
         screen_resize(Int32(size.rows), Int32(size.columns))
@@ -56,7 +56,7 @@ final class TerminalScreen {
 
     // MARK: - Keys
 
-    /// The keys that wait.
+    /// Reads the pending keys without blocking.
     func keys() -> [Key] {
         var raw: [RawKey] = []
         while raw.count < 1_000 {
@@ -87,7 +87,6 @@ final class TerminalScreen {
 
     // MARK: - Frames
 
-    /// Shows a frame.
     func draw(_ frame: Frame) {
         screen_clear()
         for (row, spans) in frame.rows.enumerated() {
@@ -103,8 +102,8 @@ final class TerminalScreen {
         screen_show(Int32(frame.cursor?.row ?? -1), Int32(frame.cursor?.column ?? 0))
     }
 
-    /// The text with a question mark for whatever ncurses would give another width than the frame
-    /// does, such as characters newer than the C library.
+    /// Substitutes question marks for characters whose width ncurses and the frame disagree on,
+    /// such as those newer than the C library.
     private static func printable(_ text: String) -> [Int32] {
         var result: [Int32] = []
         for scalar in text.unicodeScalars {

@@ -4,14 +4,14 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// When `parley` encrypts, and whom it trusts then: the authorities in the file that PARLEY_CA names, or
-/// that `make up` made; else those of the machine.
+/// Decides when `parley` uses TLS and which certificate authorities it trusts: those in the file
+/// PARLEY_CA, else the one that `make up` created, else the system's.
 enum Trust {
     private static let localAuthority = ".parley/tls/ca.crt"
-    /// Where `make up` puts its nodes.
+    /// The ports of the nodes that `make up` starts.
     private static let localPorts: Set<UInt16> = [8001, 8002, 8003, 8081, 8082, 8083]
 
-    /// What a connection to this place needs; nil if it is not encrypted.
+    /// The TLS context for a connection to this address; nil for plaintext.
     static func context(
         host: String, port: UInt16, isAsked: Bool
     ) throws(UsageError) -> TLSContext? {

@@ -2,6 +2,6 @@ import Console
 import Glibc
 
 let code = parley.run(SystemText.arguments.dropFirst())
-// A thread may still wait for a node that hangs, and `exit` would take away what it uses.
+// A thread may still be waiting for a hung node, and `exit` would tear down state that it uses.
 fflush(nil)
 _exit(code)

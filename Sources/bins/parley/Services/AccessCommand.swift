@@ -4,7 +4,7 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// `parley access`: keys and tokens, and which of them count no more.
+/// `parley access`: derives keys, and issues, inspects and revokes tokens.
 enum AccessCommand {
     static let usage = """
         usage: parley access key NAME
@@ -88,7 +88,7 @@ enum AccessCommand {
         throw UsageError("there is no CLUSTER_KEY here: run this on a server of the cluster")
     }
 
-    /// The name of a backend. With a slash, it could not be told from one of its users.
+    /// Validates a backend's name. With a slash, it would be indistinguishable from `ISSUER/USER`.
     private static func issuer(_ name: String) throws(UsageError) -> String {
         guard !name.isEmpty, !name.contains("/") else {
             throw UsageError("'\(name)' is no name for a backend: give one without a slash")
@@ -105,9 +105,10 @@ enum AccessCommand {
     ) throws -> Int32 {
         let query = keepsNewTokens ? "?issued_before=now" : ""
         let response = try nodes.ask("POST", path(of: name) + query)
-        // `iat` counts whole seconds: a token that is issued right after this command must be in the next one.
+        // `iat` has a resolution of one second. Wait, so that a token issued right after this
+        // command is not revoked too.
         if keepsNewTokens, response.status.code < 300 { sleep(1) }
-        // Nodes have no list of backends, so they cannot tell one from a user whose backend was left out.
+        // Nodes have no list of backends, so they cannot detect a user name that lacks its issuer.
         let hint =
             name.contains("/")
             ? "" : " \(name) is taken as an issuer; a user is written ISSUER/\(name)."
@@ -126,14 +127,14 @@ enum AccessCommand {
         return 0
     }
 
-    /// The identity providers of the environment, or else of the nodes on this machine.
+    /// The identity providers from the environment, or else from the settings of the local nodes.
     private static func providers() throws(UsageError) -> [IdentityProvider] {
         let environment = Setting.environment
         do throws(SettingError) {
             if environment["ACCESS_ISSUERS"] != nil {
                 return try NodeSettings.providers(in: environment)
             }
-            // CONFIG_FILE alone may be another program's.
+            // Ignore errors: CONFIG_FILE may belong to another program.
             let named = (try? NodeSettings.providers(in: environment)) ?? []
             guard named.isEmpty else { return named }
             return try NodeSettings.providers(in: OwnToken.serverVariables ?? [:])
@@ -169,7 +170,7 @@ enum AccessCommand {
         }
     }
 
-    /// The token that somebody wants.
+    /// The options of `parley access token`.
     private struct Wanted {
         private var user: String?
         private var issuer = "parley"
@@ -177,7 +178,7 @@ enum AccessCommand {
         private var write: [Scope] = []
         private var life: Interval?
 
-        /// Takes an option; false if there is no such one.
+        /// Parses one option. Returns false if it is unknown.
         mutating func take(_ word: String, _ words: inout Arguments) throws(UsageError) -> Bool {
             switch word {
             case "--user": user = try words.value(of: word)
@@ -206,14 +207,14 @@ enum AccessCommand {
                 cluster: key)
         }
 
-        /// An entry that means something. The nodes pass over others without a word.
+        /// Parses a scope strictly, because nodes silently ignore invalid ones.
         private static func scope(_ text: String, of option: String) throws(UsageError) -> Scope {
             do { return try Scope(checking: text) } catch {
                 throw UsageError("\(option) \(text): \(error)")
             }
         }
 
-        /// A time in minutes, hours or days, up to ten years.
+        /// Parses a duration in minutes, hours or days, up to ten years.
         private static func time(_ text: String) throws(UsageError) -> Interval {
             let units: [Character: Int64] = ["m": 60, "h": 3_600, "d": 86_400]
             guard let unit = text.last.flatMap({ units[$0] }), let count = Int64(text.dropLast()),

@@ -41,7 +41,8 @@ enum BackupCommand {
 
     // MARK: Backup
 
-    /// To gather a large state may hold a node up for a moment, and the others wait for the leader.
+    /// Moves the leader to the end of the list. Encoding a large state can stall a node briefly,
+    /// and a stalled leader would delay all the others.
     private static func leaderLast(_ nodes: NodeClient) throws -> NodeClient {
         func leads(_ node: HTTPClient) -> Bool {
             let answer = try? node.askWithToken("GET", "/cluster", within: .seconds(1))
@@ -62,7 +63,7 @@ enum BackupCommand {
         }
         guard let path = files.first else { throw UsageError("the name of the file is missing") }
         let isStream = path == "-"
-        // The backup takes the place of what has this name, and that must be no device.
+        // The backup replaces whatever has this name, which must not be a device.
         var present = stat()
         guard isStream || stat(path, &present) != 0 || present.st_mode & S_IFMT == S_IFREG else {
             return fail("\(path) is no plain file; for the standard output name -")
@@ -81,7 +82,7 @@ enum BackupCommand {
             return fail("what came cannot be used: \(error)")
         }
         let temporary = path + ".part"
-        // It has everything that users have said.
+        // The backup contains all user data.
         umask(0o077)
         guard let file = isStream ? fdopen(dup(STDOUT_FILENO), "w") : fopen(temporary, "w") else {
             return fail(path, errno)
@@ -104,7 +105,7 @@ enum BackupCommand {
             Output.error(summary)
             return 0
         }
-        // An image that was removed may have been longer than what came after it.
+        // A deleted image may have left bytes beyond the end of what overwrote it.
         let isSafe = ftruncate(fileno(file), ftello(file)) == 0 && fsync(fileno(file)) == 0
         guard fclose(file) == 0, isSafe, rename(temporary, path) == 0 else {
             return fail(path, errno)
@@ -113,7 +114,7 @@ enum BackupCommand {
         return 0
     }
 
-    /// Takes the name of the one file that a command has; false for an option.
+    /// Parses the command's single file argument. Returns false for an option.
     private static func takeFile(
         _ word: String, _ words: inout Arguments, _ files: inout [String]
     ) throws(UsageError) -> Bool {
@@ -130,7 +131,7 @@ enum BackupCommand {
         return true
     }
 
-    /// Writes all images behind the state, and returns how many.
+    /// Appends all images after the state and returns their count.
     private static func saveImages(
         of state: ReplicatedState, to file: UnsafeMutablePointer<FILE>, _ path: String,
         _ nodes: NodeClient
@@ -143,7 +144,7 @@ enum BackupCommand {
             head.write(image.id)
             head.write(image.name)
             head.write(image.length)
-            /// Where the image begins in the file; nil before its first byte is there.
+            /// The image's offset in the file; nil until its first bytes arrive.
             var start: Int?
             var isWritten = true
             let end: ImagesCommand.ReadEnd
@@ -163,10 +164,10 @@ enum BackupCommand {
             }
             switch end {
             case .whole: saved += 1
-            // It was removed meanwhile.
+            // The image was deleted during the backup.
             case .absent:
                 guard let start else { continue }
-                // What is in a pipe cannot be taken back.
+                // A pipe cannot be rewound.
                 guard path != "-", fseeko(file, start, SEEK_SET) == 0 else {
                     throw Problem("image \(image.id) was removed while it was read; try again")
                 }
@@ -178,7 +179,7 @@ enum BackupCommand {
         return saved
     }
 
-    /// How much there is of what users know, so that an operator sees a backup of nothing.
+    /// Counts the user-visible objects, so that an operator notices an empty backup.
     private static func contents(of state: ReplicatedState) -> String {
         let names = [
             Chat.name: "rooms", Registers.name: "registers", Locks.name: "locks",
@@ -244,7 +245,7 @@ enum BackupCommand {
                 round: UInt64(round))
         } catch {
             switch error {
-            // Somebody else uses it.
+            // The directory is in use, so leave its contents alone.
             case StorageError.inUse, StorageError.notEmpty: break
             default: clear(directory)
             }
@@ -278,7 +279,7 @@ enum BackupCommand {
         init(_ text: String) { description = text }
     }
 
-    /// Reads a backup, and puts the images where the node looks for them.
+    /// Reads a backup file and extracts its images into the directory `images`.
     private static func read(
         _ path: String, images: String
     ) throws -> (ReplicatedState, Set<String>) {
@@ -324,7 +325,7 @@ enum BackupCommand {
         }
     }
 
-    /// Takes the images that a member had.
+    /// Links or copies the images of a member's data directory, and returns their IDs.
     private static func copyImages(
         from old: String, to new: String, _ state: ReplicatedState, _ forgets: Bool
     ) throws -> Set<String> {
@@ -336,7 +337,8 @@ enum BackupCommand {
                 || stat("\(old)/\(ImageName.own(of: image.id))", &information) == 0
                     && UInt64(information.st_size) == image.length
         }
-        // The new node removes files of images that it does not know. Nothing is written before this is clear.
+        // The new node deletes the files of images that it does not know, so write nothing until
+        // this check has passed.
         guard found.count == images.count || forgets else {
             throw Problem(
                 "\(images.count - found.count) of \(images.count) images are not in \(old): say with "
@@ -345,10 +347,10 @@ enum BackupCommand {
         for image in found where image.length > 0 {
             let name = ImageName.own(of: image.id)
             makeDirectories(new)
-            // It may lie there already, if the directory stays the same.
+            // The file already exists if both directories are the same.
             if link("\(old)/\(name)", "\(new)/\(name)") == 0 || errno == EEXIST { continue }
-            // The other directory is on another disk, or on one without links. A part of an image never gets
-            // the name of the whole.
+            // The target is on another file system, or hard links are unsupported. Copy under a
+            // temporary name, so that a partial image never has the final one.
             let part = "\(new)/\(name).part"
             guard copy("\(old)/\(name)", to: part), rename(part, "\(new)/\(name)") == 0 else {
                 let problem = Problem("\(new)/\(name): \(String(cString: strerror(errno)))")
@@ -359,7 +361,7 @@ enum BackupCommand {
         return Set(found.map(\.id))
     }
 
-    /// Copies a file and makes the copy durable; `errno` says why that fails.
+    /// Copies and syncs a file. Sets `errno` on failure.
     private static func copy(_ old: String, to new: String) -> Bool {
         guard let source = fopen(old, "r") else { return false }
         defer { fclose(source) }
@@ -372,7 +374,7 @@ enum BackupCommand {
         return ferror(source) == 0 && fflush(file) == 0 && fsync(fileno(file)) == 0
     }
 
-    /// Removes what a restore that failed has put into a directory that was empty: the next one finds it so.
+    /// Removes what a failed restore wrote, so that the next attempt finds the directory empty.
     private static func clear(_ directory: String) {
         let images = directory + "/images"
         for name in Files.names(in: images) { unlink("\(images)/\(name)") }
@@ -380,7 +382,7 @@ enum BackupCommand {
         for name in Files.names(in: directory) { unlink("\(directory)/\(name)") }
     }
 
-    /// True for a directory without files, and for one that is not there.
+    /// True if the directory is empty or does not exist.
     private static func isEmpty(_ path: String) -> Bool {
         guard let stream = opendir(path) else { return errno == ENOENT }
         defer { closedir(stream) }
@@ -424,7 +426,7 @@ private enum BackupProblem: Error, CustomStringConvertible {
 }
 
 extension Backup {
-    /// The state, if this program knows all that led to it. Else it would silently lack something.
+    /// Decodes the state. Rejects an unsupported cluster version, which could silently lose data.
     fileprivate func wholeState() throws(BackupProblem) -> ReplicatedState {
         guard let state = try? state() else { throw .unreadable }
         let known = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion

@@ -2,7 +2,7 @@ import Console
 import EdgeCodecs
 import Protocols
 
-/// `parley cache`.
+/// `parley cache`: gets, sets and deletes cached values.
 enum CacheCommand {
     static let usage = """
         usage: parley cache get KEY
@@ -84,7 +84,8 @@ enum CacheCommand {
         }
     }
 
-    /// False also for a number that most programs would read and write in another form: version 1.10, commit 1234e56.
+    /// Also false for a number that most programs would reformat, such as version 1.10 or commit
+    /// 1234e56.
     private static func isJSON(_ value: [UInt8]) -> Bool {
         let reader = JSONReader()
         guard (try? reader.parse(value)) != nil else { return false }

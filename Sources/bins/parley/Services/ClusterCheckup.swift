@@ -4,7 +4,7 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// What `parley doctor` asks the nodes, and what it makes of their answers.
+/// The checks of `parley doctor`: queries the nodes and diagnoses their responses.
 struct ClusterCheckup {
     private struct Node {
         let place: String
@@ -20,13 +20,13 @@ struct ClusterCheckup {
         var cluster: String { report.cluster ?? "" }
         var newest: Int64 { report.number("newest_version") ?? 0 }
         var applied: Int64 { report.number("applied_index") ?? 0 }
-        /// Committed entries that it has not applied.
+        /// The number of committed entries that the node has not applied.
         var behind: Int64 { (report.number("commit_index") ?? 0) - applied }
     }
 
     let report: DoctorCommand.Report
     private var nodes: [Node] = []
-    /// The disks' writes since each node's start.
+    /// The count and total duration of each node's log syncs since it started.
     private var disks: [(name: String, server: HTTPClient, count: Int64, seconds: Double)] = []
 
     init(_ report: DoctorCommand.Report) { self.report = report }
@@ -41,7 +41,7 @@ struct ClusterCheckup {
         lookAtDifferences()
     }
 
-    // MARK: One node
+    // MARK: Per-node checks
 
     private func wallMilliseconds() -> Int64 {
         var now = timespec()
@@ -58,7 +58,7 @@ struct ClusterCheckup {
             let after = wallMilliseconds()
             let report = try NodeReport(answer)
             let ahead = (report.number("time") ?? after) - (before + after) / 2
-            // With `watch` a node only logs what it would refuse. Older nodes do not say anything.
+            // With `watch`, a node only logs what it would refuse. Older nodes omit the field.
             let isOpen = ["open", "watch"].contains(report.text("access"))
             node = Node(
                 place: place, report: report, ahead: ahead,
@@ -92,15 +92,16 @@ struct ClusterCheckup {
         lookAtFigures(node.name, reader)
     }
 
-    /// True if other machines can connect: the address is not only this machine's, or the port is open at another
-    /// one (`/proc/net/tcp`).
+    /// True if other machines can connect: the address is not loopback, or `/proc/net/tcp` shows
+    /// the same port listening on another address.
     private func isReachable(_ endpoint: Endpoint) -> Bool {
         guard endpoint.isLoopback else { return true }
         return ["/proc/net/tcp", "/proc/net/tcp6"].contains { path in
             let lines = String(decoding: Files.content(of: path) ?? [], as: UTF8.self)
                 .split(separator: "\n")
             return lines.contains { line in
-                // `0: 0100007F:1F41 00000000:0000 0A ...`: the own address, the other one, the state.
+                // `0: 0100007F:1F41 00000000:0000 0A ...`: local address, remote address, state (0A
+                // is LISTEN).
                 let words = line.split(separator: " ")
                 let own = words.count > 3 ? words[1].split(separator: ":") : []
                 guard own.count == 2, words[3] == "0A" else { return false }
@@ -118,7 +119,8 @@ struct ClusterCheckup {
         )
     }
 
-    /// A disk that was fast for weeks may be slow now: what was written meanwhile counts, if it is enough to judge.
+    /// A disk that was fast for weeks may be slow now, so this prefers the syncs of the last two
+    /// seconds if there were enough of them.
     private func lookAtDisks() {
         sleep(2)
         for disk in disks {
@@ -129,7 +131,7 @@ struct ClusterCheckup {
             else { continue }
             let later = writes(reader)
             let new = (count: later.count - disk.count, seconds: later.seconds - disk.seconds)
-            // A slow disk completes few.
+            // A slow disk completes only a few syncs in that time.
             let isEnough = new.count >= 5 || new.count > 0 && new.seconds >= 0.5
             let (count, seconds) = isEnough ? new : later
             if count > 0, seconds / Double(count) > 0.02 {
@@ -186,7 +188,7 @@ struct ClusterCheckup {
         "rooms": "Delete rooms, or raise ROOM_LIMIT on all nodes.",
     ]
 
-    // MARK: All of them
+    // MARK: Cluster-wide checks
 
     private func lookAtAccess() {
         let open = nodes.filter(\.isOpenToOthers).map(\.name).joined(separator: ", ")
@@ -194,7 +196,7 @@ struct ClusterCheckup {
     }
 
     private func lookAtMajority() {
-        // The node that has applied most knows best who the members are.
+        // The node with the highest applied index has the most recent membership.
         guard let best = nodes.max(by: { $0.applied < $1.applied }) else { return }
         let members = best.members
         let there = members.filter { name in

@@ -4,7 +4,7 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// `parley cluster`: who belongs to it.
+/// `parley cluster`: shows and changes the membership.
 enum ClusterCommand {
     static let usage = """
         usage: parley cluster status
@@ -54,7 +54,7 @@ enum ClusterCommand {
         switch action {
         case "add":
             func isWanted(_ now: Members) -> Bool {
-                // A command that was broken off can be given again.
+                // An interrupted command can be run again.
                 (now.newcomers + now.learners + now.leavers).contains(name) || now.lacksImages(name)
             }
             before = try wait(for: name, before, nodes, until: isWanted)
@@ -62,7 +62,7 @@ enum ClusterCommand {
         case "replace":
             let number = name.prefix { $0 != "." }
             func isSame(_ other: String) -> Bool { other.prefix { $0 != "." } == number }
-            /// The last directory counts, also if it learns already.
+            /// The node's newest incarnation, even if it is already a learner.
             func newest(_ now: Members) -> String? {
                 (now.members + now.learners + now.newcomers).filter(isSame)
                     .compactMap(NodeID.init(name:)).max()?.description
@@ -75,7 +75,7 @@ enum ClusterCommand {
             guard new != old else {
                 return before.lacksImages(new) ? try add(new, nodes) : none(new, before)
             }
-            // One that was lost before it had learned everything would hold up every change.
+            // An earlier incarnation that was lost as a learner would block every change.
             for lost in before.learners where isSame(lost) && lost != new {
                 let code = try ask(nodes, "DELETE", lost) { !$0.learners.contains(lost) }
                 guard code == 0 else { return code }
@@ -95,7 +95,8 @@ enum ClusterCommand {
         }
     }
 
-    /// A node that was just started with an empty disk asks to join a few seconds later.
+    /// Polls until `isReady` holds: a node with an empty disk asks to join a few seconds after it
+    /// starts.
     private static func wait(
         for name: String, _ members: Members, _ nodes: NodeClient, until isThere: (Members) -> Bool
     ) throws -> Members {
@@ -111,7 +112,8 @@ enum ClusterCommand {
         return now
     }
 
-    /// The node that leaves does not see its own end: if only it was named, others are asked as well.
+    /// A node does not see its own removal. If it is the only one that responded, adds the other
+    /// members to the client.
     private static func withOthers(
         _ nodes: NodeClient, than name: String, _ members: Members
     ) throws -> NodeClient {
@@ -131,7 +133,7 @@ enum ClusterCommand {
         return all
     }
 
-    /// Waits until the new member votes and has all images.
+    /// Adds the node, then waits until it is a voter and has all images.
     private static func add(
         _ name: String, replacing old: String? = nil, _ nodes: NodeClient
     ) throws -> Int32 {
@@ -149,7 +151,7 @@ enum ClusterCommand {
                     now.missingImages.first { $0.name == member }?.count ?? 0
                 }
                 let count = missing(at: name)
-                // What no other member has cannot be fetched.
+                // Images that no other member has cannot be fetched.
                 let lost = now.members.filter { $0 != name }.map(missing).min() ?? 0
                 if count <= lost { return 0 }
                 if count < least { end = NodeClient.now + patience }
@@ -167,25 +169,26 @@ enum ClusterCommand {
         return 3
     }
 
-    /// The largest image may take so long.
+    /// How long to wait without progress. Fetching the largest image may take this long.
     private static let patience = Interval.seconds(3_600)
 
-    /// The members as that node knows them which has applied the most: a newcomer knows nothing yet.
+    /// The membership according to the node with the highest applied index, since a newcomer knows
+    /// nothing yet.
     private struct Members {
         let members: [String]
         let learners: [String]
         let newcomers: [String]
-        /// The members that are to leave.
+        /// The members that are marked for removal.
         let leavers: [String]
-        /// What the change waits for that the leader sees to.
+        /// What the current membership change is waiting for, according to the leader.
         let obstacle: String?
         let leader: String
         let missingImages: [(name: String, count: Int64)]
-        /// The nodes that have answered.
+        /// The nodes that responded.
         let speakers: [String]
-        /// The nodes that are there, as the one that has applied the most sees it.
+        /// The node with the highest applied index and the peers that it is connected to.
         let present: [String]
-        /// False if no member has answered, only newcomers.
+        /// False if only newcomers responded.
         let areKnown: Bool
 
         init?(_ nodes: NodeClient) throws {
@@ -212,7 +215,7 @@ enum ClusterCommand {
             present = report.names("connected") + [report.name ?? ""]
             members = report.names("members")
             learners = report.names("learners")
-            // Not every member has heard of them yet.
+            // Some members may not know of a newcomer yet.
             newcomers = Set(reports.flatMap { $0.names("newcomers") }).sorted()
             leavers = report.names("leavers")
             obstacle = reports.lazy.compactMap { $0.text("change_waits") }.first
@@ -220,10 +223,9 @@ enum ClusterCommand {
             missingImages = report.missingImages
         }
 
-        /// The node is a member and there.
         func isHere(_ name: String) -> Bool { present.contains(name) && members.contains(name) }
 
-        /// The member is there, and still fetches images.
+        /// True if the member is reachable and still fetching images.
         func lacksImages(_ name: String) -> Bool {
             isHere(name) && missingImages.contains { $0.name == name }
         }
@@ -251,7 +253,7 @@ enum ClusterCommand {
         return try StatusCommand.show(nodes)
     }
 
-    /// Founds the cluster, and adds whoever asks to join within a moment.
+    /// Bootstraps the cluster, then adds newcomers until none has appeared for three seconds.
     private static func create(_ nodes: NodeClient) throws -> Int32 {
         guard let first = nodes.nodes.first, nodes.nodes.count == 1 else {
             throw UsageError("cluster create needs one --node HOST:PORT: the one that begins")
@@ -305,7 +307,7 @@ enum ClusterCommand {
         return 1
     }
 
-    /// Says what is wanted, and waits until it is so.
+    /// Requests a membership change or leadership transfer, and waits until `isDone` holds.
     private static func ask(
         _ nodes: NodeClient, _ method: String, _ name: String, _ body: [UInt8] = [],
         path: String = "", until isDone: (Members) -> Bool
@@ -314,7 +316,7 @@ enum ClusterCommand {
         let end = NodeClient.now + nodes.timeout
         repeat {
             response = try nodes.ask(method, "/members/\(pathSegment(name))\(path)", body)
-            // Members make themselves known a moment after the first start.
+            // Members register themselves shortly after the first start.
             guard response.status == .notFound,
                 try Members(nodes)?.members.contains(name) == true
             else { break }
@@ -323,7 +325,7 @@ enum ClusterCommand {
         guard response.status == .accepted else { return response.refused() }
         var shown: Members?
         var quietUntil = NodeClient.now + .seconds(60)
-        // A learner may have much to read; whoever waits can leave, and it goes on.
+        // A learner may take long to catch up. The change continues even if this command exits.
         while NodeClient.now < quietUntil {
             if let now = try Members(nodes), now.text != shown?.text {
                 Output.line(now.text)

@@ -1,7 +1,7 @@
 import Console
 import Protocols
 
-/// `parley completion bash`: what the shell needs to complete the commands.
+/// `parley completion bash`: prints a shell completion script.
 enum Completion {
     static let usage = """
         usage: parley completion bash

@@ -4,7 +4,7 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// `parley doctor`: looks for what is wrong, and says what to do about it.
+/// `parley doctor`: diagnoses problems and suggests remedies.
 enum DoctorCommand {
     static let usage = """
         usage: parley doctor [--node ADDR] [--json]
@@ -45,14 +45,14 @@ enum DoctorCommand {
         return report.end()
     }
 
-    /// What was found, a line each.
+    /// Collects the findings. Unless the output is JSON, prints each one as it is added.
     final class Report {
         var isJSON = false
         private var findings: [(level: Level, what: String, cure: String)] = []
 
         enum Level: String {
             case ok
-            /// Users notice nothing yet.
+            /// A problem that does not affect users yet.
             case warning
             case bad
         }
@@ -61,7 +61,7 @@ enum DoctorCommand {
         func warn(_ what: String, _ cure: String) { add(.warning, what, cure) }
         func bad(_ what: String, _ cure: String) { add(.bad, what, cure) }
 
-        /// Anyone may use these nodes.
+        /// Warns that these nodes require no token.
         func warnOfAccess(to nodes: String) {
             warn(
                 "anyone who reaches \(nodes) can read and change everything",
@@ -77,7 +77,7 @@ enum DoctorCommand {
             if !cure.isEmpty { Output.line("         " + Output.plain(cure)) }
         }
 
-        /// Says how it is on the whole; the exit code.
+        /// Prints the summary, or all findings as JSON, and returns the exit code.
         func end() -> Int32 {
             let bad = findings.filter { $0.level == .bad }.count
             let warnings = findings.filter { $0.level == .warning }.count

@@ -4,11 +4,11 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// Uploads one file by tus. After a failure it asks how far the upload has come, and goes on there.
+/// Uploads one file with the tus protocol. After a failure it queries the offset and resumes there.
 struct ImageSender {
-    /// The bytes of one request.
+    /// The maximum size of one request body.
     static let partBytes = 8 << 20
-    /// So many failures in a row end an upload.
+    /// The number of consecutive failures that aborts an upload.
     private static let mostFailures = 20
 
     private let path: String
@@ -17,8 +17,8 @@ struct ImageSender {
     private let begunAt = NodeClient.now
 
     /// - Parameters:
-    ///   - path: a file; `-` is the standard input.
-    ///   - name: what the image is to be called; without it, as the file, or `image`.
+    ///   - path: A file, or `-` for standard input.
+    ///   - name: The image's name. Defaults to the file's name, or `image` for standard input.
     init(_ path: String, name: String?, _ nodes: NodeClient) {
         self.path = path
         self.nodes = nodes
@@ -31,7 +31,8 @@ struct ImageSender {
         return 1
     }
 
-    /// Opens the file. What has no length yet, such as a pipe, is first copied to one that has.
+    /// Opens the file. Input of unknown length, such as a pipe, is first copied to a temporary
+    /// file.
     private func openFile() -> Int32 {
         let file =
             path == "-" ? dup(STDIN_FILENO) : SystemText.withBytes(of: path) { open($0, O_RDONLY) }
@@ -71,10 +72,10 @@ struct ImageSender {
             return fail(made.detail)
         }
         let id = location.split(separator: "/").last.map(String.init) ?? ""
-        // A proxy may have put its own address and prefix into the location.
+        // Do not use the location itself: a proxy may have added its own address and prefix.
         let place = "/images/\(id)"
         if let why = try upload(file, length, to: place) {
-            // What is left of it would count towards IMAGE_QUOTA for a day.
+            // The partial upload would count toward IMAGE_QUOTA for a day.
             nodes.fields = ["Tus-Resumable": ImageEdge.version]
             _ = try? nodes.ask("DELETE", place)
             say(id, length, error: why)
@@ -84,7 +85,7 @@ struct ImageSender {
         return 0
     }
 
-    /// Sends part after part; what is wrong, if that does not work.
+    /// Sends the file part by part. Returns an error message, or nil on success.
     private mutating func upload(_ file: Int32, _ length: Int, to place: String) throws -> String? {
         var offset = 0
         var failures = 0
@@ -113,13 +114,13 @@ struct ImageSender {
                 return answer.map(\.detail) ?? "no node takes it: \(cause)"
             }
             usleep(200_000)
-            // Some of the part may be safe. Without tus's field a node that cannot tell answers 503, and the next one
-            // is asked.
+            // Some of the part may already be durable. Without the tus header, a node that does not
+            // know the offset answers 503, and the client fails over.
             nodes.fields = [:]
             if let state = try? nodes.ask("HEAD", place),
                 let safe = state.fields["upload-offset"].flatMap({ Int($0) })
             {
-                // Over a bad line hardly any part comes through whole.
+                // On a poor connection few parts arrive complete, so any progress resets the count.
                 if safe > offset { failures = 0 }
                 offset = safe
             }
@@ -141,7 +142,7 @@ struct ImageSender {
         }
     }
 
-    // MARK: What people see
+    // MARK: Output
 
     private func say(_ id: String, _ length: Int, error: String?) {
         guard !nodes.isJSON else {
@@ -166,7 +167,7 @@ struct ImageSender {
         Output.line("[Client] ✓ SUCCESS: Image \(id) was accepted by the server")
     }
 
-    /// A line that is written over: how much is done, how fast, how long it still takes.
+    /// Redraws the progress bar with percentage, rate and remaining time.
     private func show(_ done: Int, _ length: Int) {
         guard isatty(STDERR_FILENO) == 1, length > 0 else { return }
         let share = Double(done) / Double(length)

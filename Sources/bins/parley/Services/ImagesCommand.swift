@@ -5,7 +5,7 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// `parley images`, at a prompt or with one command.
+/// `parley images`: runs one command, or reads commands from a prompt.
 enum ImagesCommand {
     static let usage = """
         usage: parley images [COMMAND] [options]
@@ -54,7 +54,7 @@ enum ImagesCommand {
         return prompt(nodes)
     }
 
-    /// The members' own list names ports that take these requests as well.
+    /// Uses the addresses in PEERS, whose ports also accept HTTP requests.
     private static func findNodes(_ nodes: inout NodeClient) throws {
         let peers: [Endpoint]
         do { peers = try NodeSettings.peers(in: Setting.environment) } catch {
@@ -97,7 +97,7 @@ enum ImagesCommand {
         }
     }
 
-    /// The next line with all its bytes; nil at the end.
+    /// Reads a line, preserving invalid UTF-8. Returns nil at end of input.
     private static func typedLine(_ input: UnsafeMutablePointer<FILE>?) -> String? {
         var line: UnsafeMutablePointer<CChar>?
         var size = 0
@@ -108,10 +108,10 @@ enum ImagesCommand {
         return text
     }
 
-    /// The words of a line; nil if a quote does not end.
+    /// Splits a line into words. Returns nil for an unterminated quote.
     private static func words(of line: String) -> [String]? {
         let parts = line.split(maxSplits: 1, whereSeparator: \.isWhitespace).map(String.init)
-        // A name with spaces needs no quotes if there is such a file.
+        // A name with spaces needs no quotes if the file exists.
         if parts.count == 2, parts[0] == "send-image", isThere(parts[1]) { return parts }
         return PromptWords.split(line)
     }
@@ -120,7 +120,7 @@ enum ImagesCommand {
         SystemText.withBytes(of: path) { access($0, F_OK) == 0 }
     }
 
-    /// Does one command; nil if there is none of that name.
+    /// Runs one command and returns its exit code; nil if the command is unknown.
     private static func perform(
         _ words: [String], name: String?, _ nodes: NodeClient
     ) throws -> Int32? {
@@ -185,7 +185,7 @@ enum ImagesCommand {
         name.hasPrefix("node") ? "Node \(name.dropFirst(4))" : name
     }
 
-    /// The files that are meant: the one of that name, or else those that match the pattern.
+    /// Expands `path` as a glob pattern, unless a file has that exact name.
     private static func expand(_ path: String) -> [String] {
         guard path != "-", !isThere(path) else { return [path] }
         var found = glob_t()
@@ -199,7 +199,7 @@ enum ImagesCommand {
         }
     }
 
-    // MARK: Reading
+    // MARK: Downloading
 
     private static func get(_ id: String, to path: String?, _ nodes: NodeClient) throws -> Int32 {
         let path = path == "-" ? nil : path
@@ -219,10 +219,10 @@ enum ImagesCommand {
         return end == .whole ? 0 : 1
     }
 
-    /// How reading an image ended; of a failure people know.
+    /// The result of a download. A failure has already been reported to the user.
     enum ReadEnd { case whole, absent, failed }
 
-    /// Fetches an image part by part, so that it may be larger than the memory.
+    /// Downloads an image in ranges, so that it need not fit in memory.
     static func read(
         _ id: String, _ nodes: NodeClient, to take: ([UInt8]) -> Bool
     ) throws -> ReadEnd {
@@ -236,7 +236,8 @@ enum ImagesCommand {
             do {
                 answer = try nodes.ask("GET", "/images/\(pathSegment(id))", patience: .seconds(20))
             } catch let failure as HTTPClient.Failure {
-                // Over a bad line hardly any large part comes through whole; a short answer does.
+                // On a poor connection large responses rarely arrive complete. If a short one does,
+                // retry with a smaller range.
                 var short = nodes
                 short.fields = [:]
                 short.timeout = .seconds(5)
@@ -247,7 +248,7 @@ enum ImagesCommand {
             }
             let total = answer.fields["content-range"]?.split(separator: "/").last
             length = total.flatMap { Int($0) } ?? offset
-            // No part can be had of an image without bytes.
+            // An empty image has no satisfiable range.
             if answer.status.code == 416, length == 0 { return take([]) ? .whole : .failed }
             guard [200, 206].contains(answer.status.code) else {
                 Output.error("parley: \(answer.detail)")

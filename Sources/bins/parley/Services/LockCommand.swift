@@ -2,7 +2,7 @@ import Console
 import EdgeCodecs
 import Protocols
 
-/// `parley lock`.
+/// `parley lock`: runs a command under a lock, or lists the locks.
 enum LockCommand {
     static let usage = """
         usage: parley lock run NAME [options] [--] COMMAND [ARGUMENT ...]
@@ -53,7 +53,7 @@ enum LockCommand {
             case "--shared": query += "&lock_type=shared"
             case _ where word.hasPrefix("-"): return false
             case _ where name == nil: name = try SystemText.checked(word)
-            // All that follows is the command's, also what looks like an option.
+            // Everything that follows belongs to the command, even if it looks like an option.
             default: command = [word] + words.takeRest()
             }
             return true

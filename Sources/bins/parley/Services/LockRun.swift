@@ -4,40 +4,40 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// `parley lock run`: a command that runs only while a lock is held.
+/// `parley lock run`: runs a command only while a lock is held.
 ///
 /// ```
 /// acquire ──► start the command ──► renew every third of the lease ──► command ends ──► release,
-///                                         │ the lease is over,                        or keep a while
-///                                         │ or somebody else's
+///                                         │ the lease expires,                        or keep a while
+///                                         │ or the lock is lost
 ///                                         ▼
-///                       stop the command and all that it has started
+///                       stop the command and its descendants
 /// ```
 ///
-/// Only the clock decides when the command is stopped. Whatever may take long has a thread of its own: a node
-/// or a name server may hang, and the standard error may have no reader.
+/// Only the clock decides when to stop the command. Anything that can block runs on its own thread:
+/// a node or DNS server may hang, and standard error may have no reader.
 struct LockRun {
     let nodes: NodeClient
     let path: String
     let lease: Interval
-    /// How long the lock stays taken after the command.
+    /// How long the lock stays held after the command exits.
     let keep: Interval
     let command: [String]
     private var token = ""
-    /// Until when the lock is surely held.
+    /// The lock is known to be held until this time.
     private var heldUntil = Instant.zero
     private var renewAt = Instant.zero
-    /// The try to renew the lock that is under way.
+    /// The renewal in flight.
     private var renewal: BackgroundCall<Renewal>?
-    /// Processes that a shell had started before it became this one; they are not the command's.
+    /// Child processes of the shell that `exec`ed this program. They do not belong to the command.
     private var others: [pid_t] = []
 
-    /// What came of a try to renew the lock.
+    /// The result of an attempt to renew the lock.
     private enum Renewal {
-        /// The new lease began no earlier.
+        /// The new lease started at this time or later.
         case held(since: Instant)
         case lost
-        /// No node could say.
+        /// No node gave a definite answer.
         case unknown
     }
 
@@ -54,10 +54,11 @@ struct LockRun {
 
     /// Runs the command and returns its exit code.
     mutating func run(query: String, patience: Interval) throws -> Int32 {
-        // A standard error that nobody reads must not end this process: the command would go on.
+        // A broken pipe on standard error must not kill this process: the command would keep
+        // running.
         let endsBySIGPIPE = signal(SIGPIPE, SIG_IGN) == nil
         let asked = NodeClient.now
-        // If no answer comes, the lock must not stay taken for long.
+        // Start with a short lease, so that a lost response does not block the lock for long.
         let first = min(lease, .seconds(30))
         let response = try nodes.post(for: patience, isNamed: patience == .zero) {
             "\(path)?ttl=\(first.inSeconds)&wait=\($0.inSeconds)\(query)"
@@ -71,7 +72,7 @@ struct LockRun {
         }
         token = granted
         _ = take(.held(since: asked - (lease - first)))
-        // After a wait nobody here knows when the lease began: the command starts when it has begun anew.
+        // After a wait the start of the lease is unknown, so renew it before starting the command.
         let end = NodeClient.now + lease
         while NodeClient.now + lease / 2 > heldUntil {
             let answer = renewed()
@@ -91,8 +92,8 @@ struct LockRun {
         signal(SIGCHLD, SIG_DFL)
         var before = sigset_t()
         sigprocmask(SIG_BLOCK, &signals, &before)
-        // With a terminal the command stays in its group, so that it can read, and hears by itself what
-        // is typed there.
+        // With a controlling terminal the command stays in this process group, so that it can read
+        // input and receives keyboard signals directly.
         let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
         if terminal >= 0 { close(terminal) }
         let isOwnGroup = terminal < 0
@@ -106,9 +107,10 @@ struct LockRun {
         var isToldToEnd = false
         while true {
             code = exitCode(of: child) ?? code
-            // What the command has left in the background is its own affair, unless all were told to end.
+            // Ignore the command's background processes, unless a termination signal was forwarded
+            // to them.
             if let code, !isToldToEnd || family().isEmpty {
-                // One that came later would shorten the time of `keep`.
+                // A renewal that arrived later would overwrite the `keep` time.
                 renewal?.wait()
                 if keep > .zero { keepTaken(unless: signals) } else { release() }
                 return code
@@ -130,10 +132,11 @@ struct LockRun {
         }
     }
 
-    /// How long the command has to end by itself when it is stopped.
+    /// How long the command has between SIGTERM and SIGKILL.
     private var grace: Interval { min(.seconds(5), lease / 6) }
 
-    /// Renews the lock when it is time. False when it is lost, or may be before the command could end.
+    /// Renews the lock when due. Returns false if it is lost, or could expire within the grace
+    /// period.
     private mutating func keepsLock() -> Bool {
         if let answer = renewal?.result {
             renewal = nil
@@ -146,11 +149,10 @@ struct LockRun {
         return NodeClient.now + grace < heldUntil
     }
 
-    /// Asks for a new lease.
     private func renewed() -> Renewal {
         let asked = NodeClient.now
         var client = nodes
-        // A node that hangs must leave time to ask the others.
+        // A hung node must leave time to try the others.
         client.timeout = min(.seconds(5), lease / 12)
         let target = "\(path)?token=\(token)&ttl=\(lease.inSeconds)"
         guard let response = try? client.ask("PUT", target), response.status.code < 500 else {
@@ -159,7 +161,7 @@ struct LockRun {
         return response.status == .ok ? .held(since: asked) : .lost
     }
 
-    /// Notes until when the lock is held, and when to ask next; false when it is lost.
+    /// Updates the lease's expiry and the next renewal time. Returns false if the lock is lost.
     private mutating func take(_ renewal: Renewal) -> Bool {
         switch renewal {
         case .held(let start):
@@ -171,8 +173,8 @@ struct LockRun {
         return true
     }
 
-    /// Leaves the lock taken for a while. Without a leader this goes on as long as the lock is held, or until a signal
-    /// comes.
+    /// Sets the lease to `keep`. Without a leader, retries until the lease expires or a signal
+    /// arrives.
     private func keepTaken(unless signals: sigset_t) {
         var why = "no node answers"
         repeat {
@@ -190,7 +192,7 @@ struct LockRun {
         _ = try? nodes.ask("DELETE", "\(path)?token=\(token)")
     }
 
-    // MARK: The process
+    // MARK: The child process
 
     private func spawn(mask: sigset_t, _ isOwnGroup: Bool, _ endsBySIGPIPE: Bool) -> pid_t? {
         setenv("PARLEY_FENCE", token, 1)
@@ -227,11 +229,11 @@ struct LockRun {
         return child
     }
 
-    /// The command's exit code, if it has ended since this was last asked.
+    /// Reaps children and returns the command's exit code if it has exited since the last call.
     private func exitCode(of child: pid_t) -> Int32? {
         var code: Int32?
         var status: Int32 = 0
-        // Orphans that were adopted end here, too.
+        // This also reaps adopted orphans.
         while case let ended = waitpid(-1, &status, WNOHANG), ended > 0 {
             let signal = status & 0x7F
             if ended == child { code = signal == 0 ? (status >> 8) & 0xFF : 128 + signal }
@@ -239,21 +241,22 @@ struct LockRun {
         return code
     }
 
-    /// Makes this process the parent of those whose own parent ends, so that `family` finds them.
+    /// Makes this process a subreaper, so that `descendants` also finds orphans.
     private func adoptOrphans() {
-        // Swift cannot call a C function that takes any number of arguments.
+        // Swift cannot call a variadic C function.
         typealias Control = @convention(c) (Int32, UInt, UInt, UInt, UInt) -> Int32
         guard let control = dlsym(nil, "prctl") else { return }
         let becomeSubreaper: Int32 = 36
         _ = unsafeBitCast(control, to: Control.self)(becomeSubreaper, 1, 0, 0, 0)
     }
 
-    /// The command, all that it has started, and what these have started, as far as it runs.
+    /// The command and all its descendants that are still running.
     private func family() -> [pid_t] {
         let all = Files.names(in: "/proc").compactMap { name -> (process: pid_t, parent: pid_t)? in
             guard let process = pid_t(name), let line = Files.content(of: "/proc/\(name)/stat")
             else { return nil }
-            // `17 (name) S 1 ...`: state and parent come after the name, which may have any characters.
+            // `17 (name) S 1 ...`: state and parent follow the name, which may contain any
+            // character.
             let fields = String(decoding: line, as: UTF8.self).split(separator: ")").last?
                 .split(separator: " ")
             guard let fields, fields.count > 1, fields[0] != "Z", let parent = pid_t(fields[1])
@@ -271,13 +274,14 @@ struct LockRun {
         return Array(found.dropFirst())
     }
 
-    /// Sends a signal to all of them, and returns those that are another user's and do not get it.
+    /// Signals all descendants. Returns those that cannot be signaled because another user owns
+    /// them.
     @discardableResult
     private func send(_ signal: Int32) -> [pid_t] {
         family().filter { kill($0, signal) != 0 && errno == EPERM }
     }
 
-    /// The next signal, and whether it comes from the terminal; nil when the time has come first.
+    /// Waits for a signal and reports whether the terminal sent it. The signal is nil on timeout.
     private func wait(
         for signals: sigset_t, until time: Instant
     ) -> (signal: Int32?, isTyped: Bool) {
@@ -288,17 +292,17 @@ struct LockRun {
         var signals = signals
         var origin = siginfo_t()
         let signal = sigtimedwait(&signals, &origin, &limit)
-        // The kernel sends what is typed; a process names itself.
+        // Keyboard signals come from the kernel, which sets a positive code; `kill` does not.
         return signal > 0 ? (signal, origin.si_code > 0) : (nil, false)
     }
 
-    /// Ends the command and all that it has started. They have a moment to do so by themselves, but no longer
-    /// than the lock is held.
+    /// Stops the command and its descendants: SIGTERM first, then SIGKILL when the grace period or
+    /// the lease ends.
     private func stop(_ signals: sigset_t) {
         send(SIGTERM)
         let end = min(heldUntil, NodeClient.now + grace)
         while !family().isEmpty {
-            // Again and again, for one may have started another meanwhile.
+            // Repeat, because a process may have forked in the meantime.
             if NodeClient.now >= end {
                 let foreign = send(SIGKILL)
                 if !foreign.isEmpty, family().allSatisfy(foreign.contains) {

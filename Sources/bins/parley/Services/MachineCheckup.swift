@@ -2,7 +2,7 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// What `parley doctor --here` looks at: this machine, as a node would find it.
+/// The checks of `parley doctor --here`: whether a node could run on this machine.
 struct MachineCheckup {
     let report: DoctorCommand.Report
 
@@ -97,7 +97,7 @@ struct MachineCheckup {
     // MARK: The disk
 
     private func lookAtDisk(_ path: String) {
-        // The node makes the directory itself; look at the first part of the path that is there.
+        // The node creates the directory itself, so check its nearest existing ancestor.
         var place = path
         while access(place, F_OK) != 0, let slash = place.lastIndex(of: "/"),
             slash > place.startIndex
@@ -129,7 +129,7 @@ struct MachineCheckup {
         }
     }
 
-    /// The median time until 4 KB are durable.
+    /// The median time to write and sync 4 KiB.
     private func writeTime(in directory: String) -> Interval? {
         let path = "\(directory)/.parley-doctor-\(getpid())"
         let file = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)

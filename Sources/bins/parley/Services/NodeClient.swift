@@ -5,20 +5,20 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// Asks the nodes of a cluster over HTTP: one after the other until one answers.
+/// An HTTP client for a cluster. Tries the nodes in turn until one responds.
 struct NodeClient {
-    /// Where the nodes are.
     var nodes: [HTTPClient] = []
-    /// How long to go on asking.
+    /// How long to keep retrying.
     var timeout = Interval.seconds(10)
-    /// Further fields of the requests; those of images have their own type of content.
+    /// Additional request headers. Image requests replace the content type.
     var fields: HTTPFields = ["Content-Type": "application/json"]
-    /// Print what a node answers as it is.
+    /// True to print responses verbatim.
     var isJSON = false
-    /// The version that a value must have; 0 if there must be none.
+    /// The version that a value must have; 0 if it must not exist.
     var version: Int?
 
-    /// Where `make up` puts its nodes; if none of them is there, where the node of a server listens.
+    /// The nodes that `make up` starts. If none of them is listening, the default address of an
+    /// installed node.
     private static let localNodes: String = {
         func isThere(_ address: String) -> Bool {
             guard let endpoint = Endpoint(address) else { return false }
@@ -26,12 +26,12 @@ struct NodeClient {
         }
         let nodes = ["127.0.0.1:8001", "127.0.0.1:8002", "127.0.0.1:8003"]
         if nodes.contains(where: isThere) { return nodes.joined(separator: ",") }
-        // Other programs like that port, too.
+        // Other programs use this port too.
         let server = "127.0.0.1:8000"
         let answer = Endpoint(server).flatMap {
             try? HTTPClient($0).ask("GET", "/cluster", within: .seconds(1))
         }
-        // It gets no token before it is known to be a node. One that wants a token says so.
+        // Send no token until it is known to be a node. A node that requires one answers 401.
         let isLocked =
             answer?.status.code == 401
             && answer?.fields["content-type"] == "application/problem+json"
@@ -54,8 +54,8 @@ struct NodeClient {
         Exit codes: 0 done; 1 not done, and the answer says why; 2 bad arguments; 3 no node could do it.
         """
 
-    /// Reads the rest of a command line: the options that all commands have, and whatever `take`
-    /// knows, which is asked first.
+    /// Parses the remaining arguments. Each is offered to `parseArgument` first, and otherwise must
+    /// be one of the options that all commands share.
     init(
         _ words: inout Arguments,
         _ take: (String, inout Arguments) throws(UsageError) -> Bool = { _, _ in false }
@@ -94,22 +94,23 @@ struct NodeClient {
         return found
     }
 
-    /// What the environment says; an empty variable says nothing.
+    /// PARLEY_HTTP_NODES. An empty variable counts as unset.
     static var namedNodes: String? {
         getenv("PARLEY_HTTP_NODES").map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 
-    /// The nodes that were named, or those of the environment.
+    /// The nodes from `--node`, else from the environment, else the local defaults.
     func addresses() throws(UsageError) -> [HTTPClient] {
-        // A file without a token is the person's mistake, and not that no node answers.
+        // Report an invalid token file as a usage error, not as an unreachable cluster.
         _ = try OwnToken.find(for: "127.0.0.1")
         guard nodes.isEmpty else { return nodes }
         return try Self.endpoints(Self.namedNodes ?? Self.localNodes, of: "PARLEY_HTTP_NODES")
     }
 
-    /// Asks until a node answers with anything but 503. A response that is not from a node counts as none.
+    /// Retries until a node answers with anything but 503. A response that is not from a node
+    /// counts as no response.
     ///
-    /// - Parameter patience: how long the answer itself may take.
+    /// - Parameter maxWait: Additional time that the node may take to respond.
     func ask(
         _ method: String, _ path: String, _ body: [UInt8] = [], patience: Interval = .zero
     ) throws -> HTTPResponse {
@@ -122,11 +123,11 @@ struct NodeClient {
         }
     }
 
-    /// How a request ended that reached a node, or may have.
+    /// The outcome of a request that reached a node, or may have.
     private enum Outcome {
         case answered(HTTPResponse)
-        /// A proxy answered a request that must not be repeated blindly. After its timeout, it has told the node that
-        /// the client is gone.
+        /// A proxy answered a request that is not safe to repeat. If the proxy timed out, it has
+        /// also told the node that the client disconnected.
         case interrupted(why: String, isTimeout: Bool)
         /// The token expired or was revoked during a wait.
         case tokenExpired(AccessRefusal)
@@ -144,12 +145,13 @@ struct NodeClient {
                 if nodes.isEmpty { problem = "\(server.endpoint): there is no such host" }
                 var causes: [String] = []
                 for node in nodes {
-                    // One that hangs must leave time for the others.
+                    // A hung node must leave time for the others.
                     let count = servers.count * nodes.count
                     var left = max(.milliseconds(100), (end - Self.now) / Int64(count))
                     do {
                         if method == "POST" || method == "DELETE" {
-                            // This must not be repeated: only one that answers is asked.
+                            // The request is not safe to repeat, so send it only to a responsive
+                            // node.
                             try Self.checkHealth(of: node, within: left)
                             left = max(left, end - Self.now)
                         }
@@ -176,7 +178,7 @@ struct NodeClient {
         }
     }
 
-    /// Asks one node. Throws `unavailable` if another one may be asked.
+    /// Sends the request to one node. Throws `unavailable` if it is safe to try another.
     private func exchange(
         with node: HTTPClient, _ method: String, _ path: String, _ body: [UInt8],
         within time: Interval, patience: Interval, isRepeated: Bool = false
@@ -198,7 +200,7 @@ struct NodeClient {
         let hasWaited = method == "POST" && patience > .zero && Self.now - start > .seconds(1)
         if let refusal, response.status.code == 401 {
             if hasWaited { return .tokenExpired(refusal) }
-            // The file may have got a new token since it was read.
+            // The token file may have been updated since it was read.
             if !isRepeated {
                 return try exchange(
                     with: node, method, path, body, within: time, patience: patience,
@@ -219,10 +221,10 @@ struct NodeClient {
         return .answered(response)
     }
 
-    /// Posts what may be done twice, such as taking a lock: if a node ends before it has answered, another
-    /// one is asked, with what is left of the time.
+    /// Sends a POST that is safe to repeat, such as acquiring a lock. If a node fails before it
+    /// responds, fails over with the remaining time.
     ///
-    /// - Parameter path: names what is wanted, given how long the node may wait for it.
+    /// - Parameter path: Builds the request target from the time that the node may still wait.
     func post(
         for time: Interval, isNamed: Bool = false, _ path: (_ left: Interval) -> String
     ) throws -> HTTPResponse {
@@ -232,7 +234,7 @@ struct NodeClient {
                 "Idempotency-Key", String(UInt64.random(in: 0 ... .max), radix: 36))
         }
         let end = Self.now + (isNamed ? timeout : time)
-        /// Why nobody knows what became of an earlier request.
+        /// Why the outcome of an earlier attempt is unknown.
         var lost: String?
         while true {
             let left = max(.zero, end - Self.now)
@@ -241,18 +243,20 @@ struct NodeClient {
                 switch try client.exchange("POST", path(wait), [], patience: wait) {
                 case .answered(let response):
                     let code = response.status.code
-                    // The lease that the name stands for is over, or there are too many names: it is asked without one.
+                    // There are too many idempotency keys, or the lease granted under this one has
+                    // expired. Retry without a key.
                     if isNamed, code == 429 || code == 409 && lost != nil {
                         return try ask("POST", path(.zero))
                     }
-                    // The node that ended may have taken it for us: then we are in our own way for a while.
+                    // The failed node may have acquired the lock for us. It then blocks this
+                    // request until its lease expires.
                     let isTaken = !isNamed && lost != nil && [409, 423].contains(code)
                     let hasEnded = [502, 504].contains(code)
                     guard isTaken || hasEnded && left > .zero else { return response }
                     lost = lost ?? response.detail
                 case .interrupted(let why, let isTimeout):
                     if !isTimeout || left == .zero { lost = lost ?? why }
-                // The next request has a new token, or is refused at once.
+                // The next attempt has a new token, or is refused immediately.
                 case .tokenExpired: break
                 }
             } catch HTTPClient.Failure.unknown(let why) where left > .zero {
@@ -273,19 +277,19 @@ struct NodeClient {
 }
 
 extension Interval {
-    /// The time as nodes want it, to the millisecond.
+    /// Seconds with millisecond precision, as query parameters expect.
     var inSeconds: Double { Double(milliseconds) / 1_000 }
 }
 
 extension HTTPResponse {
-    /// Says why it was not done; returns the exit code.
+    /// Prints the error and returns the exit code.
     func refused() -> Int32 {
         Output.error("parley: \(detail)")
         return status.code < 500 ? 1 : 3
     }
 }
 
-/// What a node says of itself and its cluster.
+/// A node's response to `GET /cluster`.
 struct NodeReport {
     private let reader = JSONReader()
 
@@ -295,12 +299,12 @@ struct NodeReport {
     var role: String { reader.string("role") ?? "" }
     var leader: String? { reader.string("leader") }
     var cluster: String? { reader.string("cluster_id") }
-    /// The node that coordinates uploads; nil without a leader, for then nobody takes any. The node goes on naming
-    /// the last one that was appointed.
+    /// The upload coordinator; nil without a leader, when no uploads are accepted. The node itself
+    /// keeps reporting the last coordinator.
     var presentCoordinator: String? { leader == nil ? nil : reader.string("coordinator") }
     var isReady: Bool { reader.bool("ready") == true }
 
-    /// The members that have not got all images, and how many each of them lacks.
+    /// The members that lack images, and how many each one lacks.
     var missingImages: [(name: String, count: Int64)] {
         var missing: [(name: String, count: Int64)] = []
         reader.forEach("missing_images") {
@@ -316,6 +320,6 @@ struct NodeReport {
 }
 
 extension HTTPClient.Failure: ExitCoded {
-    /// No node could do it.
+    /// No node could handle the request.
     public var exitCode: Int32 { 3 }
 }

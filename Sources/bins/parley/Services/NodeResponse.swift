@@ -2,13 +2,14 @@ import EdgeCodecs
 import Protocols
 
 extension HTTPResponse {
-    /// False for a page of a proxy, a load balancer or a captive portal. Its status says nothing about locks, jobs or
-    /// values: the 404 of a proxy without a backend does not mean that a lock is lost.
+    /// False if the response comes from a proxy, load balancer or captive portal. Its status then
+    /// says nothing about locks, jobs or values: a 404 from a proxy without a backend does not mean
+    /// that a lock is lost.
     func isFromNode(method: String, path: String) -> Bool {
         let type = fields["content-type"]?.prefix { $0 != ";" }.filter { !$0.isWhitespace }
             .lowercased()
         let isTus = fields["tus-resumable"] != nil
-        // A response to HEAD has no body to tell by.
+        // A response to HEAD has no body to inspect.
         if method == "HEAD", path.hasPrefix("/images"), !isTus { return false }
         switch status.code {
         case 304: return true
@@ -29,7 +30,8 @@ extension HTTPResponse {
         }
     }
 
-    /// A field that every success of a node has, by path. A proxy's `{"status": "ok"}` lacks it.
+    /// By path prefix, a field that every successful response from a node has. A proxy's
+    /// `{"status": "ok"}` lacks it.
     private static let signatures = [
         ("/lock/", "lock_name"), ("/queue/", "queue"), ("/cache/", "key"), ("/registers/", "key"),
         ("/batch", "answers"), ("/images", "next"),
@@ -48,6 +50,6 @@ extension HTTPResponse {
     /// they have forwarded a request.
     var mayBeForwarded: Bool { !(300..<500).contains(status.code) }
 
-    /// For a response that is not from a node: what to tell people.
+    /// The error message for a response that is not from a node.
     var foreignCause: String { "a response with status \(status.code) that is not from a node" }
 }

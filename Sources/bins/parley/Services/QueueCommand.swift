@@ -5,7 +5,7 @@ import LiveNet
 import Protocols
 import TerminalClient
 
-/// `parley queue`.
+/// `parley queue`: sends, receives and acknowledges messages.
 enum QueueCommand {
     static let usage = """
         usage: parley queue send NAME [JSON] [--delay TIME] [--priority 0-9]
@@ -85,19 +85,19 @@ enum QueueCommand {
         }
     }
 
-    /// Sends a message. If the answer is lost the same is sent again, and the queue takes it once.
+    /// Sends a message. If the response is lost, retries with the same deduplication key.
     private static func send(
         _ nodes: NodeClient, _ path: String, _ query: [String], _ message: [UInt8]
     ) throws -> HTTPResponse {
         let name = "dedup=" + String(UInt64.random(in: 0 ... .max), radix: 36)
         let target = "\(path)?\((query + [name]).joined(separator: "&"))"
         let end = NodeClient.now + nodes.timeout
-        /// Why nobody knows what became of an earlier try.
+        /// Why the outcome of an earlier attempt is unknown.
         var lost: String?
         while true {
             do {
                 let response = try nodes.ask("POST", target, message)
-                // A proxy says so when the node behind it has ended.
+                // A proxy returns 502 or 504 when the node behind it has failed.
                 guard [502, 504].contains(response.status.code), NodeClient.now < end else {
                     return response
                 }
@@ -111,7 +111,7 @@ enum QueueCommand {
         }
     }
 
-    /// Sends each line of the standard input, as soon as it is there.
+    /// Sends each line of standard input as soon as it arrives.
     private static func sendLines(
         _ nodes: NodeClient, _ path: String, _ query: [String]
     ) throws -> Int32 {
@@ -161,7 +161,7 @@ enum QueueCommand {
         }
     }
 
-    /// Why a line is part of a JSON document instead of JSON Lines; nil if it does not look so.
+    /// An error message if the line looks like part of a JSON document rather than JSON Lines.
     private static func layoutFault(of line: String) -> String? {
         switch (line.first { !$0.isWhitespace }, line.last { !$0.isWhitespace }) {
         case ("[", _):
@@ -172,14 +172,14 @@ enum QueueCommand {
         }
     }
 
-    /// A line for each message that was received.
+    /// One line for each received message.
     private static func lines(_ answer: JSONObject) -> String {
         guard answer.has("messages") else { return line(answer) }
         return answer.objects("messages").map(line).joined(separator: "\n")
     }
 
     private static func line(_ delivery: JSONObject) -> String {
-        // A receipt has digits and a dash.
+        // A receipt has only digits and a dash, so it needs no unescaping.
         let receipt = delivery.compactJSON("receipt")?.filter { $0 != "\"" } ?? ""
         return "\(receipt)\t\(delivery.compactJSON("message") ?? "")"
     }

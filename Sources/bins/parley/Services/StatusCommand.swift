@@ -3,7 +3,7 @@ import EdgeCodecs
 import LiveNet
 import Protocols
 
-/// `parley status`: what each node says of itself.
+/// `parley status`: shows the status that each node reports.
 enum StatusCommand {
     static let usage = """
         usage: parley status [options]
@@ -17,7 +17,7 @@ enum StatusCommand {
         try show(NodeClient(&words))
     }
 
-    /// The table, or what the nodes answered.
+    /// Prints a table, or with `--json` the nodes' responses. Returns the exit code.
     static func show(_ nodes: NodeClient) throws -> Int32 {
         var table = Table([
             "ADDRESS", "NODE", "ROLE", "LEADER", "TERM", "COMMITTED", "APPLIED", "READY",

@@ -3,7 +3,8 @@ import EdgeCodecs
 import Protocols
 import TerminalClient
 
-/// Words in columns. In a terminal long ones are shortened so that a row is one line; pipes and files get them whole.
+/// A text table. On a terminal, long cells are truncated so that each row fits on one line; pipes
+/// and files get them in full.
 struct Table {
     private var rows: [[String]]
 
@@ -25,14 +26,15 @@ struct Table {
 }
 
 extension NodeClient {
-    /// Asks a node and prints the answer: as it is, or what `text` makes of it. Returns the exit code.
+    /// Sends a request and prints the response. Returns the exit code.
     func show(
         _ method: String, _ path: String, _ body: [UInt8] = [], _ text: (JSONReader) -> String
     ) throws -> Int32 {
         try show(try ask(method, path, body), text)
     }
 
-    /// Prints an answer: as it is, or what `text` makes of it. Returns the exit code.
+    /// Prints a response, verbatim with `--json` and otherwise formatted by `format`. Returns the
+    /// exit code.
     func show(_ response: HTTPResponse, _ text: (JSONReader) -> String) throws -> Int32 {
         if isJSON {
             Output.line(String(decoding: response.body, as: UTF8.self))
@@ -46,8 +48,8 @@ extension NodeClient {
         return 0
     }
 
-    /// Prints a list, which nodes give in pages, as one table; with `--json` its first page, which names
-    /// the next. Returns the exit code.
+    /// Prints a paginated list as one table. With `--json`, prints only the first page, which
+    /// includes the cursor for the next. Returns the exit code.
     func list(
         _ path: String, _ head: [String], of key: StaticString, _ row: (JSONReader) -> [String]
     ) throws -> Int32 {
