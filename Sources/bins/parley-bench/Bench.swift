@@ -34,7 +34,7 @@ let bench = Program(
         .benchmark("storage", StorageBench.run),
     ])
 
-/// The processor time that this program has taken so far.
+/// The user and system CPU time that this process has used so far.
 func processorSeconds() -> Double {
     var usage = rusage()
     getrusage(RUSAGE_SELF.rawValue, &usage)

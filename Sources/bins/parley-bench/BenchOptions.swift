@@ -9,10 +9,10 @@ protocol BenchOptions: SendableMetatype {
 
     init()
 
-    /// Takes a word that is not in the table. By default, it is an error.
+    /// Handles an argument that is not in the table. By default, it is an error.
     mutating func addOperand(_ word: String) throws(UsageError)
 
-    /// Checks what the table cannot, after all words are parsed.
+    /// Checks what the table cannot, after all arguments are parsed.
     func validate() throws(UsageError)
 }
 

@@ -3,15 +3,14 @@ import EdgeCodecs
 import LiveNet
 import Protocols
 
-/// Asks a node one thing after the other. The loop runs while an answer is awaited.
+/// A chat client that sends one request at a time, and runs the loop until the reply arrives.
 final class ChatCaller: WebSocketClientHandler {
     private let loop: Loop
     private let reader = JSONReader(maximumBytes: 16 << 20)
     private var client: WebSocketClient?
     private var answer: ChatReply?
-    /// When the last answer came, in nanoseconds of the monotonic clock.
+    /// When the last reply arrived, in nanoseconds of the monotonic clock.
     private(set) var answeredAt: Int64 = 0
-    /// Why there was no good answer.
     private(set) var problem = "no answer"
 
     init(_ loop: Loop, _ url: WebSocketURL, compresses: Bool = false) {
@@ -25,8 +24,8 @@ final class ChatCaller: WebSocketClientHandler {
         client = nil
     }
 
-    /// Creates or joins a room, or sends a message and waits until it comes back. Returns nil if the
-    /// connection ends or there is no answer within ten seconds.
+    /// Creates or joins a room, or sends a message and waits for its delivery. Returns nil if the
+    /// connection closes or there is no reply within ten seconds.
     func ask(_ request: ChatRequest) -> ChatReply? {
         answer = nil
         _ = loop.run(within: 10) { client?.isOpen != false }
@@ -57,7 +56,7 @@ final class ChatCaller: WebSocketClientHandler {
 }
 
 extension Loop {
-    /// Makes rooms at the first node that answers within half a minute.
+    /// Creates rooms, trying the nodes in turn for up to 30 seconds.
     func makeRooms(
         _ count: Int, at urls: [WebSocketURL], compresses: Bool
     ) throws(BenchFailure) -> [UniqueID] {
@@ -83,7 +82,6 @@ extension Loop {
         }
     }
 
-    /// Runs for a while.
     func pass(milliseconds: Int64) {
         var isOver = false
         let timer = Timer(loop: self)

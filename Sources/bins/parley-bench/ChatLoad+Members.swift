@@ -2,8 +2,8 @@ import Console
 import Protocols
 
 extension ChatLoad {
-    /// Some receivers leave, and then every member and every node must say the same of who is in each
-    /// room. Puts into the report what is wrong.
+    /// Lets some receivers leave, then checks that every member and every node has the correct
+    /// member list for each room. Mismatches are counted in the report.
     func checkMembers() {
         for (number, leaver) in receivers.prefix(options.leavers).enumerated() {
             leaver.leave(withoutWord: number % 2 == 1)
@@ -36,7 +36,7 @@ extension ChatLoad {
                 let request = ChatRequest.joinRoom(
                     room: room, user: "auditor \(url)", since: nil, limit: 0)
                 guard case .joined(let reply)? = auditor.ask(request),
-                    // The auditor of the node before may not have left yet.
+                    // The auditor of the previous node may not have left yet.
                     Set(reply.members.filter { !$0.hasPrefix("auditor ") }) == expected[number]
                 else {
                     wrong.append("\(url) is wrong about room \(number)")

@@ -4,14 +4,15 @@ import Glibc
 import LiveNet
 import Protocols
 
-/// A chat load: makes rooms, lets members join, measures, checks.
+/// A chat load that measures throughput and latency, and verifies delivery.
 ///
 /// ## Overview
-///     making rooms ──► members join ──► warm-up ──► measurement ──► rest comes in ──► report
+///     create rooms ──► members join ──► warm-up ──► measurement ──► drain ──► report
 ///
 /// ## Function
-/// All on one thread and one loop. What is sent in the measurement counts for latency; what is
-/// acknowledged and delivered in it counts for rates. Loss, doubles and order concern the whole run.
+/// Everything runs on one thread. Latencies cover the messages sent during the measurement, and
+/// rates cover those acknowledged or delivered during it. Loss, duplicates and ordering are checked
+/// over the whole run.
 final class ChatLoad: LoadGenerator {
     let options: ChatOptions
     let loop = Loop()
@@ -25,11 +26,11 @@ final class ChatLoad: LoadGenerator {
     private var joinedOnce = 0
     private(set) var hasStarted = false
     private(set) var isOver = false
-    /// Everything sent is settled, or was waited for in vain.
+    /// All sent messages are acknowledged and delivered, or the wait for them has ended.
     private var isFinished = false
     private var isSending = false
 
-    // Times of the monotonic clock, in nanoseconds.
+    // Times are in nanoseconds of the monotonic clock.
     private var startedAt: Int64 = 0
     private var countFrom: Int64 = .max
     private var countUntil: Int64 = .max
@@ -44,7 +45,7 @@ final class ChatLoad: LoadGenerator {
     var report = ChatReport()
     var lastError = ""
 
-    /// How many seconds joining the rooms may take.
+    /// In seconds.
     private static let joinLimit = 30
 
     init(_ options: ChatOptions) { self.options = options }
@@ -70,7 +71,8 @@ final class ChatLoad: LoadGenerator {
         return conclude()
     }
 
-    /// What was sent until now is judged; asked again, no more is waited for.
+    /// The first SIGINT ends the measurement. Another one also ends the wait for outstanding
+    /// messages.
     private func endEarly() {
         guard hasStarted else {
             Output.error("parley-bench chat: ended before all members had joined")
@@ -88,7 +90,7 @@ final class ChatLoad: LoadGenerator {
         for number in 0..<options.senders {
             senders.append(LoadSender(self, number: number, name: "sender\(number)", url: number))
         }
-        // Not all at once, for a listener's queue is finite.
+        // Connect gradually, because the listen backlog is limited.
         for _ in 0..<min(64, members.count) { connectNext() }
     }
 
@@ -98,7 +100,7 @@ final class ChatLoad: LoadGenerator {
         members[connected - 1].connect()
     }
 
-    /// A member is in its room, for the first time or again.
+    /// Called when a member joins or rejoins its room.
     func memberJoined(_ member: LoadMember) {
         guard !hasStarted else {
             report.reconnects += 1
@@ -106,7 +108,7 @@ final class ChatLoad: LoadGenerator {
         }
         joinedOnce += 1
         connectNext()
-        // Some may have come twice, after a loss; what counts is that all are in now.
+        // A member that reconnected is counted twice, so check that all are joined now.
         if joinedOnce >= members.count, members.allSatisfy(\.isJoined) { start() }
     }
 
@@ -118,7 +120,7 @@ final class ChatLoad: LoadGenerator {
         countUntil = countFrom + Int64(options.seconds) * 1_000_000_000
         lastProgress = startedAt
         if options.rate == nil {
-            // Not all windows at the same moment: members take turns.
+            // Fill the windows round-robin instead of one after the other.
             for _ in 0..<options.inflight {
                 for sender in senders where sender.hasRoom { sender.send(at: startedAt) }
             }
@@ -127,7 +129,7 @@ final class ChatLoad: LoadGenerator {
 
     // MARK: - Sending
 
-    /// Fills a sender's window, unless a rate says when to send.
+    /// Does nothing with `--rate`, where the clock decides when to send.
     func fill(_ sender: LoadSender) {
         guard isSending, options.rate == nil else { return }
         let now = monotonicNanoseconds()
@@ -174,7 +176,7 @@ final class ChatLoad: LoadGenerator {
         }
     }
 
-    /// Everything sent is answered, and everything acknowledged was received.
+    /// Every sent message has a reply, and every acknowledged message was received.
     private var isSettled: Bool {
         senders.allSatisfy { $0.outstanding == 0 }
             && receivers.allSatisfy {

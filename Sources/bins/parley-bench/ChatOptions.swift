@@ -10,14 +10,14 @@ struct ChatOptions: BenchOptions {
     var rooms = 1
     var seconds = 10
     var warmUp = 1
-    /// Messages a second of all senders together; `nil` for as many as are acknowledged.
+    /// Messages per second, over all senders. Nil sends as fast as acknowledgements arrive.
     var rate: Int?
     var inflight = 16
     var size = 200
     var reconnects = false
-    /// Who is in the rooms is checked at the end.
+    /// Whether to check the rooms' member lists at the end.
     var checksMembers = false
-    /// Receivers that leave before that.
+    /// The number of receivers that leave before that check.
     var leavers = 0
     var compresses = false
     var isJSONOnly = false

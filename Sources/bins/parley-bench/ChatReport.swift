@@ -1,57 +1,53 @@
 import Console
 
-/// What a chat load found.
+/// The results of a chat load.
 struct ChatReport {
-    /// How long the measurement was.
+    /// The duration of the measurement.
     var seconds = 1.0
-    /// Messages acknowledged in the measurement.
+    /// Messages acknowledged during the measurement.
     var acknowledged = 0
     /// Messages acknowledged in the whole run.
     var answers = 0
-    /// Messages received by receivers in the measurement.
+    /// Messages delivered to receivers during the measurement.
     var deliveries = 0
-    /// Nanoseconds from sending, or from when it was due, to the acknowledgement.
+    /// Nanoseconds from sending, or from the scheduled time with `--rate`, to the acknowledgement.
     var ackLatency = Histogram()
-    /// Nanoseconds from sending, or from when it was due, to a receiver.
+    /// Nanoseconds from the same start to the delivery.
     var deliveryLatency = Histogram()
-    /// Acknowledged messages that a receiver did not get, for all receivers together.
+    /// Acknowledged messages that were not delivered, summed over all receivers.
     var lost = 0
-    /// Messages that a receiver got again or that stand twice in the room.
+    /// Messages that were delivered twice, or that have two sequence numbers.
     var duplicates = 0
-    /// Messages that came late, or whose number means another message elsewhere.
+    /// Messages delivered out of order, and sequence numbers that conflict or were skipped.
     var disorder = 0
-    /// Messages that were refused for good.
+    /// Messages rejected with a permanent error.
     var rejected = 0
-    /// Messages that were sent again under the same name.
+    /// Messages resent with the same client message ID.
     var retried = 0
-    /// Messages that have no answer at the end.
+    /// Messages still without a reply at the end.
     var unanswered = 0
-    /// Messages that could not be read.
+    /// Messages that could not be parsed.
     var unreadable = 0
-    /// Members and nodes that are wrong about who is in a room, and events that came wrongly.
+    /// Wrong member lists, plus members that received inconsistent join or leave events.
     var memberFaults = 0
-    /// Members and answers of nodes whose list was compared.
+    /// Member lists checked: one per member, and one per node and room.
     var listsCompared = 0
-    /// Comings and goings that members heard of.
+    /// Join and leave events that members received.
     var memberEvents = 0
-    /// Members that lost their connection.
     var disconnects = 0
-    /// Members that came back.
     var reconnects = 0
-    /// The longest time without an acknowledgement in the measurement, in nanoseconds.
+    /// The longest time without an acknowledgement during the measurement, in nanoseconds.
     var longestGap: Int64 = 0
-    /// When it began, from the start of the measurement.
+    /// When that gap began, relative to the start of the measurement.
     var longestGapAt: Int64 = 0
-    /// Processor time that this program took in the measurement, in seconds.
+    /// This process's CPU time during the measurement, in seconds.
     var cpu: Double = 0
 
-    /// True when nothing is wrong.
     func isGood(_ options: ChatOptions) -> Bool {
         lost + duplicates + disorder + rejected + unreadable + unanswered + memberFaults == 0
             && (options.reconnects || disconnects == 0) && ackLatency.count > 0
     }
 
-    /// Writes the result for people.
     func printTable() {
         Output.line(
             """
@@ -70,7 +66,6 @@ struct ChatReport {
             """)
     }
 
-    /// The result as one JSON object.
     func json(_ options: ChatOptions, _ isGood: Bool) -> JSONFields {
         [
             "ok": isGood, "urls": options.urls.map { "\($0)" },

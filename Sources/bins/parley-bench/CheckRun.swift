@@ -45,10 +45,10 @@ struct CheckOptions: BenchOptions {
     }
 }
 
-/// The clients and the checkers of the simulated world, on real nodes.
+/// Runs the simulator's clients and checkers against real nodes.
 ///
-/// All clients are on one thread, so the order in which the checkers hear of things is one in which
-/// they happened.
+/// All clients share one thread, so the checkers observe events in an order in which they really
+/// happened.
 final class CheckRun: LoadGenerator {
     let loop = Loop()
     let options: CheckOptions
@@ -59,7 +59,6 @@ final class CheckRun: LoadGenerator {
     private(set) var failure: String?
     private var isClosing = false
     private var answers = 0
-    /// How often a client had to call again.
     var reconnects = 0
 
     init(_ options: CheckOptions) {
@@ -67,14 +66,15 @@ final class CheckRun: LoadGenerator {
         began = loop.now
         let seed = UInt64(options.seed)
         let nodes = options.urls.indices.map { NodeID(UInt32($0 + 1)) }
-        // A message's own name ends at its first space.
+        // The tag must not contain a space, because a message's ID ends at the first one.
         let tag = "check-\(String(seed, radix: 36))"
         clients = Workload.live(nodes: nodes, tag: tag, seed: seed).enumerated().map {
             CheckClient(self, ClientID($0), $1)
         }
     }
 
-    /// The time since the run began, which is what simulated clients know.
+    /// The time since the start of the run, since simulated clients expect a clock that starts at
+    /// zero.
     var now: Instant { .zero + (loop.now - began) }
 
     func run() -> Bool {
@@ -106,7 +106,7 @@ final class CheckRun: LoadGenerator {
                 + (isClosing ? "  waiting for all clients to be content" : ""))
     }
 
-    /// A client recorded something.
+    /// Passes a client's observation to the checkers.
     func record(_ observation: Observation, of client: ClientID) {
         switch observation {
         case .returned, .acknowledged: answers += 1
@@ -123,7 +123,7 @@ final class CheckRun: LoadGenerator {
         if failure == nil { failure = why }
     }
 
-    /// What the clients were told must fit what a node has kept.
+    /// Checks the clients' observations against a backup of a node's state.
     private func compareWithState() {
         guard failure == nil else { return }
         for endpoint in options.httpEndpoints {
@@ -165,7 +165,7 @@ final class CheckClient: WebSocketClientHandler {
     private let id: ClientID
     private(set) var machine: SimClient
     private var socket: WebSocketClient?
-    /// The node that it calls or has called.
+    /// The node that it is connecting or connected to.
     private var node = NodeID(1)
     private let timer: Timer
 
@@ -183,7 +183,7 @@ final class CheckClient: WebSocketClientHandler {
         timer.stop()
         guard let deadline else { return }
         let wait = max(.zero, deadline - run.now)
-        // Rounded up, or it would be woken too early and at once again.
+        // Round up, or the timer would fire early and have to be restarted.
         timer.start(milliseconds: (wait.nanoseconds + 999_999) / 1_000_000) { [unowned self] in
             step(.wake)
         }
@@ -215,7 +215,7 @@ final class CheckClient: WebSocketClientHandler {
         drop()
     }
 
-    // MARK: The connection
+    // MARK: Connection
 
     func webSocketOpened(_ client: WebSocketClient) {
         guard client === socket else { return }

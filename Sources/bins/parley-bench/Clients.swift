@@ -4,7 +4,6 @@ import LiveNet
 import Protocols
 
 extension WebSocketClient {
-    /// Sends what a client asks.
     func send(_ request: ClientRequest) {
         var text: [UInt8] = []
         text.reserveCapacity(512)
@@ -14,7 +13,7 @@ extension WebSocketClient {
 }
 
 extension JSONReader {
-    /// What a node says of chat; nil when it says anything else.
+    /// Parses a chat reply. Returns nil for any other message.
     func chat(_ text: [UInt8]) -> ChatReply? {
         guard case .chat(let reply)? = try? ChatJSON.message(parsing: text, with: self) else {
             return nil
@@ -24,7 +23,7 @@ extension JSONReader {
 }
 
 extension Loop {
-    /// Runs until the condition holds; false when it does not within so many seconds.
+    /// Runs until `condition` holds. Returns false on timeout.
     func run(within seconds: Int, until condition: () -> Bool) -> Bool {
         let ticker = Timer(loop: self)
         ticker.start(milliseconds: 100, repeating: 100) {}

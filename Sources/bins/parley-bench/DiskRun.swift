@@ -42,8 +42,8 @@ struct DiskOptions: BenchOptions {
     }
 }
 
-/// Drives a disk script through a real data directory and says what is seen, line by line; the
-/// tests compare that with what the simulated disk shows, and kill it at any moment.
+/// Runs a disk script on a real data directory and prints one line per event. The conformance tests
+/// kill it at arbitrary moments, and compare its output with the simulated disk.
 final class DiskRun {
     private let loop = Loop()
     private let storage: Storage
@@ -65,7 +65,7 @@ final class DiskRun {
         return run.perform(script)
     }
 
-    /// The default action of an alarm ends the process at once, whatever its threads do.
+    /// The default action of SIGALRM ends the process at once, whatever its threads are doing.
     private static func dieAfter(_ microseconds: Int) {
         var timer = itimerval()
         timer.it_value.tv_usec = microseconds

@@ -1,47 +1,45 @@
 import Protocols
 
-/// How a process that has a data directory open comes to its end.
+/// How a process with an open data directory ends.
 enum DiskEnding: String, CaseIterable, Sendable {
-    /// The process dies in the middle of whatever it did; what the kernel has stays.
+    /// The process is killed. Everything that it handed to the kernel survives.
     case kill
-    /// The machine loses its power; only what was synced is sure to stay.
+    /// The host loses power. Only synced data is guaranteed to survive.
     case power
-    /// The directory is closed as it should be.
+    /// The directory is closed cleanly.
     case stop
 }
 
-/// One thing that a script does to a data directory.
+/// One step of a disk script.
 enum DiskAct: Equatable, Sendable {
-    /// Writes entries with payloads of these lengths behind the last one, in one write.
+    /// Appends entries with these payload lengths, in one write.
     case append([Int])
-    /// Writes a later term with a vote.
+    /// Writes a higher term with a vote.
     case vote
-    /// Replaces so many of the last entries by one of a later term.
+    /// Replaces this many entries at the end of the log with one entry of a higher term.
     case rewrite(Int)
-    /// Saves a snapshot of so many bytes that ends so many entries before the last; what it covers
-    /// is removed when it is durable.
+    /// Saves a snapshot of size `bytes` that ends `back` entries before the last one. Once it is
+    /// durable, the log is compacted.
     case snapshot(back: Int, bytes: Int)
-    /// Saves a snapshot that ends so many entries past the last, of a later term; when it is durable
-    /// the log starts anew behind it.
+    /// Saves a snapshot of a higher term that ends `ahead` entries past the last one. Once it is
+    /// durable, the log restarts after it.
     case install(ahead: Int, bytes: Int)
-    /// Ends the turn of the loop: what was asked for up to here may go to the disk.
+    /// Ends the loop iteration, so that the requests so far may be submitted to the disk.
     case turn
-    /// Waits until all that was asked for is done.
+    /// Waits until all requests have completed.
     case settle
-    /// Ends the process and starts it again.
+    /// Ends the process and restarts it.
     case end(DiskEnding)
 }
 
-/// What a node might ask of its data directory, in a line that a person can write:
+/// A sequence of storage operations that a node might perform, with a one-line syntax:
 /// `append 10 2000; vote; turn; rewrite 1; snapshot 2 100; settle; end kill`.
 struct DiskScript: Equatable, Sendable, CustomStringConvertible {
-    /// What is done, one after the other.
     var acts: [DiskAct]
 
-    /// Makes a script.
     init(_ acts: [DiskAct]) { self.acts = acts }
 
-    /// Reads a script; nil when a word in it makes no sense. Numbers are 0 to 1,000,000.
+    /// Parses a script, or returns nil if it is invalid. Numbers range from 0 to 1,000,000.
     init?(_ text: String) {
         acts = []
         for part in text.split(separator: ";") {
@@ -72,7 +70,7 @@ struct DiskScript: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// The text that makes this script.
+    /// The inverse of parsing.
     var description: String {
         acts.map { act in
             switch act {
@@ -88,7 +86,7 @@ struct DiskScript: Equatable, Sendable, CustomStringConvertible {
         }.joined(separator: "; ")
     }
 
-    /// Draws a script of about so many acts, which ends with a start.
+    /// Generates `count` random actions followed by a restart. `power` allows power failures.
     static func draw(_ count: Int, power: Bool, from prng: inout Prng) -> DiskScript {
         var acts: [DiskAct] = []
         let endings: [DiskEnding] = power ? [.kill, .power, .stop] : [.kill, .stop]

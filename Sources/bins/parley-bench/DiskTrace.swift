@@ -1,27 +1,26 @@
 import Protocols
 
-/// One thing that is seen where a node meets its data directory.
+/// An event at the boundary between a node and its data directory.
 enum DiskSight: Equatable, Sendable {
-    /// The process began, with what its directory held.
+    /// The process started and recovered this state.
     case began(Boot, DurableState)
-    /// The node did the script's next act.
+    /// The node performed the script's next action.
     case did(DiskAct)
-    /// The node asked for this: a write, a snapshot, a removal.
+    /// The node requested a write, a snapshot or a compaction.
     case asked(NodeEffect)
-    /// The node was told this: a write or a snapshot is durable.
+    /// Storage reported that a write or a snapshot is durable.
     case told(NodeEvent)
-    /// The process ended.
     case ended(DiskEnding)
 }
 
-/// The node of a disk script: turns acts into effects, and hears what became of them.
+/// Plays the node's part in a disk script: turns actions into effects, and handles their
+/// completions.
 ///
-/// It asks for what a real node might: a removal only once a snapshot is durable, a new start of the
-/// log only behind one. The same in every world, so that worlds differ by what they tell it alone.
+/// Like a real node, it compacts or restarts the log only after a snapshot is durable. Real and
+/// simulated disks use the same player, so their traces differ only in what storage reports.
 struct DiskPlayer: Sendable {
-    /// All that was seen, oldest first.
+    /// Oldest first.
     private(set) var trace: [DiskSight] = []
-    /// The present start.
     private(set) var boot = Boot(0)
     private var sequence: UInt64 = 0
     private var start = SnapshotPoint.zero
@@ -32,20 +31,19 @@ struct DiskPlayer: Sendable {
     private var told: UInt64 = 0
     private var written: UInt64 = 0
 
-    /// Makes a player that has not begun.
     init() {}
 
-    /// True when all that was asked for is done.
+    /// Whether all requests have completed.
     var isSettled: Bool { told >= written && saving.isEmpty }
 
-    /// True while the next act must wait, for the log starts anew once a snapshot is durable.
+    /// The next action must wait while a snapshot is being installed, because the log restarts once
+    /// it is durable.
     var mustWait: Bool { saving.contains { $0.installs } }
 
     private var last: SnapshotPoint {
         entries.last.map { SnapshotPoint(index: $0.index, term: $0.term) } ?? start
     }
 
-    /// The process began.
     mutating func began(_ boot: Boot, _ durable: DurableState) {
         trace.append(.began(boot, durable))
         self.boot = boot
@@ -57,10 +55,9 @@ struct DiskPlayer: Sendable {
         (sequence, told, written) = (0, 0, 0)
     }
 
-    /// The process ended.
     mutating func ended(_ ending: DiskEnding) { trace.append(.ended(ending)) }
 
-    /// Does an act of the script; returns what is asked of the directory.
+    /// Returns the effects to execute.
     mutating func perform(_ act: DiskAct) -> [NodeEffect] {
         trace.append(.did(act))
         switch act {
@@ -70,7 +67,7 @@ struct DiskPlayer: Sendable {
             term = Term(term.rawValue + 1)
             return ask(LogWrite(hardState: HardState(term: term, vote: NodeID(1))))
         case .rewrite(let count):
-            // What a snapshot stands for is committed, and never replaced.
+            // Entries covered by a snapshot are committed, and are never replaced.
             let kept = max(entries.count - count, max(0, newest - start.index))
             guard kept < entries.count else { return [] }
             entries.removeLast(entries.count - kept)
@@ -93,7 +90,7 @@ struct DiskPlayer: Sendable {
         }
     }
 
-    /// Hears of a completion; returns what is asked of the directory next.
+    /// Handles a completion, and returns the effects to execute next.
     mutating func hear(_ event: NodeEvent) -> [NodeEffect] {
         trace.append(.told(event))
         switch event {

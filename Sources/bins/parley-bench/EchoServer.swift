@@ -31,7 +31,7 @@ struct EchoOptions: BenchOptions {
     }
 }
 
-/// A WebSocket server that says everything back, made of the parts that a node is made of.
+/// A WebSocket echo server, built from the same components as a node.
 enum EchoServer {
     static func run(_ options: EchoOptions) throws(BenchFailure) -> Bool {
         var limits = EdgeLimits()
@@ -60,10 +60,10 @@ enum EchoServer {
     }
 }
 
-/// The open connections, for their time limits.
+/// The open connections, tracked in order to enforce their timeouts.
 final class EchoConnections {
     private var slots = SlotMap<EchoConnection>()
-    /// Compresses for all connections.
+    /// Shared by all connections.
     let codec = MessageDeflate()
 
     func insert(_ connection: EchoConnection) -> ConnectionID { slots.insert(connection) }
@@ -74,7 +74,6 @@ final class EchoConnections {
     }
 }
 
-/// One connection of the echo server.
 final class EchoConnection: StreamHandler {
     private let stream: Stream
     private let group: EchoConnections
@@ -82,7 +81,7 @@ final class EchoConnection: StreamHandler {
     private var id = ConnectionID(slot: 0, generation: 0)
     private var edge: ClientEdge
     private var outbox = Outbox<EdgeEffect>()
-    /// With more bytes unsent the client is not read from.
+    /// Reading pauses while more than this many bytes are unsent.
     private static let backlogLimit = 4 << 20
 
     init(_ stream: Stream, _ limits: EdgeLimits, _ group: EchoConnections) {
@@ -98,8 +97,8 @@ final class EchoConnection: StreamHandler {
 
     func streamReachedEnd(_ stream: Stream) { step(.endOfStream) }
 
-    /// The word that all is sent comes only after one that something is left, so it is here alone
-    /// that reading stops.
+    /// The stream reports a drained backlog only after it has reported a nonempty one, so this is
+    /// the only place where it is safe to pause reading.
     func stream(_ stream: Stream, backlog bytes: Int) {
         if bytes < Self.backlogLimit / 2 { stream.resumeReading() }
         if bytes > Self.backlogLimit { stream.pauseReading() }

@@ -1,29 +1,29 @@
 import Glibc
 
-/// Finds the few fields that a load needs in the text of a message, without parsing all of it.
+/// Extracts the few fields that the chat load needs from a JSON message, without parsing all of it.
 ///
-/// It looks for keys as they stand in compact or spaced JSON. The contents are this program's own,
-/// so no content can look like a key.
+/// It searches for the quoted keys, in compact or spaced JSON. This program generates the message
+/// contents, so they never look like a key.
 struct FastText {
     private let text: UnsafeRawBufferPointer
 
-    /// Where a key stood in the last message, by its length: the next one mostly has the same layout. A load has one
-    /// thread.
+    /// The offset of each key in the previous message, indexed by the key's length. The next
+    /// message usually has the same layout. The load is single-threaded.
     nonisolated(unsafe) private static var places = [Int](repeating: 0, count: 32)
 
     init(_ text: UnsafeRawBufferPointer) { self.text = text }
 
-    /// The identity that a load gives to each of its messages, at the start of the content.
+    /// Identifies a message. The load puts it at the start of the content.
     struct Stamp: Equatable {
         var sender: UInt64
         var counter: UInt64
-        /// When it was sent or due, in nanoseconds of the monotonic clock.
+        /// When it was sent or scheduled, in nanoseconds of the monotonic clock.
         var time: Int64
 
-        /// One number for the message; never 0.
+        /// Unique per message, and never 0.
         var identity: UInt64 { sender << 40 | (counter + 1) }
 
-        /// The text at the start of a content: 4, 10 and 16 hexadecimal digits.
+        /// Appends `#` and the three fields as 4, 10 and 16 hexadecimal digits.
         func append(to bytes: inout [UInt8]) {
             bytes.append(UInt8(ascii: "#"))
             FastText.append(sender, digits: 4, to: &bytes)
@@ -39,10 +39,10 @@ struct FastText {
         }
     }
 
-    /// True when the type, which stands near the start, is this one; give it with quotes.
+    /// Whether the type, including its quotes, occurs in the first 64 bytes.
     func isType(_ quoted: StaticString) -> Bool { find(quoted, in: 0..<min(text.count, 64)) != nil }
 
-    /// The number of a key, which is given with quotes.
+    /// The integer value of a key. `key` includes the quotes.
     func number(_ key: StaticString) -> UInt64? {
         guard var position = value(of: key) else { return nil }
         var number: UInt64 = 0
@@ -64,7 +64,7 @@ struct FastText {
         return Stamp(sender: sender, counter: counter, time: Int64(bitPattern: time))
     }
 
-    /// The counter in the client's own name of a message, `...-0000000007`.
+    /// The counter at the end of the client message ID, as in `...-0000000007`.
     var counter: UInt64? {
         guard let start = value(of: "\"client_message_id\""), start < text.count,
             text[start] == 0x22
@@ -74,7 +74,7 @@ struct FastText {
         return position - 10 > start ? hex(position - 10, 10) : nil
     }
 
-    /// Finds a key, which has eight bytes or more, from either end.
+    /// Finds a needle of at least eight bytes, searching from either end.
     private func find(
         _ needle: StaticString, in range: Range<Int>, fromEnd: Bool = false
     ) -> Int? {
@@ -96,7 +96,7 @@ struct FastText {
         }
     }
 
-    /// Where the value of a key begins.
+    /// The offset of a key's value.
     private func value(of key: StaticString, fromEnd: Bool = true) -> Int? {
         let length = key.utf8CodeUnitCount
         var position = Self.places[length]
@@ -117,7 +117,7 @@ struct FastText {
         var value: UInt64 = 0
         var faults: UInt8 = 0
         for position in start..<start + digits {
-            // Without branches: whether a digit or a letter comes next cannot be guessed.
+            // Branchless, because the CPU cannot predict whether a digit or a letter comes next.
             let byte = text[position]
             faults |= (byte &- 48 < 10 ? 0 : 1) & (byte &- 97 < 6 ? 0 : 1)
             value = value << 4 | UInt64(byte & 15 &+ 9 &* (byte >> 6))

@@ -45,7 +45,7 @@ struct HTTPOptions: BenchOptions {
     }
 }
 
-/// Many connections with one request under way on each.
+/// Many connections, each with one request in flight.
 final class HTTPLoad: LoadGenerator {
     private let options: HTTPOptions
     private let measurement = Measurement()
@@ -97,7 +97,7 @@ private final class HTTPLoadConnection: LoadConnection {
         } else if bytes.position(after: "chunked") != nil {
             guard bytes.suffix(5).elementsEqual("0\r\n\r\n".utf8) else { return 0 }
         }
-        // An empty queue and an absent value are good answers.
+        // 404 is not an error: it means an empty queue or a missing key.
         let status = bytes.dropFirst(9).prefix(3)
         if !status.elementsEqual("200".utf8), !status.elementsEqual("404".utf8) {
             measurement.fail(String(decoding: bytes, as: UTF8.self))
@@ -109,14 +109,14 @@ private final class HTTPLoadConnection: LoadConnection {
 }
 
 extension UnsafeRawBufferPointer {
-    /// The whole number behind the first occurrence of a text.
+    /// The integer that follows the first occurrence of `text`.
     func number(after text: StaticString) -> Int? {
         guard let start = position(after: text) else { return nil }
         let digits = self[start...].prefix { (0x30...0x39).contains($0) }
         return digits.reduce(0) { $0 * 10 + Int($1 - 0x30) }
     }
 
-    /// Where the first occurrence of a text ends.
+    /// The offset just past the first occurrence of `text`.
     func position(after text: StaticString) -> Int? {
         guard let start = baseAddress else { return nil }
         let length = text.utf8CodeUnitCount

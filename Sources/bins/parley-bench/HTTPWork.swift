@@ -1,19 +1,18 @@
 import Glibc
 import Protocols
 
-/// What one connection of `parley-bench http` asks for, one request after the other.
+/// The sequence of requests that one connection of `parley-bench http` sends.
 struct HTTPWork {
-    /// What is measured.
     enum Kind: String, CaseIterable {
-        /// Takes a lock and gives it back: two requests.
+        /// Acquires and releases a lock: two requests.
         case lock
-        /// Replaces a value, or reads one.
+        /// Writes or reads a cache value.
         case write, read
-        /// Sends a message, takes one, acknowledges it: three requests.
+        /// Sends, receives and acknowledges a message: three requests.
         case queue
-        /// Replaces a value in etcd, through its gateway.
+        /// Writes a key to etcd through its HTTP gateway.
         case etcd
-        /// Reads a value of Redis, or sends, takes and acknowledges a message of a stream, through webdis.
+        /// The Redis equivalents of `read` and `queue` (on a stream), through webdis.
         case redisRead = "redis-read"
         case redisQueue = "redis-queue"
     }
@@ -32,13 +31,13 @@ struct HTTPWork {
         prng = Prng(seed: UInt64(number) + 1)
     }
 
-    /// The next request; `body` is the answer to the last one.
+    /// The next request. `body` is the body of the previous response.
     mutating func next(_ body: UnsafeRawBufferPointer) -> [UInt8] {
         step += 1
         let key = "k\(prng.below(UInt64(keys)))"
         switch kind {
         case .lock:
-            // What an earlier run left taken is in nobody's way.
+            // The process ID avoids locks that an earlier run left held.
             let lock = "/lock/l\(getpid())-\(number)"
             guard step % 2 == 0, let token = text(after: #""token":""#, in: body) else {
                 step = 1
@@ -79,7 +78,7 @@ struct HTTPWork {
         return Array("\(method) \(path) HTTP/1.1\r\nHost: x\r\n\(length)\r\n\(body)".utf8)
     }
 
-    /// What stands between a mark and the next quotation mark.
+    /// The string between `marker` and the next quotation mark.
     private func text(after mark: StaticString, in body: UnsafeRawBufferPointer) -> String? {
         guard let start = body.position(after: mark) else { return nil }
         return String(decoding: body[start...].prefix { $0 != UInt8(ascii: "\"") }, as: UTF8.self)

@@ -1,17 +1,15 @@
 import Console
 
-/// Counts of times in buckets whose width grows with the time: within 1.6% at any length, at a cost
-/// that does not depend on how many there are.
+/// A log-linear histogram of durations. The relative error is at most 1.6%, and the cost does not
+/// depend on the number of samples.
 struct Histogram {
-    /// Each power of two is cut into so many buckets.
+    /// The number of buckets per power of two.
     private static let parts = 64
     private var counts = [UInt64](repeating: 0, count: 60 * parts)
-    /// How many times were added.
     private(set) var count: UInt64 = 0
-    /// The longest time.
     private(set) var maximum: Int64 = 0
 
-    /// Adds a time in any unit; negative ones count as 0.
+    /// Adds a sample. Negative values count as 0.
     mutating func add(_ value: Int64) {
         let value = max(0, value)
         counts[Self.bucket(value)] += 1
@@ -19,7 +17,7 @@ struct Histogram {
         maximum = max(maximum, value)
     }
 
-    /// The median, what 99 of 100 do not exceed, and the longest, for people.
+    /// The median, 99th percentile and maximum, for samples in nanoseconds.
     var text: String {
         "p50 \(milliseconds(quantile(0.5))) ms, p99 \(milliseconds(quantile(0.99))) ms, "
             + "max \(milliseconds(maximum)) ms"
@@ -34,7 +32,7 @@ struct Histogram {
         ]
     }
 
-    /// The least time that `fraction` of all do not exceed; 0 when nothing was added.
+    /// The smallest value that `fraction` of the samples do not exceed, or 0 if there are none.
     func quantile(_ fraction: Double) -> Int64 {
         guard count > 0 else { return 0 }
         let rank = max(1, UInt64((Double(count) * fraction).rounded(.up)))

@@ -3,10 +3,10 @@ import EdgeCodecs
 import LiveNet
 import Protocols
 
-/// Holds many idle connections to one node; measures what they cost it.
+/// Holds many idle connections to one node, and measures their effect on its memory and latency.
 ///
 /// ## Overview
-///     rooms, probe joins ──► responsiveness, memory ──► connections open ──► held, responsiveness ──► memory
+///     create rooms ──► baseline latency, memory ──► open connections ──► latency ──► memory
 final class IdleLoad: LoadGenerator, WebSocketClientHandler {
     private let options: IdleOptions
     let loop = Loop()
@@ -19,9 +19,9 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
     private var lastError = ""
     private var isClosing = false
 
-    /// So many connections are being opened at a time, for a listener's queue is finite.
+    /// Limited because the listen backlog is.
     private static let opening = 128
-    /// The time between two probes before the connections are opened, in milliseconds.
+    /// The time between two baseline probes, in milliseconds.
     private static let probePause: Int64 = 20
 
     init(_ options: IdleOptions) { self.options = options }
@@ -42,7 +42,7 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
         guard case .joined? = probe.ask(join) else {
             throw BenchFailure("no room could be joined: \(probe.problem)")
         }
-        /// The times of so many messages, one after the other; nil when one does not come back.
+        /// Times `options.probes` sequential round trips. Returns nil if one fails.
         func measure(pause: Int64) -> Histogram? {
             var latency = Histogram()
             for _ in 0..<options.probes {
@@ -55,7 +55,7 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
             }
             return latency
         }
-        // The first messages are slower, for they touch what was never used before.
+        // Discard the first round as a warm-up.
         guard let _ = measure(pause: 2), let before = measure(pause: Self.probePause)
         else { throw BenchFailure("the node does not answer: \(probe.problem)") }
         let memoryBefore = options.process.flatMap { ProcessMemory(of: $0) }
@@ -84,7 +84,7 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
         return lost == 0
     }
 
-    // MARK: - The connections
+    // MARK: - Connections
 
     private func openNext() {
         guard clients.count < options.connections else { return }
@@ -110,7 +110,7 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
     }
 
     func webSocket(_ client: WebSocketClient, received text: [UInt8]) {
-        // Of what comes only the answer to the join counts: the rest is members that come.
+        // Only the reply to the join matters. The other messages announce new members.
         guard joined < options.connections, case .joined = reader.chat(text) else { return }
         joined += 1
         openNext()

@@ -4,12 +4,12 @@ import Protocols
 /// The options of `parley-bench idle`.
 struct IdleOptions: BenchOptions {
     var url: WebSocketURL!
-    /// The node's process, if its memory is to be measured.
+    /// The node's process ID, if its memory is to be measured.
     var process: Int?
     var connections = 10_000
     var seconds = 60
     var probes = 500
-    /// Rooms that the connections join; 0: they join none.
+    /// The number of rooms that the connections are spread over. With 0, they join none.
     var rooms = 0
     var compresses = false
 
@@ -47,8 +47,8 @@ struct IdleOptions: BenchOptions {
         ]
     }
 
-    /// Where a connection comes from, since an address has only so many ports; `nil` where the
-    /// system may choose, which is faster.
+    /// The source address of a connection, since one address has a limited number of ports. Nil
+    /// lets the system choose, which is faster.
     func source(of number: Int) -> String? {
         guard url.host.hasPrefix("127."), number >= 20_000 else { return nil }
         return "127.0.0.\(1 + number / 20_000)"

@@ -1,20 +1,20 @@
 import Console
 
-/// What idle connections cost a node.
+/// The results of `parley-bench idle`.
 struct IdleReport {
     let options: IdleOptions
-    /// Connections that ended while they were held.
+    /// Connections that closed unexpectedly.
     let lost: Int
     /// Connections that were pinged while they were held.
     let pinged: Int
     let openSeconds: Double
-    /// Nanoseconds from sending a message to receiving it, without the connections and with them.
+    /// Round-trip latency in nanoseconds, without and with the idle connections.
     let before: Histogram
     let during: Histogram
     let memoryBefore: ProcessMemory?
     let memory: ProcessMemory?
 
-    /// Writes the table and the JSON line.
+    /// Prints the table and the JSON line.
     func print() {
         let count = options.connections
         Output.line(

@@ -1,14 +1,14 @@
-/// What is known of one room's messages, and the judgement of what its receivers got.
+/// The observed sequence of messages in one room, against which its receivers are checked.
 struct Ledger {
-    /// The identity of the message with each number, from 1; 0 while unknown.
+    /// The identity of each message, indexed by sequence number minus 1; 0 while unknown.
     private var identities: [UInt64] = []
     private var acknowledged: [Bool] = []
-    /// The highest number that was acknowledged.
+    /// The highest acknowledged sequence number.
     private(set) var lastAcknowledged: UInt64 = 0
-    /// Numbers that meant different messages to different members.
+    /// How often a sequence number was invalid, or was seen with a different message than before.
     private(set) var contradictions = 0
 
-    /// A member says that a message has this number; counts a contradiction.
+    /// Records that a member saw this message with this sequence number.
     mutating func note(_ identity: UInt64, at sequence: UInt64) {
         guard sequence > 0, sequence < 1 << 32 else {
             contradictions += 1
@@ -26,7 +26,6 @@ struct Ledger {
         }
     }
 
-    /// The message with this number is acknowledged.
     mutating func acknowledge(_ identity: UInt64, at sequence: UInt64) {
         note(identity, at: sequence)
         guard sequence > 0, Int(sequence) <= acknowledged.count else { return }
@@ -34,7 +33,7 @@ struct Ledger {
         lastAcknowledged = max(lastAcknowledged, sequence)
     }
 
-    /// Acknowledged messages that a receiver did not get.
+    /// The number of acknowledged messages that a receiver did not get.
     func lost(_ receipts: Receipts) -> Int {
         var lost = 0
         for sequence in receipts.missing where isAcknowledged(sequence) { lost += 1 }
@@ -50,35 +49,34 @@ struct Ledger {
         sequence > 0 && Int(sequence) <= acknowledged.count && acknowledged[Int(sequence - 1)]
     }
 
-    /// Numbers below the last acknowledged one that nobody has seen: a room's have no gaps.
+    /// Sequence numbers below the last acknowledged one that nobody saw. A room must not skip any.
     var gaps: Int { identities.prefix(Int(lastAcknowledged)).count { $0 == 0 } }
 
-    /// Messages that stand in the room under more than one number.
+    /// Messages that appear under more than one sequence number.
     var doubled: Int {
         let sorted = identities.filter { $0 != 0 }.sorted()
         return zip(sorted, sorted.dropFirst()).count { $0 == $1 }
     }
 }
 
-/// Which numbers of a room one receiver got.
+/// The sequence numbers that one receiver got.
 struct Receipts {
     /// One past the highest.
     private(set) var next: UInt64 = 1
-    /// Numbers below `next` that did not come, ascending.
+    /// Skipped numbers below `next`, ascending.
     private(set) var missing: [UInt64] = []
-    /// Numbers that came again.
     private(set) var duplicates = 0
-    /// Numbers that came after a higher one.
+    /// Messages that arrived after one with a higher number.
     private(set) var late = 0
 
-    /// Takes a number; false when it came before.
+    /// Returns false for a duplicate.
     mutating func take(_ sequence: UInt64) -> Bool {
         if sequence == next {
             next += 1
             return true
         }
         if sequence > next {
-            // More than this are hardly a gap but a server that numbers otherwise.
+            // A jump this large means a different numbering scheme rather than lost messages.
             if sequence - next < 1_000_000 { missing.append(contentsOf: next..<sequence) }
             next = sequence + 1
             return true

@@ -3,7 +3,7 @@ import EdgeCodecs
 import LiveNet
 import Protocols
 
-/// One member of a room in a load: connects, joins and, if told to, comes back.
+/// One member of a room in a chat load. It connects, joins and, with `--reconnect`, fails over.
 class LoadMember: WebSocketClientHandler {
     unowned let load: ChatLoad
     let number: Int
@@ -11,14 +11,13 @@ class LoadMember: WebSocketClientHandler {
     let roomIndex: Int
     private(set) var client: WebSocketClient?
     private(set) var isJoined = false
-    /// Who is in the room, as this member was told.
     private(set) var roster: Roster
-    /// The member is to be out of its room.
+    /// The member is leaving or has left on purpose.
     private(set) var isLeaving = false
     private var nextURL: Int
     private var failures = 0
     private let retry: Timer
-    /// The last read, and the time for all of its messages.
+    /// Caches the clock for each socket read: all messages of one read share a timestamp.
     private var heard: (at: Instant, now: Int64) = (.zero, 0)
 
     init(_ load: ChatLoad, number: Int, name: String, url: Int) {
@@ -31,13 +30,13 @@ class LoadMember: WebSocketClientHandler {
         retry = Timer(loop: load.loop)
     }
 
-    /// The number after which the history is wanted at the next join; `nil` for the usual part.
+    /// The sequence number after which the next join requests history. Nil requests none.
     var since: UInt64? { nil }
-    /// Takes a message of chat.
+    /// Handles a `new_message` or `message_sent`.
     func take(_ text: FastText, _ now: Int64) {}
-    /// The member is in the room, for the first time or again.
+    /// Called after each successful join.
     func joined() {}
-    /// Takes the refusal of a message.
+    /// Called when the node rejects a message. `name` is its client message ID.
     func refused(_ name: String?, _ error: RequestError) {}
 
     func connect() {
@@ -63,7 +62,7 @@ class LoadMember: WebSocketClientHandler {
                     limit: since == nil ? 0 : nil)))
     }
 
-    /// Leaves the room for good, by a request or without a word.
+    /// Leaves the room permanently, either with a request or by closing the connection.
     func leave(withoutWord: Bool) {
         isLeaving = true
         if withoutWord { client?.close() } else { askToLeave() }
@@ -73,7 +72,7 @@ class LoadMember: WebSocketClientHandler {
         client?.send(.chat(.leaveRoom(room: load.rooms[roomIndex], user: name)))
     }
 
-    /// Asks to join again, as when the node has forgotten the membership.
+    /// Joins again, for example after the node has dropped the membership.
     func rejoin() {
         isJoined = false
         join()
@@ -110,7 +109,8 @@ class LoadMember: WebSocketClientHandler {
         case .memberJoined(_, let user, let count, _): roster.came(user, count: count)
         case .memberLeft(_, let user, let count, _, _):
             roster.left(user, count: count)
-            // Who was out of reach for long hears of its own leaving, and comes back.
+            // A member that was unreachable for too long is removed, sees its own leave event, and
+            // rejoins.
             if user == name, !isLeaving { rejoin() }
         case .left: client?.close()
         case .leaveFailed:
@@ -138,7 +138,7 @@ class LoadMember: WebSocketClientHandler {
     }
 }
 
-/// A member that only receives, and checks what it gets.
+/// A member that only receives messages, and checks them.
 final class LoadReceiver: LoadMember {
     private(set) var receipts = Receipts()
 
@@ -154,7 +154,7 @@ final class LoadReceiver: LoadMember {
     }
 }
 
-/// A member that sends, with a window of messages that are not acknowledged.
+/// A member that sends messages, with a window of unacknowledged ones.
 final class LoadSender: LoadMember {
     private struct Outstanding {
         var time: Int64
@@ -162,7 +162,7 @@ final class LoadSender: LoadMember {
         var retryAt: Int64?
     }
 
-    /// Messages from `base` on; those in front are not done.
+    /// The messages from counter `base` on. The first one is never done.
     private var window: [Outstanding] = []
     private var base: UInt64 = 0
     private(set) var outstanding = 0
@@ -170,10 +170,9 @@ final class LoadSender: LoadMember {
 
     override var since: UInt64? { load.ledgers[roomIndex].lastAcknowledged }
 
-    /// True when one more message may be sent.
     var hasRoom: Bool { isJoined && outstanding < load.options.inflight }
 
-    /// Sends a message that is due at `time`.
+    /// Sends a message whose latency is measured from `time`.
     func send(at time: Int64) {
         let counter = base + UInt64(window.count)
         window.append(Outstanding(time: time))
@@ -197,7 +196,7 @@ final class LoadSender: LoadMember {
     }
 
     override func joined() {
-        // What has no answer is repeated under the same name.
+        // Resend unanswered messages with the same client message ID.
         for index in window.indices where !window[index].isDone {
             load.report.retried += 1
             window[index].retryAt = nil
@@ -221,8 +220,8 @@ final class LoadSender: LoadMember {
         load.fill(self)
     }
 
-    /// Where in the window a message is that has no answer yet. A server that does not say which it
-    /// means answers in order.
+    /// The index of an unanswered message in the window. A server that does not echo the client
+    /// message ID is assumed to reply in order.
     private func place(of counter: UInt64?) -> Int? {
         let counter = counter ?? base
         guard counter >= base, counter - base < UInt64(window.count) else { return nil }
@@ -247,7 +246,7 @@ final class LoadSender: LoadMember {
         }
     }
 
-    /// Repeats what was refused for the moment and is due again.
+    /// Resends the messages that got a transient error and whose retry time has come.
     func retryDue(_ now: Int64) {
         guard isJoined else { return }
         for index in window.indices {

@@ -2,38 +2,37 @@ import Console
 import LiveNet
 import Protocols
 
-/// Counts and times the answers to a load, in the same way for each server.
+/// Measures the throughput and latency of a load, in the same way for every kind of server.
 final class Measurement {
     let loop = Loop()
-    /// What took how long, without the warm-up.
+    /// Excludes the warm-up.
     private var times = Histogram()
     private var isCounting = false
-    /// All answers. Whoever measures the servers' processor time from outside divides it by them.
+    /// Includes the warm-up. Scripts divide the servers' CPU time by this count.
     private var answers = 0
     private var failures = 0
     private var firstFailure = ""
     private var isOver = false
     private var seconds = 1
-    /// The share of one core that the load took.
+    /// The CPU usage of the load generator, as a fraction of one core.
     private var cores = 0.0
 
-    /// Something was not as it should be.
     var hasFailed: Bool { failures > 0 }
 
-    /// What was sent at this time of the monotonic clock is answered.
+    /// `time` is in nanoseconds of the monotonic clock.
     func answered(sentAt time: Int64) {
         answers += 1
         if isCounting { times.add(monotonicNanoseconds() - time) }
     }
 
-    /// Notes a bad answer, or a connection that ended too early.
+    /// Records an error response, or a connection that closed too early.
     func fail(_ what: String) {
         guard !isOver else { return }
         failures += 1
         if firstFailure.isEmpty { firstFailure = what }
     }
 
-    /// Runs the load: for a second that does not count, and then for as long as is told.
+    /// Runs the loop for one second of warm-up, then measures for `seconds`.
     func run(seconds: Int) {
         loop.pass(milliseconds: 1_000)
         isCounting = true
@@ -44,7 +43,7 @@ final class Measurement {
         self.seconds = seconds
     }
 
-    /// Prints the result for people, and then as JSON; returns whether it is good.
+    /// Prints the result as text and as JSON. Returns whether the benchmark passed.
     func conclude(_ name: String) -> Bool {
         isOver = true
         let rate = fixed(Double(times.count) / Double(seconds), 0)

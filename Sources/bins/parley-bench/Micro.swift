@@ -27,10 +27,9 @@ struct MicroOptions: BenchOptions {
     }
 }
 
-/// Times codecs and machines, one operation at a time, in nanoseconds.
+/// Microbenchmarks of codecs and state machines, in nanoseconds per operation.
 enum Micro {
-    /// One row: how often the operation is done in a round, and a round, which returns the
-    /// nanoseconds that its operations took.
+    /// One benchmark. `round` performs `operations` operations and returns the elapsed nanoseconds.
     struct Row {
         let name: String
         let operations: Int
@@ -80,8 +79,8 @@ enum Micro {
         return ["unit": "ns", "results": rows]
     }
 
-    /// A row whose rounds need no preparation. `body` returns something that depends on all of
-    /// its work, so that none of it can be left out.
+    /// A benchmark without per-round setup. `body` must return a value that depends on all of its
+    /// work, so that the optimizer cannot remove any.
     static func simple(
         _ name: String, _ operations: Int = 2000, _ body: @escaping () -> Int
     ) -> Row {
@@ -95,7 +94,7 @@ enum Micro {
         }
     }
 
-    /// Makes the compiler believe that a value matters.
+    /// Keeps the optimizer from discarding a value.
     @inline(never)
     static func keep(_ value: Int) {
         if value == .min { Output.error("") }

@@ -1,7 +1,7 @@
 import EdgeCodecs
 import Protocols
 
-/// The rows that turn bytes into values and back.
+/// Benchmarks of encoding and decoding.
 enum MicroCodecs {
     static let room = UniqueID(high: 0x0190_B2A4_0000_4000, low: 0x8000_0000_0000_ABCD)
     static let text = String(
@@ -108,7 +108,7 @@ enum MicroCodecs {
         ]
     }
 
-    // MARK: Between members
+    // MARK: Peer messages
 
     static let command = Command(
         session: SessionID(7), sequence: 1234, acknowledgedBelow: 1200,

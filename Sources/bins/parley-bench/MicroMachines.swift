@@ -1,7 +1,7 @@
 import Console
 import Protocols
 
-/// The rows that step machines.
+/// Benchmarks of state machines.
 enum MicroMachines {
     static var makers: [() -> [Micro.Row]] {
         [{ [outbox(), apply(), propose(batch: 1), propose(batch: 64), edge()] }]
@@ -41,7 +41,7 @@ enum MicroMachines {
 
     // MARK: State
 
-    /// A state with one node's session, one room and one member; entries to apply come after it.
+    /// A replicated state with one node session, one room and one user in it.
     private struct StateBase {
         var state = ReplicatedState()
         var effects: [StateEffect] = []
@@ -124,7 +124,7 @@ enum MicroMachines {
             let start = monotonicNanoseconds()
             base.apply(entries)
             let end = monotonicNanoseconds()
-            // An outcome and a message each: nothing was refused.
+            // Each entry yields an outcome and a message, unless it was rejected.
             precondition(base.effects.count == 2 * operations, "every message is new")
             return end - start
         }
@@ -140,7 +140,7 @@ enum MicroMachines {
         return Micro.Row(
             name: "Raft: 3 members, propose to commit, \(batch) at a time", operations: operations
         ) {
-            // A log that is never compacted would grow for ever.
+            // The log is never compacted, so start over to bound its size.
             rounds += 1
             if rounds % 64 == 0 { cluster = RaftTrio() }
             let start = monotonicNanoseconds()
@@ -150,7 +150,7 @@ enum MicroMachines {
     }
 }
 
-/// Three members whose network and disks take no time.
+/// Three Raft members with zero network and disk latency.
 struct RaftTrio {
     private var members: [Raft] = []
     private var out = Outbox<Raft.Effect>()
@@ -159,7 +159,7 @@ struct RaftTrio {
     private var now = Instant.zero
     private var leader = 0
 
-    /// Makes the members and waits for a leader.
+    /// Bootstraps the members and runs until one is the leader.
     init() {
         let ids = (1...3).map { NodeID(UInt32($0)) }
         let founders = ids.map { Member(id: $0, incarnation: Incarnation(UInt64($0.rawValue))) }

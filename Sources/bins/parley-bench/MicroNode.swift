@@ -1,6 +1,6 @@
 import Protocols
 
-/// What a step of a node costs while many requests wait for their answers.
+/// Measures the cost of a node's step while many requests are pending.
 enum MicroNode {
     static var makers: [() -> [Micro.Row]] {
         [10, 1_000, 100_000].map { count in { [waiting(count)] } }
@@ -19,7 +19,7 @@ enum MicroNode {
         }
     }
 
-    /// A cluster of one whose disk completes no writes any more: commands and reads wait.
+    /// A single-node cluster whose disk has stalled, so that commands and reads stay pending.
     private struct Stage {
         var node: Node
         var now = Instant.zero
@@ -59,7 +59,7 @@ enum MicroNode {
             step(.tick)
         }
 
-        /// Takes an event, and completes what is written.
+        /// Steps the node, and completes its writes immediately.
         private mutating func step(_ event: NodeEvent) {
             var events = [event]
             while !events.isEmpty {

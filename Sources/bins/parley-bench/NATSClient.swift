@@ -4,12 +4,12 @@ import Protocols
 
 /// One connection to a NATS server, in its plain-text protocol (docs.nats.io, "Client Protocol").
 final class NATSClient: LoadConnection {
-    /// Takes the first line of a message, `MSG subject subscription [answer] length`, and its payload.
+    /// Called with a message's header line, `MSG subject sid [reply-to] length`, and its payload.
     typealias Receive = (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
 
     private let subjects: [String]
     private let receive: Receive
-    /// The server knows what this client subscribes to.
+    /// The server has processed this client's subscriptions.
     private(set) var isReady = false
 
     init(
@@ -24,11 +24,10 @@ final class NATSClient: LoadConnection {
     override func onConnected() {
         var text = #"CONNECT {"verbose":false,"pedantic":false}"# + "\r\n"
         for (number, subject) in subjects.enumerated() { text += "SUB \(subject) \(number)\r\n" }
-        // The answer to PING comes when all before it is done.
+        // The PONG confirms that the server has processed everything before the PING.
         stream?.write(Array((text + "PING\r\n").utf8))
     }
 
-    /// Sends a message; what comes of it is sent to the subject `answer`.
     func publish(_ subject: String, answer: String, _ payload: [UInt8]) {
         stream?.write { bytes in
             bytes += "PUB \(subject) \(answer) \(payload.count)\r\n".utf8

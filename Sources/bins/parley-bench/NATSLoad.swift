@@ -38,17 +38,17 @@ struct NATSOptions: BenchOptions {
     }
 }
 
-/// A publisher with a window of messages, and subscribers.
+/// One publisher with a window of unacknowledged messages, and several subscribers.
 ///
-/// Each place in the window has its own subject for answers, `ack.0`, `ack.1` and so on. An answer there
-/// sends the next message from the same place.
+/// Each slot of the window has its own reply subject: `ack.0`, `ack.1` and so on. A reply triggers
+/// the next message from the same slot.
 final class NATSLoad: LoadGenerator {
     private let options: NATSOptions
     private let measurement = Measurement()
-    /// The publisher, and then the subscribers.
+    /// The publisher first, then the subscribers.
     private var clients: [NATSClient] = []
     private let payload: [UInt8]
-    /// When the last message was sent from each place in the window.
+    /// When each slot's last message was sent.
     private var sentAt: [Int64]
     private var published = 0
     private var delivered = 0
@@ -85,8 +85,8 @@ final class NATSLoad: LoadGenerator {
         clients = [publisher] + subscribers
     }
 
-    /// Asks for the stream until there is one, for new servers must elect a leader first. If it exists, the
-    /// answer is the same.
+    /// Retries until the stream exists, because new servers must elect a leader first. The request
+    /// is idempotent.
     private func makeStream() -> Bool {
         let settings = #"{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3}"#
         let timer = Timer(loop: loop)
@@ -118,11 +118,10 @@ final class NATSLoad: LoadGenerator {
         clients[0].publish("bench", answer: "ack.\(place)", payload)
     }
 
-    /// Takes an answer to the publisher.
     private func take(_ line: UnsafeRawBufferPointer, _ payload: UnsafeRawBufferPointer) {
         let isGood = payload.position(after: #""error""#) == nil
         guard let place = line.number(after: "MSG ack.") else {
-            // Until there is a leader, the answer is an error.
+            // A reply to the stream's creation. It is an error until there is a leader.
             hasStream = hasStream || isGood
             return
         }

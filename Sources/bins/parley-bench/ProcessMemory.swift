@@ -1,20 +1,20 @@
 import Console
 import Glibc
 
-/// What a process and the kernel take of memory, in bytes, as `/proc` says.
+/// The memory usage of a process and of the kernel, in bytes, read from `/proc`.
 struct ProcessMemory {
-    /// Memory that the process alone takes, and its share of what it has together with others.
+    /// PSS: private memory plus the process's share of shared memory.
     var proportional = 0
-    /// Memory that the process has in use.
+    /// RSS.
     var resident = 0
-    /// The kernel's small objects, of all processes: sockets, files and what polls them.
+    /// The kernel's slab memory for all processes, which includes sockets, files and epoll entries.
     var slab = 0
-    /// Bytes in the buffers of all TCP sockets of the machine.
+    /// The buffers of all TCP sockets on the host.
     var tcpBuffers = 0
-    /// Files that the process has open.
+    /// The number of open file descriptors.
     var descriptors = 0
 
-    /// Reads it now; `nil` when there is no such process or it may not be looked at.
+    /// Returns nil if the process does not exist or access to it is denied.
     init?(of process: Int) {
         let rollup = Self.fields(of: "/proc/\(process)/smaps_rollup")
         guard let proportional = rollup["Pss"], let resident = rollup["Rss"],
@@ -27,7 +27,7 @@ struct ProcessMemory {
         descriptors = Files.names(in: "/proc/\(process)/fd").count
     }
 
-    /// Lines of the form `Name:  123 kB`.
+    /// Parses lines of the form `Name:  123 kB`.
     private static func fields(of path: String) -> [String: Int] {
         var fields: [String: Int] = [:]
         for words in lines(of: path) where words.count >= 2 && words[0].hasSuffix(":") {
@@ -36,13 +36,13 @@ struct ProcessMemory {
         return fields
     }
 
-    /// The number behind `mem` in the line `TCP: inuse 5 ... mem 3`.
+    /// The number after `mem` in the line `TCP: inuse 5 ... mem 3`.
     private static func tcpPages() -> Int {
         let words = lines(of: "/proc/net/sockstat").first { $0.first == "TCP:" } ?? []
         return words.drop { $0 != "mem" }.dropFirst().first.flatMap { Int($0) } ?? 0
     }
 
-    /// The words of each line.
+    /// The lines of a file, each split at spaces.
     private static func lines(of path: String) -> [[Substring]] {
         String(decoding: Files.content(of: path) ?? [], as: UTF8.self)
             .split(separator: "\n").map { $0.split(separator: " ") }

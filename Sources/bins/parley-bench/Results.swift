@@ -30,7 +30,7 @@ func column(_ text: String, _ width: Int) -> String {
     return width < 0 ? text + padding : padding + text
 }
 
-/// A number with a few decimals, without Foundation.
+/// Formats a number with a fixed count of decimals, without Foundation.
 func fixed(_ value: Double, _ decimals: Int = 2) -> String {
     guard value.isFinite else { return "0" }
     var scale = 1.0
@@ -43,11 +43,10 @@ func fixed(_ value: Double, _ decimals: Int = 2) -> String {
 }
 
 extension JSONLiteral {
-    /// A number with a fixed count of decimals.
     init(_ value: Double, decimals: Int = 2) { self.init(fixed(value, decimals)) }
 }
 
-/// A time in milliseconds, without the unit.
+/// Formats nanoseconds as milliseconds, without the unit.
 func milliseconds(_ nanoseconds: Int64, _ decimals: Int = 2) -> String {
     fixed(Double(nanoseconds) / 1e6, decimals)
 }

@@ -1,17 +1,16 @@
-/// Who is in a room, as one member was told: by the answer to its join, then by each coming and
-/// going. An event that does not fit what was told before is a fault.
+/// One member's view of a room's member list: the reply to its join, updated by each join and leave
+/// event. An event that contradicts this view counts as a fault.
 struct Roster {
     private let own: String
     private(set) var names: Set<String> = []
-    /// Comings of who was there, goings of who was not, and counts that do not fit.
+    /// Joins of present members, leaves of absent members, and wrong member counts.
     private(set) var faults = 0
-    /// How many comings and goings there were.
+    /// The number of join and leave events.
     private(set) var events = 0
 
-    /// The roster of the member with this name, which is in no room yet.
     init(of own: String) { self.own = own }
 
-    /// The answer to a join, from which on the events count.
+    /// Replaces the list with the one from the reply to a join.
     mutating func joined(_ members: [String], count: Int) {
         names = Set(members)
         if names.count != members.count || names.count != count || !names.contains(own) {
@@ -19,13 +18,12 @@ struct Roster {
         }
     }
 
-    /// Somebody has come; so many are there now.
+    /// `count` is the member count that the event reports.
     mutating func came(_ name: String, count: Int) {
         events += 1
         if !names.insert(name).inserted || names.count != count { faults += 1 }
     }
 
-    /// Somebody has gone; so many are there now.
     mutating func left(_ name: String, count: Int) {
         events += 1
         if names.remove(name) == nil || names.count != count { faults += 1 }

@@ -9,8 +9,8 @@ struct BenchFailure: Error {
 }
 
 extension Program.Command {
-    /// A command that parses its options and calls `run`, which returns whether the result is good.
-    /// The exit code is 1 if it is not, or if `run` throws a `BenchFailure`.
+    /// A command that parses its options and calls `run`, which returns whether the benchmark
+    /// passed. The exit code is 1 if it did not, or if `run` throws a `BenchFailure`.
     static func benchmark<Options: BenchOptions>(
         _ name: String, _ run: @escaping @Sendable (Options) throws -> Bool
     ) -> Self {
@@ -46,7 +46,7 @@ protocol LoadGenerator: AnyObject, SendableMetatype {
 
     init(_ options: Options)
 
-    /// Runs the load and prints the result. Returns whether it is good.
+    /// Runs the load and prints the result. Returns whether it passed.
     func run() throws(BenchFailure) -> Bool
 
     /// Called before the loop closes all connections that are still open.

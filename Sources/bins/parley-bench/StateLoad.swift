@@ -6,9 +6,9 @@ import Protocols
 /// The options of `parley-bench state`.
 struct StateOptions: BenchOptions {
     var url: WebSocketURL!
-    /// The node's process, if its memory is to be shown.
+    /// The node's process ID, if its memory is to be shown.
     var process: Int?
-    /// Megabytes of values at which a line is printed, ascending.
+    /// The state sizes to measure at, in megabytes of values, ascending.
     var sizes = [10, 100, 1000]
     var valueBytes = 400
     var inflight = 64
@@ -51,16 +51,17 @@ struct StateOptions: BenchOptions {
     }
 }
 
-/// Grows a node's state with registers, and measures how long writes wait meanwhile.
+/// Grows a node's state by writing registers, and measures write latency meanwhile.
 final class StateLoad: LoadGenerator, WebSocketClientHandler {
     private let options: StateOptions
     let loop = Loop()
     private let reader = JSONReader()
     private var client: WebSocketClient?
     private let value: [UInt8]
-    /// Registers that exist or are being made.
+    /// Registers that exist or are being created.
     private var count: UInt64 = 0
-    /// Registers to be made before the next line; writes go to known ones from there on.
+    /// The register count for the current size. Once it is reached, writes go to existing
+    /// registers.
     private var wanted: UInt64 = 0
     private var prng = Prng(seed: 1)
     private var sentAt: [String: Int64] = [:]
@@ -90,8 +91,8 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
         return failures == 0
     }
 
-    /// Writes until the condition, which is given the seconds so far, holds and all is answered.
-    /// Returns the row for the table. Throws if the connection ends or no answer comes for a minute.
+    /// Writes until the condition, given the elapsed seconds, holds and all writes are answered.
+    /// Returns the table row. Throws if the connection closes or no reply arrives for a minute.
     private func measure(
         _ phase: String, _ size: Int, until isOver: (Double) -> Bool
     ) throws(BenchFailure) -> [String] {
@@ -126,9 +127,9 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
         while !isPaused, sentAt.count < options.inflight {
             if count < wanted { count += 1 }
             let number = count < wanted ? count : prng.below(count) + 1
-            // Neighbours in number are far apart in order, as the keys of real clients would be.
+            // Scatter consecutive numbers across the key space, like the keys of real clients.
             let key = "key-" + String(number &* 0x9E37_79B9_7F4A_7C15, radix: 36)
-            // With few registers all may be under way.
+            // With few registers, all of them may have a write in flight.
             guard sentAt[key] == nil else { return }
             sentAt[key] = monotonicNanoseconds()
             client.send(.writeRegister(key: key, .set(value: value), request: nil))

@@ -41,7 +41,7 @@ struct StorageOptions: BenchOptions {
     }
 }
 
-/// Measures how fast a directory's disk makes log batches durable, through the node's own storage.
+/// Measures how fast a disk makes log batches durable, using the node's storage code.
 enum StorageBench {
     private struct Result {
         let entries: Int
@@ -78,7 +78,7 @@ enum StorageBench {
         return true
     }
 
-    /// Drives storage as a node does: the next batch is asked for when the last one is durable.
+    /// Drives storage as a node does: it submits the next batch when the previous one is durable.
     private static func measure(
         _ path: String, entries: Int, size: Int, seconds: Int
     ) throws -> Result {
@@ -174,7 +174,7 @@ enum StorageBench {
         return ["size": size, "results": rows]
     }
 
-    /// Removes the files of a data directory and the directory.
+    /// Removes a data directory and its files.
     private static func remove(_ path: String) {
         for name in Files.names(in: path) { unlink("\(path)/\(name)") }
         rmdir(path)

@@ -4,21 +4,20 @@ import Protocols
 import SimCodecs
 import SimNet
 
-/// `branch`: runs seeds to a rare moment, tries futures from copies there, and writes the first
-/// failure as a scenario.
+/// `branch`: runs seeds up to a rare moment, runs several futures from copies of that state, and
+/// writes the first failure as a scenario.
 ///
-/// Each seed is run, with its futures, in a process of its own pool's: a future in which a machine
-/// traps is found like any other. The outcome does not depend on the number of processes.
+/// Each seed runs with its futures in a worker process, so a future that traps is found like any
+/// other failure. The outcome does not depend on the number of workers.
 struct BranchCommand {
     private let brancher: Brancher
-    /// What is branched: each seed of a range, or one run that was written down.
+    /// The seeds to branch from. With a scenario file, only that scenario's seed.
     private var seeds: Range<UInt64> = 0..<100
     private var scenario: Scenario?
     private var setting = Setting()
-    /// Where the failing future goes; nil for a name made of the seed.
+    /// The output file for a failing future. The default name contains the seed.
     private var path: String?
     private var jobs = cores
-    /// Prints one JSON object and nothing else.
     private var json = false
 
     init(_ words: inout Arguments) throws(UsageError) {
@@ -61,13 +60,15 @@ struct BranchCommand {
         if let scenario { seeds = scenario.seed..<scenario.seed + 1 }
     }
 
-    /// What a worker found out about one seed; on its way the lines of a text.
+    /// A worker's result for one seed. It is sent as lines: the counts, the checker, the
+    /// description, an empty line, and the scenario.
     private struct Report {
-        /// Futures, events and their digest, then the moments of each level.
+        /// The number of futures, the number of events, their digest, then the moments found at
+        /// each level.
         let counts: [UInt64]
-        /// Who saw a future fail; nil when all held.
+        /// The checker that failed, or nil if all futures passed.
         var checker: String?
-        /// The failure, for people.
+        /// The lines that describe the failure to the user.
         var description: [String]
         /// The failing future as a scenario.
         var text: String
@@ -82,7 +83,7 @@ struct BranchCommand {
         }
     }
 
-    /// Does it; returns the exit code.
+    /// Returns the exit code.
     func run() throws(UsageError) -> Int32 {
         let begun = seconds()
         let pool = WorkerPool(jobs: jobs) { work, note in explore(work, note) }
@@ -110,8 +111,8 @@ struct BranchCommand {
             return failed == nil
         }
         if let trapped {
-            // Once more with a word before each future: the last word is about the one that traps.
-            // Its own steps are in no count.
+            // Rerun the seed with a note before each future: the last note describes the future
+            // that traps. The steps of that future are not counted.
             pool.work {
                 $0 == 0 ? "\(trapped) aloud" : nil
             } take: { _, reply in
@@ -178,7 +179,7 @@ struct BranchCommand {
         return (counts + outcome.moments.map(UInt64.init)).map { "\($0)" }.joined(separator: " ")
     }
 
-    /// The failure, for people; of one that trapped less is known.
+    /// After a trap, the time, options and digest are unknown.
     private func describe(
         _ seed: UInt64, _ checker: String, _ saw: String, after: Interval? = nil,
         options: String? = nil, digest: UInt64? = nil

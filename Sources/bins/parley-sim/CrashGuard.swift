@@ -1,13 +1,14 @@
 import Glibc
 
-/// Says which seed or event was running when a machine traps, and how to repeat it; exits with 4.
+/// When a state machine traps, prints the current seed or event and the command that reproduces it,
+/// then exits with code 4.
 ///
-/// What the handler reads is prepared before: in a signal handler nothing may be allocated.
+/// A signal handler must not allocate, so everything that it reads is prepared in advance.
 enum CrashGuard {
     private nonisolated(unsafe) static var kind: StaticString = "seed"
     private nonisolated(unsafe) static var command: UnsafeMutablePointer<CChar>?
     private nonisolated(unsafe) static var options: UnsafeMutablePointer<CChar>?
-    /// Each thread's seed plus 1, or 0. The first belongs to threads beyond the table.
+    /// One slot per thread: its seed plus 1, or 0 if idle. Threads that do not fit share slot 0.
     private nonisolated(unsafe) static let seeds = {
         let table = UnsafeMutablePointer<UInt>.allocate(capacity: 512)
         table.initialize(repeating: 0, count: 512)
@@ -15,15 +16,15 @@ enum CrashGuard {
     }()
     private nonisolated(unsafe) static var threads = 0
     private nonisolated(unsafe) static let lock = Lock()
-    /// Where a thread's seed stands.
+    /// The thread-local key for the address of a thread's slot.
     private static let place: pthread_key_t = {
         var key = pthread_key_t()
         pthread_key_create(&key, nil)
         return key
     }()
 
-    /// Installs the handlers. The command repeats the run; options follow the number, and there is none
-    /// in the command without them.
+    /// Installs the signal handlers. The printed replay command is `command`, the seed, then
+    /// `options`. If `options` is nil, it is `command` alone.
     static func arm(
         _ kind: StaticString = "seed", command text: String, options tail: String? = nil
     ) {
@@ -33,7 +34,7 @@ enum CrashGuard {
         onTrap { _ in CrashGuard.report() }
     }
 
-    /// The calling thread begins a seed, or has none any more.
+    /// Records the seed that the calling thread is running, or nil if it is idle.
     static func enter(_ seed: UInt64?) {
         own().pointee = seed.map { UInt($0 &+ 1) } ?? 0
     }
@@ -47,7 +48,7 @@ enum CrashGuard {
             return seeds + (threads < 512 ? threads : 0)
         }
         pthread_setspecific(place, own)
-        // Endless recursion leaves no room for a handler.
+        // After a stack overflow, the handler needs a stack of its own.
         let size = 65_536
         var stack = stack_t(ss_sp: malloc(size), ss_flags: 0, ss_size: size)
         sigaltstack(&stack, nil)
@@ -64,7 +65,7 @@ enum CrashGuard {
         _exit(4)
     }
 
-    /// Names all seeds that are running; for a signal handler.
+    /// Safe to call from a signal handler.
     static func tellRunning() {
         for thread in 0..<512 where seeds[thread] > 0 {
             say("\nrunning: seed ")
@@ -89,7 +90,7 @@ enum CrashGuard {
     }
 }
 
-/// Writes a number to a file, and allocates nothing.
+/// Writes a number in decimal without allocating.
 func write(_ number: UInt64, to file: Int32) {
     forEachDigit(of: number) { digit in
         var digit = digit
@@ -97,7 +98,7 @@ func write(_ number: UInt64, to file: Int32) {
     }
 }
 
-/// Has the handler called when a machine traps.
+/// Installs `handler` for every signal that a trap can raise.
 func onTrap(_ handler: @escaping @convention(c) (Int32) -> Void) {
     var action = sigaction()
     action.__sigaction_handler.sa_handler = handler
@@ -107,7 +108,7 @@ func onTrap(_ handler: @escaping @convention(c) (Int32) -> Void) {
     }
 }
 
-/// Hands over the digits of a number as ASCII, and allocates nothing.
+/// Calls `body` with each decimal digit in ASCII, without allocating.
 func forEachDigit(of number: UInt64, _ body: (UInt8) -> Void) {
     var divisor: UInt64 = 1
     while number / divisor >= 10 { divisor *= 10 }

@@ -6,34 +6,34 @@ import SimNet
 struct ExploreArguments {
     var configuration: ExploreConfiguration
     var plant = 0
-    /// Prints one JSON object and nothing else.
     var isTerse = false
-    /// Where the shortest counterexample goes.
+    /// The value of `--out`.
     private var out: String?
-    /// Where an earlier run of the same search ended in a trap.
+    /// The step at which an earlier run of this search trapped. `TrapGuard` passes it.
     var trapped: (state: UInt32, action: UInt32)?
-    /// What was typed after the name, to be typed again.
+    /// The options that affect the search, for printing a command that repeats it.
     private(set) var options = ""
 
-    /// The file of the shortest counterexample.
+    /// The output file for the shortest counterexample.
     var path: String {
         out ?? configuration.name + (plant > 0 ? "-bug-\(plant)" : "") + ".scenario"
     }
 
-    /// What may happen only so often on one path, by the names of the options.
+    /// The limits on how often each event may occur on one path, by option name.
     static let budgets: [(name: String, bound: WritableKeyPath<ExploreBounds, Int> & Sendable)] = [
         ("timeouts", \.timeouts), ("proposals", \.proposals), ("duplicates", \.duplicates),
         ("drops", \.drops), ("crashes", \.crashes), ("heartbeats", \.heartbeats),
         ("snapshots", \.snapshots),
     ]
 
-    /// What takes no part in the search itself.
+    /// The options that do not affect the search.
     private static let aside = ["--trapped", "--out", "--json"]
 
-    /// Reads them off a command line; nil: only the names of the searches are wanted.
+    /// Returns nil if the user asks for the list of searches.
     init?(_ words: inout Arguments) throws(UsageError) {
         guard let name = words.next(), name != "--list" else { return nil }
-        // Searches over whole nodes had these names; this one of consensus comes nearest.
+        // These are the former names of searches over whole nodes. The closest Raft search replaces
+        // them.
         let wanted = name.hasPrefix("node-chat-") ? "raft-replication-3" : name
         guard let found = ExploreConfiguration.named.first(where: { $0.name == wanted }) else {
             let known = names(ExploreConfiguration.named.map(\.name))
@@ -58,7 +58,7 @@ struct ExploreArguments {
             return
         }
         switch option {
-        // An older name for commands that a client repeats, each of which is one more proposal.
+        // A former option for client retries. Each retry counts as one more proposal.
         case "--resends":
             configuration.bounds.proposals += try words.number(
                 of: option, in: 0...ExploreBudget.most)

@@ -3,7 +3,6 @@ import Console
 import Protocols
 import SimNet
 
-/// What `--help` says of `explore`.
 let exploreUsage = """
     usage: parley-sim explore [--list]
            parley-sim explore NAME [--json] [--out FILE] [--memory MIB] [--plant N] [--start N]
@@ -23,7 +22,7 @@ let exploreUsage = """
     --json prints one JSON object and nothing else. --memory bounds the tables: 2048 MiB by default.
     """
 
-/// Runs a search, or prints the names of all with their bounds.
+/// Runs a search, or lists all searches with their bounds.
 func explore(_ words: inout Arguments) throws(UsageError) -> Int32 {
     if let arguments = try ExploreArguments(&words) { return explore(arguments) }
     for configuration in ExploreConfiguration.named {
@@ -32,7 +31,7 @@ func explore(_ words: inout Arguments) throws(UsageError) -> Int32 {
     return 0
 }
 
-/// Runs a search and tells what it came to.
+/// Runs a search, prints the result, and returns the exit code.
 private func explore(_ arguments: ExploreArguments) -> Int32 {
     let configuration = arguments.configuration
     if !arguments.isTerse { print("\(configuration.name): \(summary(configuration))") }
@@ -87,7 +86,8 @@ private func tell(_ result: ExploreResult, _ arguments: ExploreArguments, _ wall
     }
 }
 
-/// Writes the counterexample, after a look whether it shows the same; false when it cannot.
+/// Writes the counterexample and, unless `--json` is given, warns if replaying it gives a different
+/// result. Returns false if the file cannot be written.
 private func write(
     _ steps: Steps, of result: ExploreResult, _ arguments: ExploreArguments
 ) -> Bool {
@@ -103,7 +103,7 @@ private func write(
     guard !arguments.isTerse else { return true }
     let plant = arguments.plant > 0 ? " --plant \(arguments.plant)" : ""
     print("  steps:   \(program) run-scenario \(arguments.path)\(plant)")
-    // A machine that traps would trap here as well.
+    // Replaying a trap would crash this process.
     guard result.violation?.checker != "precondition" else { return true }
     let run = StepsRun(steps)
     if let disappointment = run.disappointment { print("  BUT the steps show: \(disappointment)") }

@@ -3,10 +3,10 @@ import Console
 import Protocols
 import SimNet
 
-/// Plants one bug after the other and says which exhaustive search finds it, how soon and how.
+/// Enables each planted bug in turn, and reports which exhaustive search finds it and at what cost.
 ///
-/// Each search is a process of its own, for a bug may make a machine trap. What it finds is repeated
-/// step by step, with the bug and without it.
+/// Each search runs in a child process, because a bug may cause a trap. The counterexample is then
+/// replayed with and without the bug.
 struct ExploreMatrix {
     private struct Finding {
         var search: String
@@ -20,7 +20,7 @@ struct ExploreMatrix {
     private let program: OwnProgram
     private let bugs: [PlantedBug]
 
-    /// Takes the bugs that are named, or else those that name a search.
+    /// Selects the bugs given with `--bugs`, or else all that name a search.
     init(_ words: inout Arguments) throws(UsageError) {
         var numbers: [Int] = []
         while let option = words.next() {
@@ -32,7 +32,7 @@ struct ExploreMatrix {
         bugs = numbers.isEmpty ? Plant.bugs.filter { !$0.explore.isEmpty } : chosen
     }
 
-    /// Prints a table; returns 0 when every bug was found and repeated.
+    /// Prints a table. Returns 0 if every bug was found and reproduced.
     func run() -> Int32 {
         var failures: [Int] = []
         print("<!-- table: searches -->")
@@ -78,7 +78,7 @@ struct ExploreMatrix {
             seconds: field("wall_seconds"), repeated: verify(bug, path, checker))
     }
 
-    /// Repeats the steps: they must show the same with the bug, and nothing without it.
+    /// Replays the counterexample. It must fail the same way with the bug, and pass without it.
     private func verify(_ bug: PlantedBug, _ path: String, _ checker: String) -> String {
         let with = program.run("run-scenario '\(path)' --plant \(bug.number)")
         let isSame =

@@ -4,7 +4,7 @@ import Protocols
 import SimCodecs
 import SimNet
 
-/// `branch --recording`: what a recorded cluster might have done from one moment on.
+/// `branch --recording`: simulates possible futures of a recorded cluster from one moment on.
 struct FlightCommand {
     static let usage = """
         usage: parley-sim branch --recording DIR --recording DIR ... [--at TIME] [--futures 20]
@@ -17,13 +17,13 @@ struct FlightCommand {
         """
 
     private var paths: [String] = []
-    /// The moment, counted from the first at which all nodes were recorded.
+    /// The moment to branch at, relative to the first moment that all recordings cover.
     private var at: Interval?
     private var futures: Range<UInt64> = 0..<20
     private var trace: String?
     private var setting = Setting(duration: .seconds(30))
 
-    /// True when these arguments of `branch` are about recordings.
+    /// Whether the arguments of `branch` select this command.
     static func isMeant(_ words: Arguments) -> Bool { words.rest.contains("--recording") }
 
     init(_ words: inout Arguments) throws(UsageError) {
@@ -45,7 +45,7 @@ struct FlightCommand {
         }
     }
 
-    /// Runs the futures; returns the exit code.
+    /// Runs the futures and returns the exit code.
     consuming func run() throws(UsageError) -> Int32 {
         let moments: [FlightNode]
         do throws(FlightError) {
@@ -102,34 +102,34 @@ struct FlightCommand {
 
     private var recordings: String { paths.map { " --recording '\($0)'" }.joined() }
 
-    /// What follows the number of a future.
+    /// The options that follow the future's number in a replay command.
     private var options: String {
         var text = " --trace -"
-        // Nodes that still run are recorded further.
+        // Pin the moment: the default moves if the nodes are still running and recording.
         if let at { text += " --at \(at.nanoseconds)ns" }
-        // `setting` leaves out 60 s, the usual time of other commands; here that is 30 s.
+        // `settings.options` omits 60 s as the default, but this command's default is 30 s.
         if setting.duration == .seconds(60) { text += " --for 60s" }
         return text + setting.options
     }
 
-    // MARK: Moments
+    // MARK: Loading recordings
 
     private struct FlightError: Error {
         let message: String
-        /// The exit code; 2 when the arguments are to blame.
+        /// The exit code; 2 for bad arguments.
         let code: Int32
 
         init(_ message: String, code: Int32 = 1) { (self.message, self.code) = (message, code) }
     }
 
-    /// One recording of a node, and when it was made.
+    /// One recording of a node, and the time that it covers.
     private struct Span {
         var recording: Recording
         var began: Instant
         var last: Instant
     }
 
-    /// The nodes, all at one moment.
+    /// Replays every node up to the same moment.
     private mutating func load() throws(FlightError) -> [FlightNode] {
         var spans: [[Span]] = []
         for path in paths { spans.append(try self.spans(at: path)) }
@@ -168,7 +168,7 @@ struct FlightCommand {
         return spans
     }
 
-    /// The moment that is meant, on the clock that all nodes of a machine share.
+    /// The moment to branch at, on the monotonic clock that all nodes on one host share.
     private mutating func moment(_ spans: [[Span]]) throws(FlightError) -> Instant {
         let end = spans.map { $0[$0.count - 1].last }.min()!
         let start = spans.map { $0.map(\.began).min()! }.max()!
@@ -196,7 +196,7 @@ struct FlightCommand {
         return flight
     }
 
-    /// Gives each record to `take` until it wants no more.
+    /// Passes each record to `body` until it returns false.
     private func read(
         _ found: Recording,
         _ take: (RecordedItem) throws(ReplayError) -> Bool
@@ -217,7 +217,7 @@ struct FlightCommand {
         }
     }
 
-    /// By number; they must be all members of one cluster.
+    /// Sorts the nodes by ID, and checks that they are exactly the members of one cluster.
     private func sorted(_ flights: [FlightNode]) throws(FlightError) -> [FlightNode] {
         let sorted = flights.sorted {
             $0.replay.node!.configuration.id < $1.replay.node!.configuration.id

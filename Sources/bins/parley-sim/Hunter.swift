@@ -3,23 +3,23 @@ import Console
 import Protocols
 import SimNet
 
-/// A bug that this build carries and can switch on.
+/// A bug that is compiled into this build and can be enabled at run time.
 struct PlantedBug: Sendable {
-    /// Its number in the list of planted bugs.
+    /// The number of its file in `Tests/Planted`.
     var number: Int
-    /// What it is.
     var title: String
-    /// The faults that bring it out; empty when those of the swarm do.
+    /// The `--mix` that triggers it, or empty if `swarm` does.
     var mix: String
-    /// The exhaustive search that finds it; empty when none does.
+    /// The exhaustive searches that find it, separated by spaces. May be empty.
     var explore: String
-    /// The options of `branch` that find it, for one that is too rare for plain seeds; else empty.
+    /// The `branch` options that find it if it is too rare for plain seeds, otherwise empty.
     var branch: String
 }
 
-/// Looks for seeds that fail.
+/// Searches for seeds that fail with a planted bug.
 ///
-/// Each search is a process of its own, for a bug may make a machine trap: that is a catch, too.
+/// Each search runs in a child process, because a bug may cause a trap, which also counts as a
+/// kill.
 struct Hunter: Sendable {
     /// A seed that failed.
     struct Kill: Sendable {
@@ -27,11 +27,11 @@ struct Hunter: Sendable {
         /// How many seeds were run to find it.
         var seeds: UInt64
         var checker: String
-        /// The kinds of faults that struck in the runs up to it; nil when the machine trapped.
+        /// The kinds of faults injected in the runs up to this one. Nil after a trap.
         var faults: [Fault]?
     }
 
-    /// How many threads a search may use.
+    /// The number of threads per search.
     let jobs: Int
     private let program: OwnProgram
 
@@ -40,8 +40,8 @@ struct Hunter: Sendable {
         program = try OwnProgram()
     }
 
-    /// Looks for a seed from `first` on, `limit` of them at the most, that fails as the setting has
-    /// it and holds without the planted bug.
+    /// Searches at most `limit` seeds, starting at `first`, for one that fails with the planted bug
+    /// and passes without it.
     func search(_ setting: Setting, from first: UInt64, limit: UInt64) -> Kill? {
         let branch = Plant.bugs.first { $0.number == setting.plant }?.branch ?? ""
         var healthy = setting
@@ -59,8 +59,8 @@ struct Hunter: Sendable {
         return nil
     }
 
-    /// Runs seeds in a process of their own until one fails; with options of `branch`, until one of
-    /// a seed's futures fails.
+    /// Runs seeds in a child process until one fails. If `branch` has options, runs until one of a
+    /// seed's futures fails.
     func failure(_ setting: Setting, _ seeds: Range<UInt64>, _ branch: String = "") -> Kill? {
         let search = branch.isEmpty ? "run" : "branch --out /dev/null \(branch)"
         let lines = program.run(
@@ -68,7 +68,8 @@ struct Hunter: Sendable {
                 + " --jobs \(jobs)")
         let crash = "crashed: a machine trapped in seed "
         for line in lines where line.hasPrefix(crash) {
-            // Two that trap at once may write into one another; one of the lines is whole.
+            // Two threads that trap at once may interleave their output; one of the lines is
+            // intact.
             guard let seed = UInt64(line.dropFirst(crash.count)) else { continue }
             return Kill(seed: seed, seeds: 1, checker: "precondition")
         }
@@ -79,7 +80,7 @@ struct Hunter: Sendable {
         return Kill(seed: seed, seeds: 1, checker: checker, faults: Hunter.faults(in: summary))
     }
 
-    /// The kinds of faults that a line of JSON counts at least once.
+    /// The kinds of faults with a nonzero count in a `--json` line.
     private static func faults(in line: String) -> [Fault]? {
         guard let part = line.split(separator: "\"faults\":{", maxSplits: 1).last,
             let counts = part.split(separator: "}", maxSplits: 1).first
@@ -89,7 +90,7 @@ struct Hunter: Sendable {
     }
 }
 
-/// This program, to be started anew: what traps there ends a process of its own.
+/// Runs this executable as a child process, so that a trap does not end the parent.
 struct OwnProgram: Sendable {
     private let path: String
 
@@ -102,7 +103,7 @@ struct OwnProgram: Sendable {
         path = String(cString: found)
     }
 
-    /// What it prints with these arguments, line by line.
+    /// Returns the lines of standard output and standard error.
     func run(_ arguments: String) -> [String] {
         guard let pipe = popen("'\(path)' \(arguments) 2>&1", "r") else { return [] }
         defer { pclose(pipe) }
@@ -117,7 +118,7 @@ struct OwnProgram: Sendable {
         return lines
     }
 
-    /// A number or a word of a line of JSON.
+    /// Extracts a number or a simple string from a `--json` line.
     static func field(_ name: String, of line: String) -> String? {
         let parts = line.split(separator: "\"\(name)\":", maxSplits: 1)
         guard parts.count == 2 else { return nil }

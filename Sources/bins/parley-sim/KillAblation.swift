@@ -3,40 +3,39 @@ import Console
 import Protocols
 import SimNet
 
-/// Leaves out faults and checkers one at a time, to show what each is good for.
+/// An ablation study: disables faults and checkers one at a time, to show which bugs need each.
 ///
-/// A fault is suspected when more than half of the seeds that kill a bug hold without it. It is
-/// *needed* when the searches for the bug, made again without it from the same starts, take at
-/// least `factor` times as many seeds altogether. Kinds that stand in for each other are left out
-/// together as well, where none of them is needed by itself.
+/// A fault is *suspected* if more than half of the seeds that kill a bug pass without it. It is
+/// *needed* if repeating the searches from the same starts without it takes at least `factor` times
+/// as many seeds in total. Faults that can substitute for each other are also disabled as a group,
+/// unless one of them is needed by itself.
 struct KillAblation: Sendable {
     private let arguments: KillMatrixArguments
     private let bugs: [PlantedBug]
     private let hunter: Hunter
 
-    /// How many times as many seeds make a fault needed.
     static let factor: UInt64 = 4
 
-    /// What can be left out: one kind of fault or a group.
+    /// One kind of fault, or a group of them.
     private struct Part: Sendable {
         var name: String
         var faults: [Fault]
 
-        /// True for a group and one of its kinds.
         func holds(_ name: String) -> Bool { faults.contains { "\($0)" == name } }
     }
 
-    /// What was found out about one bug.
+    /// The results for one bug.
     struct Study: Sendable {
         var hunt: Hunt
-        /// By the name of a part: in how many kills it struck, and how many it was decisive for.
+        /// By fault set: the number of kills in which it was injected, and the number that need it.
         var struck: [String: Int] = [:]
         var decisive: [String: Int] = [:]
-        /// The parts that are needed, and in how many seeds nothing was found, if that is so.
+        /// The fault sets that are needed. If the bug was never found without one, `missedWithin`
+        /// is the number of seeds searched.
         var needs: [(part: String, never: UInt64?)] = []
-        /// Who caught it without its first checker, and the searches' seeds.
+        /// The result of each search with the bug's main checker disabled.
         var others: [Hunter.Kill?] = []
-        /// How many seeds each of those searches could take.
+        /// The seed limit for each of those searches.
         var otherLimit: UInt64 = 0
     }
 
@@ -50,7 +49,7 @@ struct KillAblation: Sendable {
         hunter = try Hunter(jobs: 1)
     }
 
-    /// Prints three tables; returns the bugs that nobody caught.
+    /// Prints three tables, and returns the numbers of the bugs that survived.
     func run() -> [Int] {
         let studies = inParallel(bugs.count, jobs: arguments.jobs) { place in
             let begun = seconds()
@@ -74,7 +73,7 @@ struct KillAblation: Sendable {
             guard let count = study.decisive[part.name], count * 2 > study.hunt.kills.count else {
                 continue
             }
-            // Where one of its kinds is needed, so is a group; that says nothing new.
+            // A group is trivially needed if one of its faults is.
             guard !study.needs.contains(where: { need in part.holds(need.part) }) else { continue }
             confirm(part, &study)
         }
@@ -82,7 +81,7 @@ struct KillAblation: Sendable {
         return study
     }
 
-    /// Which parts a kill does not happen without.
+    /// Reruns the kill's seed without each fault set, and counts those without which it passes.
     private func suspect(_ kill: Hunter.Kill, _ study: inout Study) {
         let seeds = kill.seed..<kill.seed + 1
         let struck = hunter.failure(study.hunt.setting, seeds)?.faults ?? Fault.allCases
@@ -90,7 +89,7 @@ struct KillAblation: Sendable {
             let here = part.faults.filter(struck.contains)
             guard !here.isEmpty else { continue }
             study.struck[part.name, default: 0] += 1
-            // A group of which one alone struck is that one.
+            // If only one fault of a group was injected, the group is equivalent to that fault.
             let isKnown = part.faults.count > 1 && here.count == 1
             if isKnown, study.decisive["\(here[0])", default: 0] == 0 { continue }
             if hunter.failure(without(part, study), seeds) == nil {
@@ -105,7 +104,7 @@ struct KillAblation: Sendable {
         return setting
     }
 
-    /// Searches without a part, until it is clear whether that takes much longer.
+    /// Repeats the searches without a fault set, until it is clear whether the set is needed.
     private func confirm(_ part: Part, _ study: inout Study) {
         let usual = study.hunt.catches.reduce(0) { $0 + ($1?.seeds ?? arguments.limit) }
         let most = max(Self.factor * usual, 40)
@@ -121,13 +120,14 @@ struct KillAblation: Sendable {
                 return
             }
             if kill != nil { found += 1 }
-            // Twice as soon as ever: it would not take four times as long in the end.
+            // Two kills at no more than the usual number of seeds per kill: the search is unlikely
+            // to take `factor` times as long in the end.
             let starts = UInt64(study.hunt.catches.count)
             if found > 1, (most - left) * starts <= found * usual { return }
         }
     }
 
-    /// Searches without the word of the checker that caught the bug most often.
+    /// Repeats the searches without the checker that caught the bug most often.
     private func replaceChecker(_ study: inout Study) {
         var setting = study.hunt.setting
         let seeds = study.hunt.kills.map(\.seeds).sorted()
@@ -208,7 +208,7 @@ struct KillAblation: Sendable {
     }
 }
 
-/// Prints a table between the marks by which scripts/plant.py finds it.
+/// Prints a Markdown table between the markers that `scripts/plant.py` looks for.
 private func printTable(_ mark: String, _ head: String, _ rows: [[String]]) {
     print("<!-- table: \(mark) -->\n| \(head) |")
     print("|" + String(repeating: "---|", count: head.split(separator: "|").count))

@@ -8,10 +8,9 @@ struct KillMatrixArguments {
     var bugs: [Int] = []
     /// How many seeds a bug may survive from each start.
     var limit: UInt64 = 2_000
-    /// How many times the search begins, and how far apart.
+    /// The number of searches per bug. Their first seeds are `stride` apart.
     var starts: UInt64 = 7
     static let stride: UInt64 = 10_000
-    /// Faults and checkers are left out one by one as well.
     var ablates = false
     var setting = Setting()
     var jobs = cores
@@ -30,7 +29,7 @@ struct KillMatrixArguments {
     }
 }
 
-/// Plants one bug after the other and says which checker caught it after how many seeds.
+/// Enables each planted bug in turn, and reports which checker caught it after how many seeds.
 struct KillMatrix {
     private let arguments: KillMatrixArguments
     private let bugs: [PlantedBug]
@@ -41,7 +40,7 @@ struct KillMatrix {
         bugs = arguments.bugs.isEmpty ? Plant.bugs : chosen
     }
 
-    /// Prints a table, or with ablation three; returns 0 when every bug was caught.
+    /// Prints one table, or three with `--ablate`. Returns 0 if every bug was caught.
     func run() throws(UsageError) -> Int32 {
         let begun = seconds()
         let survivors: [Int]
@@ -78,12 +77,12 @@ struct KillMatrix {
 
 /// The searches for one bug, one from each start.
 struct Hunt: Sendable {
-    /// The bug, switched on, with the faults that it wants.
+    /// The settings with the bug enabled and the mix that it needs.
     let setting: Setting
-    /// What each start came to; nil for a search in vain.
+    /// The result from each start; nil if that search found nothing.
     private(set) var catches: [Hunter.Kill?] = []
 
-    /// Looks for a bug from each start; three searches in vain are enough.
+    /// Searches from each start, and gives up if the first three searches find nothing.
     init(_ bug: PlantedBug, _ arguments: KillMatrixArguments, _ hunter: Hunter) {
         var setting = arguments.setting
         if setting.mix == .swarm { setting.mix = Mix(rawValue: bug.mix) ?? .swarm }
@@ -97,13 +96,12 @@ struct Hunt: Sendable {
         }
     }
 
-    /// The searches that found something.
     var kills: [Hunter.Kill] { catches.compactMap { $0 } }
 
-    /// Each checker that caught the bug and how often, the most frequent first.
+    /// The checkers that caught the bug, with their counts, most frequent first.
     var checkers: [(name: String, count: Int)] { Hunt.updateCounts(kills.map(\.checker)) }
 
-    /// How often each word occurs, the most frequent first.
+    /// Most frequent first; ties keep the order of first occurrence.
     static func updateCounts(_ words: [String]) -> [(name: String, count: Int)] {
         var counts: [(name: String, count: Int)] = []
         for word in words {
@@ -118,7 +116,7 @@ struct Hunt: Sendable {
         }.map(\.element)
     }
 
-    /// Who caught it, the median and the worst number of seeds, as cells of a table.
+    /// Table cells: the checkers, the median number of seeds, and the maximum.
     func cells(_ arguments: KillMatrixArguments) -> String {
         let names = checkers.map { "\($0.name) \($0.count)" }.joined(separator: ", ")
         let seeds = catches.map { $0?.seeds ?? .max }.sorted()

@@ -1,9 +1,8 @@
-/// Switches on planted bugs. This build carries none; `scripts/kill-matrix` replaces this file in
-/// the copy of the sources that does.
+/// Enables planted bugs. This build has none: `scripts/plant.py` replaces this file in the copy of
+/// the sources that contains them.
 enum Plant {
-    /// All bugs of this build.
     static let bugs: [PlantedBug] = []
 
-    /// Switches on one bug; false if there is none of that number.
+    /// Enables one bug. Returns false if no bug has that number.
     static func select(_ number: Int) -> Bool { false }
 }

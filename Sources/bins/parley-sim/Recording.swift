@@ -5,7 +5,8 @@ struct Recording {
     private(set) var name: String
     private(set) var paths: [String]
 
-    /// The recordings in a directory, or the one to which a file belongs, oldest first.
+    /// The recordings in a directory, oldest first. If `path` is a `.rec` file, only the recording
+    /// that it belongs to.
     static func all(at path: String) -> [Recording] {
         var path = path
         while path.count > 1, path.hasSuffix("/") { path.removeLast() }
@@ -27,7 +28,7 @@ struct Recording {
         return found
     }
 
-    /// The name without the number of the part.
+    /// The file name without the part number.
     private static func stem(_ name: Substring) -> Substring {
         name.lastIndex(of: "-").map { name[..<$0] } ?? name
     }

@@ -3,20 +3,19 @@ import Console
 import Protocols
 import SimNet
 
-/// `replay --recording`: feeds recordings of live nodes to the same machine and compares digests.
+/// `replay --recording`: replays recordings of live nodes through `Node` and compares the digests.
 struct RecordingCommand {
-    /// A directory with recordings, or one part of the one that is meant.
+    /// A directory of recordings, or any file of one recording.
     private var path = ""
-    /// Where the trace goes: `-` is the standard output; nil when none is wanted.
+    /// `-` is standard output.
     private var tracePath: String?
-    /// After how many events to stop.
+    /// Stop after this many events.
     private var until: UInt64?
-    /// Whether to measure what recording costs.
     private var measuresCost = false
     private var trace: UnsafeMutablePointer<FILE>?
     private var cost: RecordingCost?
 
-    /// True when these arguments of `replay` are about recordings.
+    /// Whether the arguments of `replay` select this command.
     static func isMeant(_ words: Arguments) -> Bool { words.rest.contains("--recording") }
 
     init(_ words: inout Arguments) throws(UsageError) {
@@ -31,8 +30,8 @@ struct RecordingCommand {
         }
     }
 
-    /// Replays all that is meant; 0 when every digest matches, 1 when one does not or a recording
-    /// is damaged, 2 when there is nothing to replay.
+    /// Returns 0 if every digest matches, 1 if one differs or a recording is damaged, and 2 if
+    /// there is nothing to replay.
     consuming func run() -> Int32 {
         let found = Recording.all(at: path)
         guard !found.isEmpty else {
@@ -128,7 +127,7 @@ struct RecordingCommand {
             guard replay.node != nil else { return .failed("CUT before the node was made") }
             return .read
         } catch let error as RecordingError {
-            // The block is as it was written, so that its form is another one.
+            // The block's checksum is valid, so it was written in a different format.
             if case .malformed = error {
                 return .failed(
                     "OTHER VERSION: \(text(error)), has a form that this program does not know: take the "
@@ -142,7 +141,7 @@ struct RecordingCommand {
         }
     }
 
-    /// Replays a record; an event and its effects go into the trace.
+    /// Replays one record, and traces it with its effects if it is an event.
     private func take(_ item: RecordedItem, _ replay: inout Replay) throws(ReplayError) {
         guard let trace, case .event(let event, let time, _) = item else {
             return try replay.take(item)
@@ -155,7 +154,7 @@ struct RecordingCommand {
         }
     }
 
-    // MARK: Words
+    // MARK: Output
 
     private func text(_ error: RecordingError) -> String {
         switch error {

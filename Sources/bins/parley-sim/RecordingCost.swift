@@ -1,16 +1,15 @@
 import Protocols
 
-/// Measures what recording adds to a node's steps, on the events of a recording: the same node
-/// takes them with and without a writer beside it, by turns, in one process.
+/// Measures the overhead of recording. The same node steps through the events of a recording with
+/// and without a `RecordingWriter`, in alternating rounds in one process.
 ///
-/// What the recorder's thread does, to checksum and write blocks, is not in it.
+/// The work of the recorder's thread, checksumming and writing blocks, is not included.
 struct RecordingCost {
     private var replay = Replay()
     private var start: Node?
     private var began = Instant.zero
     private var events: [(event: NodeEvent, at: Instant)] = []
 
-    /// Takes the next record.
     mutating func take(_ item: RecordedItem) throws(ReplayError) {
         switch item {
         case .event(let event, let time, _): events.append((event, time))
@@ -22,7 +21,7 @@ struct RecordingCost {
         }
     }
 
-    /// The line that says it; nil when there is nothing to measure.
+    /// Runs the measurement and formats the result. Returns nil if there are no events.
     func line(rounds: Int = 7) -> String? {
         guard let start, !events.isEmpty else { return nil }
         var plain = Double.infinity
@@ -54,7 +53,7 @@ struct RecordingCost {
         }
     }
 
-    /// As `Recorder` does it on the loop's thread; returns how many bytes came of it.
+    /// Does what `Recorder` does on the loop's thread, and returns the number of bytes produced.
     private func record(_ start: Node) -> Int {
         var node = start
         var out = Outbox<NodeEffect>()

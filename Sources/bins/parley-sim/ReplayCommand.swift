@@ -2,13 +2,13 @@ import Console
 import Protocols
 import SimNet
 
-/// `replay SEED`: runs one seed again and tells about it.
+/// `replay SEED`: reruns one seed and prints the result.
 struct ReplayCommand {
     private var setting = Setting()
     private let seed: UInt64
-    /// Where the trace goes: `-` is the standard output; nil when none is wanted.
+    /// The path of the trace; `-` is standard output.
     private var trace: String?
-    /// Where the page that shows the run goes; nil when none is wanted.
+    /// The path of the HTML report.
     private var report: String?
 
     init(_ words: inout Arguments) throws(UsageError) {
@@ -30,7 +30,7 @@ struct ReplayCommand {
         self.seed = seed
     }
 
-    /// Does it; returns the exit code.
+    /// Returns the exit code.
     func run() -> Int32 {
         CrashGuard.arm(command: "\(program) replay", options: setting.options)
         CrashGuard.enter(seed)
@@ -47,7 +47,7 @@ struct ReplayCommand {
         return writeReport(of: world, replayCommand(seed, setting), to: report) ? code : 2
     }
 
-    /// Says what a run came to.
+    /// Returns the exit code for the result.
     private func tell(of result: RunResult) -> Int32 {
         if result.verdict == .held {
             print("seed \(seed) held for \(decimal(result.simulated)) simulated seconds")

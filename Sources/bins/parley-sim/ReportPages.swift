@@ -3,8 +3,8 @@ import Console
 @preconcurrency import Glibc
 import SimNet
 
-/// Writes the page that shows a recorded run, with the command that repeats it; false, with a line on
-/// the error output, when that cannot be done.
+/// Writes the HTML report of a recorded run, including the command that reproduces it. On failure,
+/// prints an error and returns false.
 func writeReport(of world: World, _ command: String, to path: String) -> Bool {
     let template = UnsafeBufferPointer(start: report_page(), count: report_page_size())
     let page = world.reportPage(
@@ -21,7 +21,7 @@ func writeReport(of world: World, _ command: String, to path: String) -> Bool {
     return true
 }
 
-/// Runs each seed that failed once more, recorded, and writes its page into a directory.
+/// Reruns each failed seed with recording enabled, and writes its report into `directory`.
 func writeReports(of runs: [RunResult], _ setting: Setting, into directory: String) -> Bool {
     mkdir(directory, 0o777)
     for run in runs {

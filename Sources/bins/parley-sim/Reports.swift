@@ -2,7 +2,7 @@ import Console
 import Protocols
 import SimNet
 
-/// This program as it was called, for commands that can be pasted.
+/// The path that this program was invoked with, quoted for the shell, for use in printed commands.
 let program: String = {
     let name = CommandLine.arguments[0]
     let isPlain = name.utf8.allSatisfy { byte in
@@ -16,12 +16,11 @@ let program: String = {
     return isPlain ? name : "'\(name)'"
 }()
 
-/// The command that shows a seed again, with every event.
+/// The command that replays a seed with a full trace.
 func replayCommand(_ seed: UInt64, _ setting: Setting) -> String {
     "\(program) replay \(seed)\(setting.options) --trace -"
 }
 
-/// Prints a run that did not hold, and what was seen.
 func printFailure(_ run: RunResult) {
     print("seed \(run.seed) failed after \(decimal(run.simulated)) simulated seconds")
     print("  options: \(run.options)")
@@ -30,7 +29,7 @@ func printFailure(_ run: RunResult) {
     print("  saw:     \(run.verdict.saw)")
 }
 
-/// Prints how many seeds passed. A failure comes last, with the command that shows it again.
+/// Prints how many seeds passed or failed. After a failure, the last line is the replay command.
 func printOutcome(_ batch: BatchResult, wall: Double, _ setting: Setting) {
     let seeds = "\(batch.seeds) seed\(batch.seeds == 1 ? "" : "s")"
     guard let first = batch.failures.first else {
@@ -43,7 +42,7 @@ func printOutcome(_ batch: BatchResult, wall: Double, _ setting: Setting) {
     print("  \(replayCommand(first.seed, setting))")
 }
 
-/// Real time for people.
+/// Formats wall-clock time, such as "0.4 s", "75 s" or "12 minutes".
 func duration(_ seconds: Double) -> String {
     switch seconds {
     case ..<10: "\(decimal(.milliseconds(max(1, Int64(seconds * 10)) * 100)).dropLast(2)) s"
@@ -53,7 +52,7 @@ func duration(_ seconds: Double) -> String {
 }
 
 extension Verdict {
-    /// The checker that fired; empty when none did.
+    /// The checker that failed, or empty if the run passed.
     var checker: String {
         switch self {
         case .held: ""
@@ -62,7 +61,6 @@ extension Verdict {
         }
     }
 
-    /// What it saw.
     var saw: String {
         switch self {
         case .held: ""
@@ -72,7 +70,8 @@ extension Verdict {
     }
 }
 
-/// The exit code of all runs together: a checker's word counts more than a lack of progress.
+/// The exit code for a set of runs. A safety violation (1) takes precedence over a liveness failure
+/// (3).
 func exitCode(_ runs: [RunResult]) -> Int32 {
     var code: Int32 = 0
     for run in runs {
@@ -94,7 +93,7 @@ private func counts(_ statistics: Statistics) -> [(kind: String, counts: [(Strin
     ]
 }
 
-/// The one line that other programs read.
+/// The output of `--json`.
 func jsonLine(_ batch: BatchResult, wall: Double, setting: Setting) -> String {
     let statistics = batch.statistics
     let simulated = Interval(nanoseconds: batch.simulatedNanoseconds)
@@ -113,7 +112,7 @@ func jsonLine(_ batch: BatchResult, wall: Double, setting: Setting) -> String {
     return fields.line
 }
 
-/// Says how often each fault, checker and mark was hit.
+/// The output of `--stats`.
 func printStatistics(_ batch: BatchResult, wall: Double) {
     print("events: \(batch.statistics.events), \(rate(batch.statistics.events, wall)) a second")
     print("digest: \(hex(batch.digest.value))")
@@ -126,7 +125,8 @@ func printStatistics(_ batch: BatchResult, wall: Double) {
     }
 }
 
-/// What no seed hit, each by name. One cluster alone takes no path of federation.
+/// The faults, checkers and marks that no seed hit. Federation marks count only with `--mix
+/// clusters`, since a single cluster cannot reach them.
 func unhit(_ batch: BatchResult, _ setting: Setting) -> [(name: String, missing: [String])] {
     let federation = Mark.clusterFailed.rawValue...Mark.federationRejoined.rawValue
     let names = Mark.allCases.filter { federation.contains($0.rawValue) }.map { "\($0)" }
@@ -136,29 +136,28 @@ func unhit(_ batch: BatchResult, _ setting: Setting) -> [(name: String, missing:
     }
 }
 
-/// Says what no seed hit, a line for each kind.
 func printUnhit(_ batch: BatchResult, _ setting: Setting) {
     for kind in unhit(batch, setting) where !kind.missing.isEmpty {
         print("\(kind.name) that no seed hit: \(kind.missing.joined(separator: ", "))")
     }
 }
 
-/// How many events there were in a second.
+/// Events per second.
 func rate(_ events: UInt64, _ wall: Double) -> Int64 { Int64(Double(events) / max(wall, 1e-6)) }
 
-/// Seconds with three places.
+/// Formats seconds with three decimals.
 func decimal(_ seconds: Double) -> String {
     decimal(Interval(nanoseconds: Int64(seconds * 1e9)))
 }
 
-/// Seconds with three places.
+/// Formats an interval as seconds with three decimals.
 func decimal(_ interval: Interval) -> String {
     let milliseconds = interval.milliseconds
     let rest = String(milliseconds % 1_000)
     return "\(milliseconds / 1_000)." + String(repeating: "0", count: 3 - rest.count) + rest
 }
 
-/// 16 hexadecimal digits.
+/// Formats a value as 16 hexadecimal digits.
 func hex(_ value: UInt64) -> String {
     let digits = String(value, radix: 16)
     return String(repeating: "0", count: 16 - digits.count) + digits

@@ -7,16 +7,14 @@ struct RunArguments {
     var setting = Setting()
     var seeds: Range<UInt64> = 0..<1_000
     var jobs = cores
-    /// Prints one JSON object and nothing else.
     var json = false
-    /// Says how often everything was hit.
     var stats = false
     var keepGoing = false
-    /// How long to run, by the wall clock; nil for all seeds.
+    /// The wall-clock time limit, if any.
     var wall: Interval?
-    /// From how many seeds on it is a failure that a mark, a fault or a checker was never hit.
+    /// After at least this many seeds, the run fails if a mark, fault or checker was never hit.
     var requireAll: Int?
-    /// The directory for the pages of runs that fail; nil when none are wanted.
+    /// The directory for the HTML reports of failed runs.
     var report: String?
 
     init(_ words: inout Arguments) throws(UsageError) {
@@ -37,7 +35,7 @@ struct RunArguments {
     }
 }
 
-/// Runs a range of seeds.
+/// Runs a range of seeds and returns the exit code.
 func run(_ arguments: RunArguments) -> Int32 {
     let start = seconds()
     let runner = Runner(arguments)
@@ -48,7 +46,7 @@ func run(_ arguments: RunArguments) -> Int32 {
         print(jsonLine(total, wall: wall, setting: arguments.setting))
     } else {
         if arguments.stats { printStatistics(total, wall: wall) }
-        // With --keep-going they were printed as they came.
+        // With --keep-going, failures were already printed as they occurred.
         if !arguments.keepGoing { total.failures.forEach(printFailure) }
         printOutcome(total, wall: wall, arguments.setting)
     }

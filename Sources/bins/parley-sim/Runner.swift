@@ -2,20 +2,20 @@ import Glibc
 import Protocols
 import SimNet
 
-/// Runs many seeds on several threads; the result is the same for any number of them.
+/// Runs a range of seeds on several threads. The result does not depend on the number of threads.
 ///
-/// Each thread takes the next seed when it is done with one. Results are added up in order of
-/// seed, and nothing behind the first failure counts unless the run is to go on.
+/// Each thread takes the next seed when it finishes one. Results are added up in seed order, and
+/// seeds after the first failure count only with `--keep-going`.
 final class Runner {
     private let arguments: RunArguments
     private(set) var total = BatchResult()
     private let lock = Lock()
     private var next: UInt64
     private var isStopped = false
-    /// Results that wait for those of earlier seeds.
+    /// Results that finished before those of earlier seeds.
     private var waiting: [UInt64: RunResult] = [:]
     private let start = seconds()
-    /// When no seed is begun any more; nil when all are run.
+    /// No seed is started after this time. Nil without `--wall`.
     private let end: Double?
     private let line: StatusLine
 
@@ -26,7 +26,7 @@ final class Runner {
         line = StatusLine(isLogged: end != nil)
     }
 
-    /// Runs all seeds; returns when every thread is done.
+    /// Blocks until every thread is done.
     func run() {
         CrashGuard.arm(command: "\(program) replay", options: arguments.setting.options)
         Interrupt.expect()
@@ -80,8 +80,8 @@ final class Runner {
     }
 }
 
-/// Ctrl-C lets the seeds under way end, and the program says what came of all. Once more ends it at once, and
-/// names those seeds: a step of one of them may never end.
+/// Handles Ctrl-C. The first one lets the running seeds finish, so that a summary can be printed.
+/// The second exits at once and lists the running seeds, since one of them may be stuck in a step.
 enum Interrupt {
     private nonisolated(unsafe) static var flag: sig_atomic_t = 0
     static var hasCome: Bool { flag != 0 }

@@ -3,7 +3,7 @@ import Protocols
 import SimCodecs
 import SimNet
 
-/// `run-scenario`: runs what is written down, and says whether it went as expected.
+/// `run-scenario`: runs scenario files and reports whether their expectations were met.
 struct ScenarioCommand {
     private var paths: [String] = []
     private var setting = Setting()
@@ -27,7 +27,7 @@ struct ScenarioCommand {
         guard !paths.isEmpty else { throw UsageError("say which scenario files to run") }
     }
 
-    /// Runs all; returns the exit code.
+    /// Runs every file and returns the highest exit code.
     func run() throws(UsageError) -> Int32 {
         var code: Int32 = 0
         for path in paths { code = max(code, try run(path)) }
@@ -59,8 +59,8 @@ struct ScenarioCommand {
         return result.verdict == .held ? 1 : max(1, exitCode([result]))
     }
 
-    /// Runs a scenario of steps; returns 0 when it went as expected, 3 when a healed world does not
-    /// serve, else 1.
+    /// Runs a step-by-step scenario. Returns 0 if it went as expected, 3 on a liveness failure, and
+    /// 1 otherwise.
     private func run(_ steps: Steps, _ path: String) -> Int32 {
         CrashGuard.arm(command: "\(program) run-scenario \(path)")
         CrashGuard.enter(0)
@@ -77,7 +77,7 @@ struct ScenarioCommand {
     }
 }
 
-/// What the text of a file says.
+/// Parses a file's content, and reports a syntax error as a usage error that names the file.
 func parsed<Result>(
     _ text: String, _ path: String, _ parse: (String) throws(ScenarioError) -> Result
 ) throws(UsageError) -> Result {
@@ -88,7 +88,7 @@ func parsed<Result>(
     }
 }
 
-/// The content of a text file.
+/// Throws if the file is unreadable or blank.
 func content(of path: String) throws(UsageError) -> String {
     let text = try Files.text(of: path)
     guard text.contains(where: { !$0.isWhitespace }) else { throw UsageError("\(path) is empty") }

@@ -3,21 +3,20 @@ import Protocols
 import SimCodecs
 import SimNet
 
-/// What makes a seed's run what it is, apart from the seed.
+/// Everything besides the seed that determines a run.
 struct Setting {
     var mix = Mix.swarm
     var duration = Interval.seconds(60)
     var plant = 0
     var ablation = Ablation()
 
-    /// The world of a seed.
     func world(_ seed: UInt64) -> World {
         var options = Options.draw(mix: mix, seed: seed, duration: duration)
         options.leaveOut(ablation)
         return World(seed: seed, options: options, codecs: chatCodecs)
     }
 
-    /// Runs a seed, with one cluster or several.
+    /// Runs a seed. The `clusters` mix simulates several federated clusters, every other mix one.
     func run(_ seed: UInt64) -> RunResult {
         guard mix == .clusters else {
             var world = world(seed)
@@ -27,27 +26,25 @@ struct Setting {
         return clusters.run()
     }
 
-    /// Several clusters, as a seed has them.
     func clusters(_ seed: UInt64) -> Clusters {
         Clusters(seed: seed, duration: duration, ablation: ablation)
     }
 
-    /// Reports, `shrink` and `branch` are for one cluster only.
+    /// Reports, `shrink` and `branch` do not support several clusters.
     func requireOneCluster() throws(UsageError) {
         if mix == .clusters {
             throw UsageError("--mix clusters: reports, shrink and branch are for one cluster")
         }
     }
 
-    /// True when `shrink` takes runs of this setting.
     var isShrinkable: Bool {
         mix != .clusters && ablation.faults.isEmpty && ablation.checkers.isEmpty
     }
 
-    /// The option that switches on the planted bug, with a space before it; empty without one.
+    /// The `--plant` option with a leading space, or empty if no bug is planted.
     var plantOption: String { plant == 0 ? "" : " --plant \(plant)" }
 
-    /// The options that repeat this setting, each with a space before it.
+    /// The command-line options that reproduce these settings, each with a leading space.
     var options: String {
         var text = ""
         if mix != .swarm { text += " --mix \(mix.rawValue)" }
@@ -60,7 +57,7 @@ struct Setting {
         return text
     }
 
-    /// Takes an option that says which runs are meant.
+    /// Parses one of the options that all commands share. Throws if `option` is not one of them.
     mutating func take(_ option: String, _ arguments: inout Arguments) throws(UsageError) {
         switch option {
         case "--for": duration = try arguments.time(of: option)
@@ -87,7 +84,7 @@ struct Setting {
         }
     }
 
-    /// One kind of fault, or a group of them.
+    /// Resolves the name of a fault or of a group of faults.
     private static func faults(_ name: String) throws(UsageError) -> [Fault] {
         if let group = Fault.groups.first(where: { $0.name == name }) { return group.faults }
         guard let fault = Fault.allCases.first(where: { "\($0)" == name }) else {
@@ -102,11 +99,10 @@ struct Setting {
     }
 }
 
-/// Names for people.
 func names(_ names: some Sequence<String>) -> String { names.joined(separator: ", ") }
 
 extension Plant {
-    /// Switches on a planted bug and returns its number.
+    /// Enables a planted bug and returns its number.
     static func select(_ text: String) throws(UsageError) -> Int {
         guard !bugs.isEmpty else {
             throw UsageError(
@@ -119,7 +115,7 @@ extension Plant {
         return number
     }
 
-    /// The bugs of these numbers.
+    /// The bugs with these numbers. Throws if one is unknown, or if this build has none.
     static func chosen(_ numbers: [Int]) throws(UsageError) -> [PlantedBug] {
         guard !bugs.isEmpty else {
             throw UsageError(
@@ -134,7 +130,7 @@ extension Plant {
 }
 
 extension Arguments {
-    /// Seeds: `A..<B`, `A...B`, or one.
+    /// Parses `A..<B`, `A...B`, or a single seed.
     mutating func seeds(of option: String) throws(UsageError) -> Range<UInt64> {
         let text = try value(of: option)
         let failure = UsageError("--seeds \(text): give a range such as '0..<1000', or one seed")
@@ -152,7 +148,7 @@ extension Arguments {
         throw failure
     }
 
-    /// How many seeds are run at a time; 0 stands for as many as there are cores.
+    /// Parses the value of `--jobs`. 0 means one job per core.
     mutating func jobs() throws(UsageError) -> Int {
         let jobs = try number(of: "--jobs", in: 0...256)
         return jobs > 0 ? jobs : cores

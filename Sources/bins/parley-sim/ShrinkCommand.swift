@@ -4,20 +4,17 @@ import Protocols
 import SimCodecs
 import SimNet
 
-/// `shrink`: makes a failing run the smallest that still fails, and writes it as a scenario.
+/// `shrink`: reduces a failing run to a minimal one that still fails, and writes it as a scenario.
 ///
-/// Candidates are tried in processes of their own, so that one in which a machine traps can be
-/// shrunk like any other.
+/// Candidates run in worker processes, so a run that traps can be shrunk like any other.
 struct ShrinkCommand {
-    /// What is shrunk.
     private let scenario: Scenario
-    /// Where the result goes.
+    /// The output file.
     private let path: String
     private var setting = Setting()
     private var limit = 5_000
     private var tries = 4
     private var jobs = cores
-    /// Prints one JSON object and nothing else.
     private var json = false
 
     init(_ words: inout Arguments) throws(UsageError) {
@@ -61,13 +58,14 @@ struct ShrinkCommand {
         self.scenario = scenario
     }
 
-    /// Does it; returns the exit code.
+    /// Returns the exit code.
     func run() throws(UsageError) -> Int32 {
         let begun = seconds()
-        // After Ctrl-C the smallest so far is the result. The workers must not die of it.
+        // After Ctrl-C, the result is the smallest run so far. The workers inherit the handler, so
+        // the signal does not kill them.
         Interrupt.expect()
         let pool = WorkerPool(jobs: jobs) { text, _ in
-            // A candidate that makes no sense shows nothing.
+            // An invalid candidate does not reproduce the failure.
             guard let scenario = try? Scenario.parse(text) else { return "0 0 0 held" }
             return Trial(of: scenario, codecs: chatCodecs).line
         }
@@ -115,7 +113,7 @@ struct ShrinkCommand {
         return fields.line
     }
 
-    /// The trials of candidates up to the first that is wanted.
+    /// Runs the candidates, and returns their trials up to and including the first wanted one.
     static func trials(
         of candidates: [Scenario], until isWanted: (Trial) -> Bool, in pool: WorkerPool
     ) -> [Trial] {
@@ -132,7 +130,7 @@ struct ShrinkCommand {
 }
 
 extension Trial {
-    /// The trial as a worker tells it.
+    /// The encoding that a worker sends to the parent.
     fileprivate var line: String {
         let end =
             switch ending {

@@ -1,17 +1,17 @@
 import Console
 @preconcurrency import Glibc
 
-/// Says how far a program is: on a terminal one line that is written over and over.
+/// A progress line on standard error, redrawn in place on a terminal.
 final class StatusLine {
     private let isTerminal = isatty(2) == 1
     private let pause: Double
     private var last = seconds()
     private var isShown = false
 
-    /// With `isLogged` a long run also says it where no terminal is, in a line a minute.
+    /// With `isLogged`, progress is also printed once a minute when there is no terminal.
     init(isLogged: Bool = false) { pause = isTerminal ? 0.2 : isLogged ? 60 : .infinity }
 
-    /// Shows the text when it is time to.
+    /// Rate-limited: `text` is evaluated only if an update is due.
     func show(_ text: @autoclosure () -> String) {
         guard pause < .infinity else { return }
         let now = seconds()
@@ -21,7 +21,6 @@ final class StatusLine {
         fputs(isTerminal ? "\r\u{1B}[K\(text())" : text() + "\n", stderr)
     }
 
-    /// Removes the line.
     func clear() {
         guard isShown else { return }
         fputs("\r\u{1B}[K", stderr)
@@ -29,5 +28,5 @@ final class StatusLine {
     }
 }
 
-/// Seconds of a clock that never goes back.
+/// The monotonic clock, in seconds.
 func seconds() -> Double { Double(monotonicNanoseconds()) / 1e9 }

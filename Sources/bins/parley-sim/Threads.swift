@@ -1,6 +1,6 @@
 @preconcurrency import Glibc
 
-/// Calls `body` on several threads at once; returns when all are done.
+/// Runs `body` on `count` threads, including the calling one, and waits for all of them.
 func onThreads(_ count: Int, _ body: @escaping () -> Void) {
     var threads: [pthread_t] = []
     for _ in 1..<max(1, count) {
@@ -22,7 +22,7 @@ func onThreads(_ count: Int, _ body: @escaping () -> Void) {
     for thread in threads { pthread_join(thread, nil) }
 }
 
-/// Calls `body` for each number below `count` on several threads; returns what it made, in order.
+/// Maps `0..<count` through `body` on up to `jobs` threads, preserving the order.
 func inParallel<Result>(
     _ count: Int, jobs: Int, _ body: @escaping (Int) -> Result
 ) -> [Result] {
@@ -38,16 +38,13 @@ func inParallel<Result>(
     return results.map { $0! }
 }
 
-/// How many cores this machine has.
 let cores = max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
 
-/// One thread at a time.
 final class Lock {
     private var mutex = pthread_mutex_t()
 
     init() { pthread_mutex_init(&mutex, nil) }
 
-    /// Calls `body` while no other thread holds the lock.
     func held<Result>(_ body: () -> Result) -> Result {
         pthread_mutex_lock(&mutex)
         defer { pthread_mutex_unlock(&mutex) }

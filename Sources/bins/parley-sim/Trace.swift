@@ -1,7 +1,7 @@
 @preconcurrency import Glibc
 import SimNet
 
-/// A simulation that can write down each event and effect.
+/// A simulation that can trace its events and effects.
 protocol Traceable {
     mutating func beginTrace()
     mutating func takeTrace() -> [String]
@@ -12,8 +12,8 @@ extension World: Traceable {}
 extension Clusters: Traceable {}
 extension ScenarioRun: Traceable {}
 
-/// Runs to the end and writes the trace, or the part that is wanted of it; false when the file cannot
-/// be written. Without a path it does nothing.
+/// Runs the simulation to its end and writes the trace lines for which `isWanted` holds. Does
+/// nothing if `path` is nil. Returns false if the file cannot be opened.
 func writeTrace<Run: Traceable>(
     of run: inout Run, to path: String?, where isWanted: (Run) -> Bool = { _ in true }
 ) -> Bool {
@@ -30,16 +30,16 @@ func writeTrace<Run: Traceable>(
     return true
 }
 
-/// The file of a trace; `-` is the standard output.
+/// Opens a trace file; `-` is standard output.
 func openTrace(_ path: String) -> UnsafeMutablePointer<FILE>? {
     guard path != "-" else { return stdout }
     let file = fopen(path, "w")
-    // A machine that traps ends the program at once, and its last lines matter most.
+    // Line-buffered: a trap ends the process at once, and the last lines matter most.
     if let file { setvbuf(file, nil, _IOLBF, 0) }
     return file
 }
 
-/// Says that a file cannot be written; returns the exit code.
+/// Prints an error and returns the exit code.
 func cannotWrite(_ path: String) -> Int32 {
     fputs("parley-sim: \(path) cannot be written\n", stderr)
     return 2

@@ -1,9 +1,10 @@
 @preconcurrency import Glibc
 
-/// When a machine traps in a search, starts the program anew: the same search up to the very same
-/// place, and there it tells the way instead of taking the step.
+/// Re-executes the program when a state machine traps during `explore`. The new process repeats the
+/// search up to the step that trapped, and reports the path to it instead of taking that step.
 ///
-/// A search is the same every time, so a place in it is two numbers. The handler allocates nothing.
+/// The search is deterministic, so a state number and an action number identify the step. The
+/// signal handler does not allocate.
 enum TrapGuard {
     private nonisolated(unsafe) static var state: UInt32 = .max
     private nonisolated(unsafe) static var action: UInt32 = .max
@@ -19,7 +20,8 @@ enum TrapGuard {
     static func arm() {
         var arguments = CommandLine.arguments
         if let place = arguments.firstIndex(of: "--trapped"), place + 1 < arguments.count {
-            // That was a trap of a healed world; this one is another, so heal none.
+            // This process is already a restart. If it traps too, the first trap was in a liveness
+            // check and this is a different one, so the next restart skips liveness checks.
             arguments.replaceSubrange(place...place + 1, with: ["--liveness", "0"])
         }
         let fresh = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(
@@ -30,7 +32,7 @@ enum TrapGuard {
         fresh[arguments.count + 1] = text
         fresh[arguments.count + 2] = nil
         (words, place) = (fresh, text)
-        // A run that a handler started has the handler's signals blocked.
+        // A process that was started from a signal handler inherits its blocked signals.
         var none = sigset_t()
         sigemptyset(&none)
         sigprocmask(SIG_SETMASK, &none, nil)

@@ -1,6 +1,6 @@
 import SimNet
 
-/// What `--help` prints.
+/// The help texts.
 enum Usage {
     static let overview = """
         parley-sim runs simulated clusters through faults that are drawn from a seed, and checks

@@ -1,27 +1,26 @@
 @preconcurrency import Glibc
 
-/// Processes that do one piece of work after the other, so that a trap ends a piece and not the
-/// program.
+/// A pool of worker processes, so that a trap fails one job instead of the whole program.
 ///
-/// The workers are forked from this process and know all that it knew then; no thread may run
-/// beside the one that makes the pool. Results are handed on in the order of the work, whatever
-/// the number of workers, and nothing behind the piece at which the taker has enough.
+/// Workers are forked and inherit this process's memory, so no other thread may be running. Replies
+/// are delivered in job order, whatever the number of workers. Once the caller stops, later replies
+/// are discarded.
 final class WorkerPool {
-    /// What came back for a piece of work.
     struct Reply {
-        /// The answer; nil when the process died over it.
+        /// Nil if the worker died during the job.
         var answer: String?
-        /// What was said meanwhile.
+        /// The notes that the worker sent during the job.
         var notes: [String] = []
     }
 
-    /// Does one piece of work; what the closure is given is passed on at once, as a note.
+    /// Runs one job in a worker. `note` sends a string to the parent at once, so that it survives a
+    /// later trap.
     typealias Serve = (_ work: String, _ note: @escaping (String) -> Void) -> String
 
     private struct Worker {
         var process: pid_t
         var socket: Int32
-        /// What it is at; nil when it is free.
+        /// Nil if the worker is idle.
         var job: Job?
         var bytes: [UInt8] = []
     }
@@ -34,23 +33,22 @@ final class WorkerPool {
 
     private var workers: [Worker] = []
     private let serve: Serve
-    /// The most workers.
+    /// The maximum number of workers.
     private let jobs: Int
 
-    /// A pool of so many processes.
     init(jobs: Int, serve: @escaping Serve) {
         self.jobs = jobs
         self.serve = serve
         signal(SIGPIPE, SIG_IGN)
     }
 
-    /// Ends the workers.
     func close() {
         while !workers.isEmpty { end(workers.count - 1) }
     }
 
-    /// Hands out pieces, and the replies in the same order to `take`, until that returns false or
-    /// `next` has no more.
+    /// Dispatches the jobs that `next` returns, and passes their replies to `onReply` in the same
+    /// order. Stops when `next` returns nil and all replies are delivered, or when `onReply`
+    /// returns false.
     func work(next: (Int) -> String?, take: (Int, Reply) -> Bool) {
         var handedOut = 0
         var taken = 0
@@ -104,7 +102,7 @@ final class WorkerPool {
         workers.append(Worker(process: process, socket: ends[0]))
     }
 
-    /// The worker's own life: it ends when the pool closes its socket.
+    /// The main loop of a worker. It exits when the pool closes the socket.
     private func becomeWorker(_ socket: Int32) -> Never {
         let silence = open("/dev/null", O_WRONLY)
         if silence >= 0 { dup2(silence, 2) }
@@ -126,13 +124,13 @@ final class WorkerPool {
     private func end(_ number: Int) {
         let worker = workers.remove(at: number)
         Glibc.close(worker.socket)
-        // One that is at work nobody waits for is not waited for either.
+        // The result of a job that is still running is no longer needed.
         if worker.job != nil { kill(worker.process, SIGKILL) }
         var status: Int32 = 0
         while waitpid(worker.process, &status, 0) < 0, errno == EINTR {}
     }
 
-    /// Waits until something comes; returns what is complete.
+    /// Blocks until a worker's socket is readable, and returns the completed replies.
     private func receive() -> [(Int, Reply)] {
         var polls = workers.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
         guard poll(&polls, nfds_t(polls.count), -1) >= 0 else { return [] }
@@ -153,7 +151,7 @@ final class WorkerPool {
         return replies
     }
 
-    /// The worker is free again, or dead.
+    /// Completes a worker's job. `answer` is nil if the worker died.
     private func finish(_ number: Int, _ answer: String?, _ replies: inout [(Int, Reply)]) {
         if let job = workers[number].job, job.isWanted {
             replies.append((job.piece, Reply(answer: answer, notes: job.notes)))
@@ -167,7 +165,7 @@ final class WorkerPool {
     private static let note = UInt8(ascii: "n")
     private static let answer = UInt8(ascii: "a")
 
-    /// A kind, four bytes of length, the text.
+    /// Writes a frame: one byte for the kind, a 32-bit little-endian length, and the UTF-8 bytes.
     private static func send(_ text: String, kind: UInt8, to file: Int32) {
         let content = Array(text.utf8)
         var frame = [kind]
@@ -179,7 +177,7 @@ final class WorkerPool {
                 write(file, $0.baseAddress! + done, frame.count - done)
             }
             if count < 0, errno == EINTR { continue }
-            // The other end is gone; whoever reads from it will see.
+            // The other end has closed. The next read from this socket detects that.
             guard count > 0 else { return }
             done += count
         }
@@ -195,7 +193,7 @@ final class WorkerPool {
         return (kind, text)
     }
 
-    /// Appends what there is; false at the end.
+    /// Reads once and appends to `bytes`. Returns false at end of file or on an error.
     private static func read(_ file: Int32, into bytes: inout [UInt8]) -> Bool {
         var buffer = [UInt8](repeating: 0, count: 65_536)
         var count = Glibc.read(file, &buffer, buffer.count)
