@@ -35,11 +35,11 @@ extension Live {
             at node: Int = 0
         ) throws -> Int {
             let field = token.map { "Authorization: Bearer \($0)\r\n" } ?? ""
-            return try ask(method, cluster.nodes[node], target, body, field).status
+            return try sendRequest(method, cluster.nodes[node], target, body, field).status
         }
 
         @Test("an unauthenticated client learns only whether the node is healthy and ready")
-        func strangers() throws {
+        func unauthenticated() throws {
             for path in ["/health", "/ready", "/openapi.yaml", "/"] {
                 #expect(try status("GET", path) == 200, "\(path)")
             }
@@ -55,7 +55,7 @@ extension Live {
             }
             let greeting = try HTTPAnswer.get(cluster.nodes[0].ports.http, "/")
             #expect(greeting.json["peers"] == nil)
-            let refused = try ask("GET", cluster.nodes[0], "/locks")
+            let refused = try sendRequest("GET", cluster.nodes[0], "/locks")
             #expect(refused.field("WWW-Authenticate") == #"Bearer realm="parley""#)
             #expect(refused.field("Date") != nil)
         }
@@ -99,7 +99,7 @@ extension Live {
                     "Authorization: Bearer \(try token(user, write: ["cache:\(user)"]))\r\n"
                     + "Idempotency-Key: order-17\r\n"
                 for _ in 0..<2 {
-                    let answer = try ask(
+                    let answer = try sendRequest(
                         "POST", cluster.nodes[0], "/cache/\(user)", #"{"data": 1}"#, field)
                     #expect(answer.status == 200 && answer.field("ETag") != nil)
                 }
@@ -126,7 +126,7 @@ extension Live {
             }
             #expect(statuses == [200, 423, 200])
             let field = "Authorization: Bearer \(try token(write: ["*"]))\r\n"
-            let refusal = try ask(
+            let refusal = try sendRequest(
                 "POST", cluster.nodes[0], "/lock/k", "",
                 field + "Idempotency-Key: parley-slot/a/b\r\n")
             #expect(refusal.json["title"] as? String == "Invalid Idempotency-Key")
@@ -153,24 +153,28 @@ extension Live {
             let ann = try token("ann", write: ["*"])
             #expect(try status("GET", "/lock/a", ann, at: 1) == 200)
             #expect(try status("POST", "/access/revoked/web%2Fann", admin) == 200)
-            try eventually("node2 knows") { try status("GET", "/lock/a", ann, at: 1) == 401 }
+            try eventually("node2 has applied the change") {
+                try status("GET", "/lock/a", ann, at: 1) == 401
+            }
             #expect(try status("GET", "/lock/a", token("ben", write: ["*"]), at: 1) == 200)
             #expect(try status("DELETE", "/access/revoked/web%2Fann", admin) == 200)
-            try eventually("node2 knows") { try status("GET", "/lock/a", ann, at: 1) == 200 }
+            try eventually("node2 has applied the change") {
+                try status("GET", "/lock/a", ann, at: 1) == 200
+            }
             #expect(try status("POST", "/access/revoked/web", admin) == 200)
             #expect(try status("GET", "/lock/a", ann) == 401)
         }
 
         @Test(
             "a query token must be short-lived and used for GET; an expired upload token gets 423")
-        func addresses() throws {
+        func queryTokens() throws {
             let short = try token(read: ["*"], seconds: 600)
             #expect(try status("GET", "/lock/a?access_token=\(short)") == 200)
             let long = try token(read: ["*"], seconds: 86_400)
             #expect(try status("GET", "/lock/a?access_token=\(long)") == 401)
             #expect(try status("POST", "/lock/a?access_token=\(try token(write: ["*"]))") == 401)
             let old = try token(write: ["*"], seconds: -100)
-            let upload = try ask(
+            let upload = try sendRequest(
                 "HEAD", cluster.nodes[0], "/images/x", "",
                 "Tus-Resumable: 1.0.0\r\nAuthorization: Bearer \(old)\r\n")
             #expect(upload.status == 423)
@@ -199,52 +203,52 @@ extension Live {
             let node = cluster.nodes[0]
             func connect(_ token: String) throws -> ChatSocket {
                 let socket = try node.connect()
-                let answer = try socket.ask(
+                let answer = try socket.request(
                     "authenticate", ["token": token], for: "authenticated", "authenticate_error")
                 try #require(answer.type == "authenticated", "\(answer.data)")
                 return socket
             }
-            let stranger = try node.connect()
-            let refused = try stranger.ask(
+            let anonymous = try node.connect()
+            let refused = try anonymous.request(
                 "create_room", ["room_name": "tea", "creator_id": "ann"], for: "room_created")
             #expect(refused.text("error_code") == "UNAUTHENTICATED")
-            let bad = try stranger.ask(
+            let bad = try anonymous.request(
                 "authenticate", ["token": "a.b.c"], for: "authenticated", "authenticate_error")
             #expect(bad.text("error_code") == "UNAUTHENTICATED")
 
             let ann = try connect(token("ann", write: ["room:tea"]))
-            let room = try ann.ask(
+            let room = try ann.request(
                 "create_room", ["room_name": "tea", "creator_id": "ann"], for: "room_created"
             ).text("room_id")
             // Join through another node, which may not know the room yet.
             let socket = try cluster.nodes[1].connect()
-            _ = try socket.ask(
+            _ = try socket.request(
                 "authenticate", ["token": token("eve", write: ["room:tea"])], for: "authenticated")
-            let joined = try socket.ask(
+            let joined = try socket.request(
                 "join_room", ["room_id": room, "username": "eve"], for: "join_room_success",
                 "join_room_error")
             #expect(joined.type == "join_room_success", "\(joined.data)")
-            let other = try ann.ask(
+            let other = try ann.request(
                 "create_room", ["room_name": "other", "creator_id": "ann"], for: "room_created")
             #expect(other.text("error_code") == "UNAUTHORIZED")
-            _ = try ann.ask(
+            _ = try ann.request(
                 "join_room", ["room_id": room, "username": "ann"], for: "join_room_success")
-            let asBen = try ann.ask(
+            let asBen = try ann.request(
                 "send_message", ["room_id": room, "username": "ben", "content": "I am Ben"],
                 for: "message_sent", "message_error")
             #expect(asBen.text("error_code") == "UNAUTHORIZED")
             // Ben may read only one room, and cannot discover the others.
             let ben = try connect(token("ben", read: ["room:coffee"]))
-            let list = try ben.ask("discover_rooms", [:], for: "global_rooms_list")
+            let list = try ben.request("discover_rooms", [:], for: "global_rooms_list")
             #expect((list.data["rooms"] as? [Any])?.count == 0)
         }
 
         @Test("a chat connection closes when its token expires, or if it never authenticates")
-        func ends() throws {
+        func expiry() throws {
             let node = cluster.nodes[0]
             let silent = try node.connect()
             let ann = try node.connect()
-            _ = try ann.ask(
+            _ = try ann.request(
                 "authenticate", ["token": token("ann", seconds: -57)], for: "authenticated")
             #expect(try ann.waitForClose(within: 20) == 4401)
             #expect(try silent.waitForClose(within: 20) == 4401)
@@ -257,7 +261,7 @@ extension Live {
             node.environment["CLUSTER_KEY"] = Cluster.key
             node.environment["ACCESS"] = "watch"
             try node.startAndServe()
-            #expect(try ask("POST", node, "/lock/a").status == 200)
+            #expect(try sendRequest("POST", node, "/lock/a").status == 200)
             try other.nodes[0].waitForLog("ACCESS=closed would refuse this")
         }
 

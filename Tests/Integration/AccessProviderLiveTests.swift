@@ -25,7 +25,7 @@ private final class Load: Sendable {
         /// For each caller, the ID of the key that signed its last completed request.
         var confirmed: [String]
         var refusals: [String] = []
-        var isOver = false
+        var isStopped = false
     }
 
     let state: Mutex<State>
@@ -36,7 +36,7 @@ private final class Load: Sendable {
 
     func run(caller: Int, port: UInt16) {
         for number in 0..<20_000 {
-            guard let key = state.withLock({ $0.isOver ? nil : $0.key }) else { return }
+            guard let key = state.withLock({ $0.isStopped ? nil : $0.key }) else { return }
             let answer = try? HTTPAnswer.exchange(
                 port, request(key.token(claims("u\(number)")), "GET /lock/a?consistency=stale"))
             state.withLock {
@@ -66,9 +66,9 @@ extension Live {
         }
 
         private func parley(
-            _ words: [String], _ variables: [String: String]
+            _ arguments: [String], _ variables: [String: String]
         ) throws -> (end: ProcessEnd, text: String) {
-            try runToEnd(try program("parley"), words, variables)
+            try runToEnd(try program("parley"), arguments, variables)
         }
 
         @Test("a provider rotates its key under load: no valid token is refused")
@@ -78,7 +78,7 @@ extension Live {
             }
             let provider = try MockProvider(jwkSet(keys[0]))
             defer { provider.stop() }
-            let begin = Limit.now
+            let begin = Deadline.now
             let cluster = try start(3, keysFrom: provider.url)
             let load = Load(keys[0], callers: 6)
             let ports = cluster.nodes.map(\.ports.http)
@@ -86,7 +86,7 @@ extension Live {
                 startThread("caller") { load.run(caller: caller, port: ports[caller % 3]) }
             }
             defer {
-                load.state.withLock { $0.isOver = true }
+                load.state.withLock { $0.isStopped = true }
                 for thread in threads { pthread_join(thread, nil) }
             }
             for (old, new) in zip([keys[0]] + keys, keys) {
@@ -103,7 +103,7 @@ extension Live {
             #expect(try status(keys[0].token(claims()), cluster.nodes[1]) == 401)
             #expect(cluster.running.count == 3)
             let count = provider.requests.count
-            #expect(count <= 3 * (1 + Int((Limit.now - begin) / 2_000_000_000)))
+            #expect(count <= 3 * (1 + Int((Deadline.now - begin) / 2_000_000_000)))
         }
 
         @Test("requests of every kind wait for a new key, and others are served meanwhile")
@@ -141,7 +141,7 @@ extension Live {
             let chat = try node.connect()
             chat.send("authenticate", ["token": token])
             chat.send("create_room", ["room_name": "tea", "creator_id": "ann"])
-            try eventually("the node asks for the keys") { provider.requests.count > count }
+            try eventually("the node fetches the keys") { provider.requests.count > count }
             #expect(try status(old.token(claims()), node) == 200)
             provider.state.withLock { $0.isStalled = false }
 
@@ -176,7 +176,7 @@ extension Live {
                 return state.requests.count
             }
             node.process?.signal(SIGHUP)
-            try eventually("the node asks for the keys") { provider.requests.count > count }
+            try eventually("the node fetches the keys") { provider.requests.count > count }
             #expect(try node.terminate() == .exited(0))
         }
 
@@ -252,8 +252,8 @@ extension Live {
                 key.token(claims(user, #","iat":\#(WallTime.now.milliseconds / 1_000)"#))
             }
             let earlier = token("ann")
-            let words = ["access", "revoke", issuer + "ann", "--issued-before-now"]
-            #expect(try parley(words, variables).end == .exited(0))
+            let arguments = ["access", "revoke", issuer + "ann", "--issued-before-now"]
+            #expect(try parley(arguments, variables).end == .exited(0))
             #expect(
                 try status(earlier, node) == 401 && status(key.token(claims("ann")), node) == 401)
             #expect(

@@ -37,7 +37,7 @@ final class SigningKey: @unchecked Sendable {
     /// The public key.
     let pem: String
     let jwk: String
-    private let secret: OpaquePointer
+    private let privateKey: OpaquePointer
 
     init(_ id: String, _ algorithm: String = "RS256") throws {
         let directory = TemporaryDirectory()
@@ -66,10 +66,10 @@ final class SigningKey: @unchecked Sendable {
         let file = BIO_new_file(directory.path + "/key", "r")
         defer { BIO_free(file) }
         let key = PEM_read_bio_PrivateKey(file, nil, nil, nil)
-        secret = try #require(key)
+        privateKey = try #require(key)
     }
 
-    deinit { EVP_PKEY_free(secret) }
+    deinit { EVP_PKEY_free(privateKey) }
 
     /// Signs a token with these claims that is valid for ten minutes.
     func token(_ claims: String, keyID: String? = nil) -> String {
@@ -80,14 +80,14 @@ final class SigningKey: @unchecked Sendable {
         defer { EVP_MD_CTX_free(context) }
         var signature = [UInt8](repeating: 0, count: 256)
         var count = signature.count
-        EVP_DigestSignInit(context, nil, algorithm == "EdDSA" ? nil : EVP_sha256(), nil, secret)
+        EVP_DigestSignInit(context, nil, algorithm == "EdDSA" ? nil : EVP_sha256(), nil, privateKey)
         EVP_DigestSign(context, &signature, &count, Array(signed.utf8), signed.utf8.count)
         let bytes = Array(signature[..<count])
-        return "\(signed).\(base64URL(algorithm == "ES256" ? Self.joined(bytes) : bytes))"
+        return "\(signed).\(base64URL(algorithm == "ES256" ? Self.rawSignature(bytes) : bytes))"
     }
 
     /// Converts a DER-encoded ECDSA signature to the JWS form: r and s, 32 bytes each.
-    private static func joined(_ der: [UInt8]) -> [UInt8] {
+    private static func rawSignature(_ der: [UInt8]) -> [UInt8] {
         var rest = der[2...]
         return (0..<2).flatMap { _ -> [UInt8] in
             let end = rest.startIndex + 2 + Int(rest[rest.startIndex + 1])

@@ -56,8 +56,8 @@ struct IdentityProviderTests {
         for content in [key.pem, key.jwk, jwkSet(key)] {
             let keys = try keys(in: content)
             #expect(result(key.token(Self.claims), keys) == "\(Self.issuer)/ann [room:tea] []")
-            let elsewhere = key.token(#""iss":"\#(Self.issuer)""#)
-            #expect(result(elsewhere, keys).hasSuffix("its `aud` must be `parley`"))
+            let withoutAudience = key.token(#""iss":"\#(Self.issuer)""#)
+            #expect(result(withoutAudience, keys).hasSuffix("its `aud` must be `parley`"))
             // Algorithm confusion: a token that uses the public key as its HMAC secret is rejected.
             let forged = AccessKeys.token(
                 claims: Array(#"{\#(Self.claims),"exp":4102444800}"#.utf8), key: content)
@@ -65,7 +65,7 @@ struct IdentityProviderTests {
                 try keys.access(in: forged, at: .now)
             }
             var parts = key.token(Self.claims).split(separator: ".")
-            parts[2] = elsewhere.split(separator: ".")[2]
+            parts[2] = withoutAudience.split(separator: ".")[2]
             #expect(result(parts.joined(separator: "."), keys).contains("signed with another key"))
         }
     }
@@ -271,7 +271,7 @@ struct IdentityProviderTests {
             (#""rules": [{"wen": {"a": "b"}, "read": "*"}]"#, #"rule 1: there is no field "wen""#),
             (#""rules": [{"when": {}, "read": "*"}]"#, "must name claims"),
             (#""rules": [{"when": {"a": []}, "read": "*"}]"#, "needs a value"),
-            (#""rules": [{"when": {"email": "*@x.org"}, "read": "*"}]"#, "only stand at the end"),
+            (#""rules": [{"when": {"email": "*@x.org"}, "read": "*"}]"#, "only allowed at the end"),
             (#""rules": [{"when": {"a": "b"}}]"#, "allows nothing"),
             (
                 #""rules": [{"read": "*"}, {"write": "locks:a"}]"#,
@@ -322,7 +322,7 @@ struct IdentityProviderTests {
             ("a.b\u{2026}", "ellipsis"),
             ("a.b.c\nd.e.f", "several words"), ("TOKEN=a.b.c", "'='"),
         ] {
-            let error = #expect(throws: PastedText.NoToken.self) { try PastedText.token(text) }
+            let error = #expect(throws: PastedText.InvalidToken.self) { try PastedText.token(text) }
             #expect(error?.description.contains(reason) == true, "\(text)")
         }
     }

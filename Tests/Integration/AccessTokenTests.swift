@@ -31,7 +31,7 @@ struct AccessTokenTests {
     }
 
     @Test("a token grants what it was signed for, whether passed as a string or as bytes")
-    func ownTokens() throws {
+    func roundTrip() throws {
         let keys = AccessKeys(cluster: cluster)
         let end = WallTime(milliseconds: now.milliseconds + 300_000)
         let (room, nodes) = (Scope("room:tea \"1\"")!, Scope("node*:")!)
@@ -59,7 +59,7 @@ struct AccessTokenTests {
     }
 
     @Test("60 seconds of clock skew are tolerated, also for a cached token")
-    func times() throws {
+    func clockSkew() throws {
         let keys = AccessKeys(cluster: cluster)
         let token = token(#""exp":1798000000.5,"nbf":1797999000"#)
         func isValid(_ seconds: Int64) -> Bool {
@@ -90,9 +90,9 @@ struct AccessTokenTests {
                     + #""lock:a"]"#, "100 entries"
             ),
         ])
-    func claims(claims: String, why: String) {
+    func claims(claims: String, reason: String) {
         let refusal = refusal(token(claims))
-        #expect(refusal.contains(why), "\(refusal)")
+        #expect(refusal.contains(reason), "\(refusal)")
     }
 
     @Test("scopes are a list or a space-separated string, and unknown ones grant nothing")
@@ -108,12 +108,12 @@ struct AccessTokenTests {
 
     @Test("the header cannot choose the algorithm, and malformed JWTs are refused (RFC 8725)")
     func headers() throws {
-        let right = token(#""exp":1798100000"#)
-        let parts = right.split(separator: ".").map(String.init)
+        let valid = token(#""exp":1798100000"#)
+        let parts = valid.split(separator: ".").map(String.init)
         func with(_ header: String) -> String {
             refusal("\(encoded(Array(header.utf8))).\(parts[1]).\(parts[2])")
         }
-        #expect(refusal(right) == "none")
+        #expect(refusal(valid) == "none")
         for header in [#"{"alg":"none"}"#, #"{"alg":"hs256"}"#, "{}"] {
             #expect(with(header).contains("signed with HS256"))
         }
@@ -124,16 +124,16 @@ struct AccessTokenTests {
         // The last two bits of a signature are padding. They must be zero, or one token would have
         // several encodings.
         let digits = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_")
-        let other = String(digits[digits.firstIndex(of: right.last!)! + 1])
+        let other = String(digits[digits.firstIndex(of: valid.last!)! + 1])
         for bad in [
-            "", "a", "..", "\(parts[0]).\(parts[1])", right + ".", right + "=", " " + right,
-            right + "." + right, right.dropLast() + other,
+            "", "a", "..", "\(parts[0]).\(parts[1])", valid + ".", valid + "=", " " + valid,
+            valid + "." + valid, valid.dropLast() + other,
         ] { #expect(refusal(bad).contains("not a signed JWT"), "\(bad)") }
         #expect(refusal("\(parts[0]).\(parts[1]).").contains("another key"))
         #expect(refusal(String(repeating: "a", count: 16_385)).contains("longer than 16384"))
         #expect(
-            refusal(right, AccessKeys(cluster: EncryptionKey.none)).contains("no CLUSTER_KEY"),
-            "everybody knows the key that consists of zeros")
+            refusal(valid, AccessKeys(cluster: EncryptionKey.none)).contains("no CLUSTER_KEY"),
+            "the all-zero key is public")
     }
 
     @Test("a token that was evicted from the cache is verified again")
@@ -154,8 +154,8 @@ extension Live {
     struct AccessCommands {
         private let key = String(repeating: "0a", count: 32)
 
-        private func run(_ words: String...) throws -> (end: ProcessEnd, text: String) {
-            try runToEnd(try program("parley"), ["access"] + words, ["CLUSTER_KEY": key])
+        private func run(_ arguments: String...) throws -> (end: ProcessEnd, text: String) {
+            try runToEnd(try program("parley"), ["access"] + arguments, ["CLUSTER_KEY": key])
         }
 
         @Test("it prints tokens and issuer keys that a node accepts")
@@ -174,13 +174,13 @@ extension Live {
         }
 
         @Test("a scope that would grant nothing is refused, and the error shows the correct form")
-        func mistakes() throws {
-            for (entry, says) in [
+        func invalidScopes() throws {
+            for (entry, expected) in [
                 ("locks:a", "there is no 'locks'"), ("lock", "lock*:a for all that begin with a"),
                 ("lock:a*", "lock*:a for all that begin with a"), ("lock:", "the name is missing"),
             ] {
                 let (end, text) = try run("token", "--user", "ann", "--for", "1h", "--write", entry)
-                #expect(end == .exited(2) && text.contains(says), "\(text)")
+                #expect(end == .exited(2) && text.contains(expected), "\(text)")
             }
         }
     }

@@ -12,57 +12,62 @@ extension Live {
             "POST /health HTTP/1.1\r\nHost: x\r\n\(fields)\r\n\r\n\(body)"
         }
 
-        private static let hidden = "GET /cluster HTTP/1.1\r\nHost: x\r\n\r\n"
+        private static let smuggled = "GET /cluster HTTP/1.1\r\nHost: x\r\n\r\n"
 
         /// Each request, and the status of the single response that it must get.
         private static let requests: [(what: String, request: String, status: Int)] = [
             (
                 "both lengths",
-                post("Content-Length: 5\r\nTransfer-Encoding: chunked", "0\r\n\r\n" + hidden), 400
+                post("Content-Length: 5\r\nTransfer-Encoding: chunked", "0\r\n\r\n" + smuggled), 400
             ),
             (
                 "a space before the colon",
-                post("Transfer-Encoding : chunked", "0\r\n\r\n" + hidden), 400
+                post("Transfer-Encoding : chunked", "0\r\n\r\n" + smuggled), 400
             ),
-            ("two lengths", post("Content-Length: 0\r\nContent-Length: 45", hidden), 400),
-            ("a list of lengths", post("Content-Length: 0, 45", hidden), 400),
-            ("a signed length", post("Content-Length: +5", "12345" + hidden), 400),
-            ("a length in hexadecimal", post("Content-Length: 0x5", "12345" + hidden), 400),
-            ("a length over 64 bits", post("Content-Length: 99999999999999999999999", hidden), 413),
+            ("two lengths", post("Content-Length: 0\r\nContent-Length: 45", smuggled), 400),
+            ("a list of lengths", post("Content-Length: 0, 45", smuggled), 400),
+            ("a signed length", post("Content-Length: +5", "12345" + smuggled), 400),
+            ("a length in hexadecimal", post("Content-Length: 0x5", "12345" + smuggled), 400),
             (
-                "chunked twice", post("Transfer-Encoding: chunked, chunked", "0\r\n\r\n" + hidden),
+                "a length over 64 bits", post("Content-Length: 99999999999999999999999", smuggled),
+                413
+            ),
+            (
+                "chunked twice",
+                post("Transfer-Encoding: chunked, chunked", "0\r\n\r\n" + smuggled),
                 400
             ),
             (
                 "chunked, then more",
-                post("Transfer-Encoding: chunked, gzip", "0\r\n\r\n" + hidden), 400
+                post("Transfer-Encoding: chunked, gzip", "0\r\n\r\n" + smuggled), 400
             ),
             (
-                "an unknown coding", post("Transfer-Encoding: gzip, chunked", "0\r\n\r\n" + hidden),
+                "an unknown coding",
+                post("Transfer-Encoding: gzip, chunked", "0\r\n\r\n" + smuggled),
                 501
             ),
             (
-                "a chunk size that is none",
-                post("Transfer-Encoding: chunked", "5x\r\n12345\r\n0\r\n\r\n" + hidden), 400
+                "an invalid chunk size",
+                post("Transfer-Encoding: chunked", "5x\r\n12345\r\n0\r\n\r\n" + smuggled), 400
             ),
             (
                 "a chunk size over 64 bits",
-                post("Transfer-Encoding: chunked", "FFFFFFFFFFFFFFFFF\r\n" + hidden), 400
+                post("Transfer-Encoding: chunked", "FFFFFFFFFFFFFFFFF\r\n" + smuggled), 400
             ),
             (
-                "a chunk that is longer than it says",
-                post("Transfer-Encoding: chunked", "1\r\n12\r\n0\r\n\r\n" + hidden), 400
+                "a chunk longer than its size",
+                post("Transfer-Encoding: chunked", "1\r\n12\r\n0\r\n\r\n" + smuggled), 400
             ),
-            ("a folded field", get("X: a\r\n b\r\nConnection: close", hidden), 400),
-            ("a bare LF", "GET /health HTTP/1.1\nHost: x\n\n" + hidden, 400),
-            ("a bare LF in the fields", get("X: a\nTransfer-Encoding: chunked", hidden), 400),
-            ("a bare CR in a field", get("X: a\rb", hidden), 400),
-            ("a zero byte in a field", get("X: a\0b", hidden), 400),
-            ("a field without a name", get(": a", hidden), 400),
-            ("no host", "GET / HTTP/1.1\r\n\r\n" + hidden, 400),
-            ("two hosts", get("Host: y", hidden), 400),
+            ("a folded field", get("X: a\r\n b\r\nConnection: close", smuggled), 400),
+            ("a bare LF", "GET /health HTTP/1.1\nHost: x\n\n" + smuggled, 400),
+            ("a bare LF in the fields", get("X: a\nTransfer-Encoding: chunked", smuggled), 400),
+            ("a bare CR in a field", get("X: a\rb", smuggled), 400),
+            ("a zero byte in a field", get("X: a\0b", smuggled), 400),
+            ("a field without a name", get(": a", smuggled), 400),
+            ("no host", "GET / HTTP/1.1\r\n\r\n" + smuggled, 400),
+            ("two hosts", get("Host: y", smuggled), 400),
             ("a broken escape", "GET /%zz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", 400),
-            ("three words too many", "GET / / HTTP/1.1 x\r\nHost: x\r\n\r\n", 400),
+            ("extra words in the request line", "GET / / HTTP/1.1 x\r\nHost: x\r\n\r\n", 400),
             ("no version", "GET /\r\n\r\n", 400),
             ("version 2", "GET / HTTP/2.0\r\nHost: x\r\n\r\n", 505),
             ("an unknown method", "BREW / HTTP/1.1\r\nHost: x\r\n\r\n", 501),
@@ -82,7 +87,7 @@ extension Live {
                 405
             ),
             (
-                "a path that climbs",
+                "a path traversal",
                 "GET /../../etc/passwd HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", 404
             ),
         ]
@@ -114,21 +119,22 @@ extension Live {
         }
 
         @Test("a cross-origin page cannot write, and a batch cannot change the membership")
-        func rights() throws {
+        func crossOrigin() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let page = "Origin: http://elsewhere.example\r\n"
-            #expect(try ask("POST", node, "/cluster/create", "", page).status == 403)
-            #expect(try ask("POST", node, "/lock/a?owner=a", "", page).status == 403)
-            #expect(try ask("GET", node, "/health", "", page).status == 200)
-            #expect(try ask("GET", node, "/backup", "", page).status == 403)
+            #expect(try sendRequest("POST", node, "/cluster/create", "", page).status == 403)
+            #expect(try sendRequest("POST", node, "/lock/a?owner=a", "", page).status == 403)
+            #expect(try sendRequest("GET", node, "/health", "", page).status == 200)
+            #expect(try sendRequest("GET", node, "/backup", "", page).status == 403)
             let removal = #"{"operations": [{"method": "DELETE", "path": "/members/node2"}]}"#
-            let refused = try ask("POST", node, "/batch", removal)
+            let refused = try sendRequest("POST", node, "/batch", removal)
             #expect(refused.status == 400)
             #expect((refused.json["detail"] as? String)?.contains("one at a time") == true)
             // A request with an Idempotency-Key is a batch internally, but must still be allowed.
-            try eventually("a named request about a member is done") {
-                try ask("POST", node, "/members/node1/lead", "", "Idempotency-Key: a\r\n").status
+            try eventually("a membership request with an idempotency key succeeds") {
+                try sendRequest("POST", node, "/members/node1/lead", "", "Idempotency-Key: a\r\n")
+                    .status
                     == 202
             }
         }
@@ -138,10 +144,10 @@ extension Live {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let browser = "User-Agent: Mozilla/5.0 (X11)\r\nAccept-Language: en\r\n"
-            #expect(try ask("POST", node, "/queue/jobs", #"{"n": 1}"#).status < 300)
-            #expect(try ask("GET", node, "/queue/jobs?ack=auto", "", browser).status == 403)
-            #expect(try ask("GET", node, "/queue/jobs/stats", "", browser).status == 200)
-            #expect(try ask("POST", node, "/queue/jobs/receive", "", browser).status == 200)
+            #expect(try sendRequest("POST", node, "/queue/jobs", #"{"n": 1}"#).status < 300)
+            #expect(try sendRequest("GET", node, "/queue/jobs?ack=auto", "", browser).status == 403)
+            #expect(try sendRequest("GET", node, "/queue/jobs/stats", "", browser).status == 200)
+            #expect(try sendRequest("POST", node, "/queue/jobs/receive", "", browser).status == 200)
 
             func status(_ request: String, _ host: String) throws -> Int {
                 try HTTPAnswer.exchange(
@@ -161,7 +167,7 @@ extension Live {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             // This port has no routes, so it does not check the target or the method.
-            let others = ["a broken escape", "another method", "a path that climbs"]
+            let others = ["a broken escape", "another method", "a path traversal"]
             for (what, request, status) in Self.requests where !others.contains(what) {
                 let socket = try RawSocket(port: node.ports.webSocket)
                 socket.send(Array(request.utf8))
@@ -197,14 +203,14 @@ extension Live {
             while bursts < 2_000, socket.send(burst, within: 2) { bursts += 1 }
             let grown = (node.process?.memory("VmHWM") ?? .max) - before
             print(
-                "HTTP flood, nothing read: \(bursts * 500) requests taken, \(grown >> 20) MiB more"
+                "HTTP flood without reading: \(bursts * 500) requests taken, \(grown >> 20) MiB more"
             )
             #expect(grown < 100 << 20)
             try node.expectService(in: room)
         }
 
         @Test("large responses to pipelined requests are produced only as the client reads")
-        func largeAnswers() throws {
+        func largeResponses() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let value = String(repeating: "x", count: 1_000_000)

@@ -6,9 +6,9 @@ import Testing
 extension Live {
     @Suite("bad input on the WebSocket port")
     struct BadInputWebSocket {
-        private static let nobody = "00000000-0000-4000-8000-000000000000"
+        private static let unknownRoom = "00000000-0000-4000-8000-000000000000"
 
-        private typealias Case = (text: String, type: String, says: String)
+        private typealias Case = (text: String, type: String, expected: String)
 
         /// A request with `data` as its raw JSON payload.
         private static func request(_ type: String, _ data: String) -> String {
@@ -18,11 +18,11 @@ extension Live {
         private static func message(_ content: String) -> String {
             request(
                 "send_message",
-                #"{"room_id":"\#(nobody)","username":"u","content":"\#(content)"}"#)
+                #"{"room_id":"\#(unknownRoom)","username":"u","content":"\#(content)"}"#)
         }
 
         /// Each request, the type of its response, and the response's `message`.
-        private static let strangers: [Case] = [
+        private static let malformedRequests: [Case] = [
             ("", "error", "Invalid JSON format"),
             ("{", "error", "Invalid JSON format"),
             ("[]", "error", "Invalid JSON format"),
@@ -39,7 +39,7 @@ extension Live {
         ]
 
         /// Each request, the type of its response, and the response's `error_code`.
-        private static let mistakes: [Case] = [
+        private static let invalidRequests: [Case] = [
             (#"{"type":"create_room"}"#, "room_created", "INVALID_REQUEST"),
             (request("create_room", "[]"), "room_created", "INVALID_REQUEST"),
             (
@@ -63,7 +63,7 @@ extension Live {
                 "join_room_error", "INVALID_REQUEST"
             ),
             (
-                request("join_room", #"{"room_id":"\#(nobody)","username":"u","since":-1}"#),
+                request("join_room", #"{"room_id":"\#(unknownRoom)","username":"u","since":-1}"#),
                 "join_room_error", "INVALID_REQUEST"
             ),
             (
@@ -71,7 +71,7 @@ extension Live {
                 "join_room_error", "ROOM_NOT_FOUND"
             ),
             (
-                request("join_room", #"{"room_id":"\#(nobody)","username":"u"}"#),
+                request("join_room", #"{"room_id":"\#(unknownRoom)","username":"u"}"#),
                 "join_room_error", "ROOM_NOT_FOUND"
             ),
             (request("send_message", "null"), "message_error", "INVALID_REQUEST"),
@@ -86,38 +86,38 @@ extension Live {
             let node = cluster.nodes[0]
             let room = try node.createRoom()
             let socket = try node.connect()
-            for (text, type, says) in Self.strangers + Self.mistakes {
+            for (text, type, expected) in Self.malformedRequests + Self.invalidRequests {
                 socket.send(text: Array(text.utf8))
                 try eventually("an answer to \(text.prefix(80))") {
                     socket.pump(within: 0.05)
-                    return !socket.inbox.isEmpty || socket.isOver
+                    return !socket.inbox.isEmpty || socket.isClosed
                 }
                 guard let answer = socket.inbox.popLast() else {
                     throw LiveFailure("closed with \(socket.closeCode!) by \(text.prefix(80))")
                 }
-                let said = [answer.text("message"), answer.text("error_code")]
+                let details = [answer.text("message"), answer.text("error_code")]
                 #expect(answer.type == type, "\(text.prefix(80))")
-                #expect(said.contains(says), "\(text.prefix(80)): \(answer.data)")
+                #expect(details.contains(expected), "\(text.prefix(80)): \(answer.data)")
             }
             // A binary message is not JSON, and a client cannot send to a room that it has not
             // joined.
             socket.send(WebSocketFrame.encoded(.binary, [0, 1, 2], mask: WebSocketMask(7)))
             #expect(try socket.wait(for: "error").text("message") == "Invalid JSON format")
-            let stranger = try socket.ask(
+            let rejected = try socket.request(
                 "send_message", ["room_id": room, "username": "u", "content": "hello"],
                 for: "message_error", "message_sent")
-            #expect(stranger.text("error_code") == "NOT_MEMBER")
-            #expect(try socket.ask("list_rooms", for: "rooms_list").number("total_count") == 1)
+            #expect(rejected.text("error_code") == "NOT_MEMBER")
+            #expect(try socket.request("list_rooms", for: "rooms_list").number("total_count") == 1)
             try node.expectService(in: room)
         }
 
         @Test(
             "the membership cannot be changed over WebSocket, and a cross-origin page may only chat"
         )
-        func rights() throws {
+        func permissions() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
-            func ask(_ message: ServiceMessage, _ socket: ChatSocket) throws -> WireMessage {
+            func roundTrip(_ message: ServiceMessage, _ socket: ChatSocket) throws -> WireMessage {
                 var text: [UInt8] = []
                 ChatJSON.encode(.service(message, request: nil), into: &text)
                 socket.send(text: text)
@@ -126,17 +126,18 @@ extension Live {
             let program = try node.connect()
             let removal = ServiceMessage.member(NodeID(2), .remove)
             for message in [removal, ServiceMessage(Batch([removal]))] {
-                #expect(try ask(message, program).text("error_code") == "UNAUTHORIZED")
+                #expect(try roundTrip(message, program).text("error_code") == "UNAUTHORIZED")
             }
-            let question = ServiceMessage.locks(.state, "report")
-            #expect(try ask(question, program).type == "lock_answer")
+            let query = ServiceMessage.locks(.state, "report")
+            #expect(try roundTrip(query, program).type == "lock_answer")
 
             for port in [node.ports.webSocket, node.ports.http] {
                 let page = try ChatSocket(
                     port: port, fields: "Origin: http://elsewhere.example\r\n")
                 try page.waitUntilOpen()
-                #expect(try ask(question, page).text("error_code") == "UNAUTHORIZED")
-                #expect(try page.ask("list_rooms", for: "rooms_list").number("total_count") == 0)
+                #expect(try roundTrip(query, page).text("error_code") == "UNAUTHORIZED")
+                #expect(
+                    try page.request("list_rooms", for: "rooms_list").number("total_count") == 0)
             }
         }
 
@@ -149,8 +150,8 @@ extension Live {
             } else {
                 let isLong = payload.count > 0xFFFF
                 frame.append(0x80 | (isLong ? 127 : 126))
-                for place in (0..<(isLong ? 8 : 2)).reversed() {
-                    frame.append(UInt8(truncatingIfNeeded: payload.count >> (8 * place)))
+                for byteIndex in (0..<(isLong ? 8 : 2)).reversed() {
+                    frame.append(UInt8(truncatingIfNeeded: payload.count >> (8 * byteIndex)))
                 }
             }
             return frame + [0, 0, 0, 0] + payload
@@ -164,15 +165,15 @@ extension Live {
             ("a reserved control opcode", masked(11, []), 1002),
             ("a fragmented ping", masked(9, [], final: false), 1002),
             ("a long ping", masked(9, [UInt8](repeating: 0, count: 126)), 1002),
-            ("a continuation of nothing", masked(0, [1]), 1002),
+            ("a continuation without a start", masked(0, [1]), 1002),
             ("a message inside another", masked(1, [0x61], final: false) + masked(1, [0x62]), 1002),
             ("a close of one byte", masked(8, [3]), 1002),
-            ("a close code that is never sent", masked(8, [0x03, 0xED]), 1002),
+            ("a reserved close code", masked(8, [0x03, 0xED]), 1002),
             (
-                "a length of nine bytes with its top bit",
+                "a 64-bit length with its top bit set",
                 [0x81, 0xFF, 0x80] + [UInt8](repeating: 0, count: 11), 1002
             ),
-            ("a length in too many bytes", [0x81, 0xFE, 0, 5, 0, 0, 0, 0], 1002),
+            ("a non-minimal length", [0x81, 0xFE, 0, 5, 0, 0, 0, 0], 1002),
             ("invalid UTF-8", masked(1, [0xC3, 0x28]), 1007),
             ("half a character", masked(1, [0xE2, 0x82]), 1007),
             ("a surrogate", masked(1, [0xED, 0xA0, 0x80]), 1007),
@@ -206,7 +207,7 @@ extension Live {
         }
 
         @Test("clients that disconnect in the middle of a message leave no state behind")
-        func vanishing() throws {
+        func abruptDisconnects() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let room = try node.createRoom()
@@ -217,11 +218,11 @@ extension Live {
                 if round % 2 == 0 { socket.socket.reset() } else { socket.socket.close() }
             }
             try node.expectService(in: room)
-            try eventually("all connections but the asking one are gone") {
-                let figures = try HTTPAnswer.get(node.ports.http, "/metrics").json
-                return figures["connections"] as? Int ?? .max <= 1
+            try eventually("only the metrics connection is left") {
+                let metrics = try HTTPAnswer.get(node.ports.http, "/metrics").json
+                return metrics["connections"] as? Int ?? .max <= 1
             }
-            let answer = try node.connect().ask(
+            let answer = try node.connect().request(
                 "join_room", ["room_id": room, "username": "last"], for: "join_room_success")
             #expect(answer.data["members"] as? [String] == ["last"])
         }
@@ -258,19 +259,19 @@ extension Live {
             let room = try node.createRoom()
             let ports = [node.ports.webSocket, node.ports.http, node.ports.xmlRPC]
             let silent = try ports.map { try RawSocket(port: $0) }
-            let begun = try ports.map { try RawSocket(port: $0) }
-            for socket in begun { socket.send(Array("GET / HTTP/1.1\r\nHo".utf8)) }
+            let partial = try ports.map { try RawSocket(port: $0) }
+            for socket in partial { socket.send(Array("GET / HTTP/1.1\r\nHo".utf8)) }
             let trickle = try RawSocket(port: node.ports.webSocket)
-            var crowd: [RawSocket] = []
-            for _ in 0..<300 { crowd.append(try RawSocket(port: node.ports.webSocket)) }
+            var idleSockets: [RawSocket] = []
+            for _ in 0..<300 { idleSockets.append(try RawSocket(port: node.ports.webSocket)) }
             try node.expectService(in: room)
-            var isCut = false
-            try eventually("the trickling handshake is cut", within: 30) {
-                if case .end = trickle.receive() { isCut = true }
-                return isCut || !trickle.send([UInt8(ascii: "G")]) || trickle.receive() == .end
+            var isClosed = false
+            try eventually("the trickling handshake is closed", within: 30) {
+                if case .end = trickle.receive() { isClosed = true }
+                return isClosed || !trickle.send([UInt8(ascii: "G")]) || trickle.receive() == .end
             }
-            for socket in silent + crowd { _ = try socket.receiveAll(within: 20) }
-            for socket in begun {
+            for socket in silent + idleSockets { _ = try socket.receiveAll(within: 20) }
+            for socket in partial {
                 let answer = HTTPAnswer(try socket.receiveAll(within: 20))
                 #expect(answer?.status == 408)
             }

@@ -172,10 +172,10 @@ struct BaseStorageTests {
         }
         let file = open(path + "/log-0000000000000001", O_RDWR)
         var byte: UInt8 = 0
-        let place = off_t(150)
-        pread(file, &byte, 1, place)
+        let offset = off_t(150)
+        pread(file, &byte, 1, offset)
         byte ^= 0x10
-        pwrite(file, &byte, 1, place)
+        pwrite(file, &byte, 1, offset)
         close(file)
         for _ in 0..<2 {
             #expect {
@@ -194,9 +194,9 @@ struct BaseStorageTests {
     func lastMember() throws {
         let loop = Loop()
         let opened = try Storage.open(loop: loop, path: path, node: node)
-        let own = Protocols.Member(id: node, incarnation: opened.identity.incarnation)
+        let member = Protocols.Member(id: node, incarnation: opened.identity.incarnation)
         let members = MembershipPayload(
-            members: [own], clusterVersion: NodeConfiguration.oldestVersion)
+            members: [member], clusterVersion: NodeConfiguration.oldestVersion)
         let founding = Entry(
             index: LogIndex(1), term: Term(1), stamp: .zero, kind: .membership,
             payload: members.encoded())
@@ -216,7 +216,7 @@ struct BaseStorageTests {
         opened.storage.close()
         for _ in 0..<2 {
             #expect {
-                _ = try Storage.open(loop: loop, path: copy, node: node, lostTail: .askMembers)
+                _ = try Storage.open(loop: loop, path: copy, node: node, lostTail: .repairFromPeers)
             } throws: { error in
                 guard case StorageError.refused(_, .corrupt(_, _, .batch)) = error else {
                     return false
@@ -254,17 +254,17 @@ struct BaseStorageTests {
         storage.onPersisted = { durable.append($0) }
         storage.onFailure = { failures.append($0) }
         // A directory occupies the next segment's name, so the segment cannot be created.
-        let small = try #require(try storage.closeAndReopen(loop, path, node, segmentLimit: 1))
-        small.onPersisted = { durable.append($0) }
-        small.onFailure = { failures.append($0) }
+        let reopened = try #require(try storage.closeAndReopen(loop, path, node, segmentLimit: 1))
+        reopened.onPersisted = { durable.append($0) }
+        reopened.onFailure = { failures.append($0) }
         let taken = try #require(
             (2...9).map { "log-000000000000000\($0)" }.first {
                 access(path + "/" + $0, F_OK) != 0
             })
         #expect(mkdir(path + "/" + taken, 0o700) == 0)
-        small.persist(LogWrite(entries: [entry(1)]), token(Boot(2), 1))
+        reopened.persist(LogWrite(entries: [entry(1)]), token(Boot(2), 1))
         try #require(run(loop) { !failures.isEmpty })
-        small.persist(LogWrite(entries: [entry(2)]), token(Boot(2), 2))
+        reopened.persist(LogWrite(entries: [entry(2)]), token(Boot(2), 2))
         #expect(!run(loop, seconds: 1) { failures.count > 1 })
         #expect(durable.isEmpty)
         #expect(
@@ -272,7 +272,7 @@ struct BaseStorageTests {
                 StorageFailure(
                     step: "create \(taken)", directory: path, code: EISDIR)
             ])
-        #expect(small.close() == failures[0])
+        #expect(reopened.close() == failures[0])
         #expect(
             StorageFailure(step: "write log-1", directory: "/data", code: ENOSPC).description
                 == "disk full: write log-1 in /data fails: No space left on device; "
@@ -281,7 +281,7 @@ struct BaseStorageTests {
     }
 
     @Test("image file operations complete in order, even when some fail")
-    func imageSteps() throws {
+    func imageOperations() throws {
         let loop = Loop()
         var results: [(UInt64, ImageFileResult)] = []
         let store = try ImageStore(loop: loop, path: path, onFailure: { _ in }) {
@@ -326,7 +326,7 @@ struct BaseStorageTests {
     }
 
     @Test("logging never blocks on a slow reader, and reports how many lines were dropped")
-    func logThatNobodyReads() throws {
+    func blockedLogReader() throws {
         var ends: [Int32] = [0, 0]
         #expect(pipe(&ends) == 0)
         let log = Log(level: .info, format: .text, descriptor: ends[1])
@@ -349,13 +349,13 @@ struct BaseStorageTests {
         let file = directory.path + "/log.txt"
         let log = try Log(level: .warning, format: .text, file: file)
         var evaluated = 0
-        func costly() -> String {
+        func expensive() -> String {
             evaluated += 1
             return "x"
         }
-        log.info(costly())
-        log.debug("a", ["k": "\(costly())"])
-        log.warning(costly())
+        log.info(expensive())
+        log.debug("a", ["k": "\(expensive())"])
+        log.warning(expensive())
         log.error("b", ["room_id": "7\u{9B}2J"])
         #expect(evaluated == 1)
         func lines(_ name: String) throws -> [Substring] {

@@ -12,8 +12,8 @@ struct BaseStreamTests {
     private struct Link {
         let loop = Loop()
         let listener: Listener
-        let near = Recorder()
-        let far = Recorder()
+        let near = StreamRecorder()
+        let far = StreamRecorder()
         let client: Stream
         let server: Stream
 
@@ -52,7 +52,7 @@ struct BaseStreamTests {
         #expect(run(link.loop) { link.far.count == expected.count })
         #expect(link.far.received == expected)
         link.loop.shutDown()
-        #expect(link.near.closed == .closedHere)
+        #expect(link.near.closed == .closedLocally)
     }
 
     @Test("a paused reader causes a backlog, which is reported and drains to zero")
@@ -96,15 +96,15 @@ struct BaseStreamTests {
         link.server.resumeReading()
         link.client.endWriting()
         #expect(run(link.loop) { link.far.ends == 1 })
-        let isWhole = link.far.received == expected
-        #expect(isWhole && link.client.backlog == 0)
+        let isComplete = link.far.received == expected
+        #expect(isComplete && link.client.backlog == 0)
         link.loop.shutDown()
     }
 
     @Test("requesting flush reports does not spin the loop while the peer is not reading")
     func reportsWhileFull() throws {
         let link = try Link()
-        link.far.keeps = false
+        link.far.storesBytes = false
         link.near.onBacklog = { if $1 > 0 { $0.reportFlush() } }
         link.server.pauseReading()
         link.client.write(pattern(32 << 20))
@@ -127,8 +127,8 @@ struct BaseStreamTests {
         link.client.write([1])
         #expect(run(link.loop) { link.near.closed != nil && link.far.closed != nil })
         #expect(link.far.received == payload)
-        #expect(link.near.closed == .closedHere)
-        #expect(link.far.closed == .closedHere)
+        #expect(link.near.closed == .closedLocally)
+        #expect(link.far.closed == .closedLocally)
         link.loop.shutDown()
     }
 
@@ -139,7 +139,7 @@ struct BaseStreamTests {
         link.client.write(pattern(32 << 20))
         link.client.closeAfterFlush(within: 50)
         #expect(run(link.loop) { link.near.closed != nil })
-        #expect(link.near.closed == .lingeredTooLong)
+        #expect(link.near.closed == .lingerTimedOut)
         link.loop.shutDown()
     }
 
@@ -149,15 +149,15 @@ struct BaseStreamTests {
         let payload = pattern(32 << 20)
         link.server.pauseReading()
         link.client.write(payload)
-        link.client.closeAfterFlush(within: 50, patience: .seconds(10))
+        link.client.closeAfterFlush(within: 50, stallTimeout: .seconds(10))
         let start = link.loop.now
         #expect(run(link.loop) { link.loop.now - start > .milliseconds(300) })
         #expect(link.near.closed == nil)
         link.server.resumeReading()
         #expect(run(link.loop) { link.far.count == payload.count && link.near.closed != nil })
         // Compare outside of `#expect`, which would print the long arrays.
-        let isWhole = link.far.received == payload
-        #expect(isWhole)
+        let isComplete = link.far.received == payload
+        #expect(isComplete)
         link.loop.shutDown()
     }
 
@@ -180,7 +180,7 @@ struct BaseStreamTests {
     func reset() throws {
         let link = try Link()
         link.server.close()
-        #expect(run(link.loop) { link.far.closed == .closedHere })
+        #expect(run(link.loop) { link.far.closed == .closedLocally })
         for _ in 0..<3 {
             link.client.write(pattern(1 << 20))
             _ = run(link.loop, seconds: 1) { link.near.closed != nil }
@@ -242,23 +242,23 @@ struct BaseStreamTests {
         }
         #expect(code == -ECONNREFUSED)
         // This listener never accepts, so it stops responding once its accept queue is full.
-        let deaf = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(deaf) }
+        let unresponsive = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        defer { close(unresponsive) }
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_addr.s_addr = UInt32(0x7F00_0001).bigEndian
         var length = socklen_t(MemoryLayout<sockaddr_in>.size)
         withUnsafeMutablePointer(to: &address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                _ = bind(deaf, $0, length)
-                _ = listen(deaf, 0)
-                _ = getsockname(deaf, $0, &length)
+                _ = bind(unresponsive, $0, length)
+                _ = listen(unresponsive, 0)
+                _ = getsockname(unresponsive, $0, &length)
             }
         }
         let full = UInt16(bigEndian: address.sin_port)
         var outcomes: [Bool] = []
         for _ in 0..<4 {
-            Connector(loop: loop, host: "127.0.0.1", port: full, limitMilliseconds: 100) {
+            Connector(loop: loop, host: "127.0.0.1", port: full, timeoutMilliseconds: 100) {
                 if case .failure(.timedOut) = $0 {
                     outcomes.append(false)
                 } else {
@@ -359,7 +359,7 @@ struct BaseStreamTests {
     func writesAtTurnEnd() throws {
         let link = try Link()
         var wrote = false
-        link.loop.onTurnEnd {
+        link.loop.onIterationEnd {
             guard !wrote else { return }
             wrote = true
             link.client.write([1, 2, 3])
@@ -372,21 +372,22 @@ struct BaseStreamTests {
     func manyConnections() throws {
         let loop = Loop()
         var servers: [Stream] = []
-        let echo = Recorder()
+        let echo = StreamRecorder()
         echo.onReceive = { stream, bytes in stream.write(bytes) }
         echo.onEnd = { $0.closeAfterFlush() }
         let listener = try Listener.listen(loop: loop, host: "127.0.0.1", port: 0) {
             servers.append($0)
             $0.start(echo)
         }
-        var clients: [Recorder] = []
+        var clients: [StreamRecorder] = []
         var streams: [Stream] = []
         for number in 0..<1000 {
-            let recorder = Recorder()
+            let recorder = StreamRecorder()
             recorder.onReceive = { stream, _ in stream.closeAfterFlush() }
             clients.append(recorder)
-            Connector(loop: loop, host: "127.0.0.1", port: listener.port, limitMilliseconds: 30_000)
-            {
+            Connector(
+                loop: loop, host: "127.0.0.1", port: listener.port, timeoutMilliseconds: 30_000
+            ) {
                 guard let stream = try? $0.get() else { return }
                 streams.append(stream)
                 stream.start(recorder)
@@ -395,7 +396,7 @@ struct BaseStreamTests {
         }
         #expect(run(loop, seconds: 60) { clients.allSatisfy { $0.closed != nil } })
         #expect(clients.enumerated().allSatisfy { $1.received == [UInt8(truncatingIfNeeded: $0)] })
-        #expect(clients.allSatisfy { $0.closed == .closedHere })
+        #expect(clients.allSatisfy { $0.closed == .closedLocally })
         loop.shutDown()
     }
 }

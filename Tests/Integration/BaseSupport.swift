@@ -8,9 +8,9 @@ final class TemporaryDirectory {
 
     init() {
         var template = Array("/tmp/parley-test-XXXXXX".utf8CString)
-        let made = template.withUnsafeMutableBufferPointer { mkdtemp($0.baseAddress!) }
-        guard let made else { preconditionFailure("no temporary directory") }
-        path = String(cString: made)
+        let created = template.withUnsafeMutableBufferPointer { mkdtemp($0.baseAddress!) }
+        guard let created else { preconditionFailure("no temporary directory") }
+        path = String(cString: created)
     }
 
     deinit { Self.remove(path) }
@@ -23,7 +23,7 @@ final class TemporaryDirectory {
 }
 
 /// A stream handler that records all events and calls closures for them.
-final class Recorder: StreamHandler {
+final class StreamRecorder: StreamHandler {
     var received: [UInt8] = []
     var backlogs: [Int] = []
     var ends = 0
@@ -32,12 +32,12 @@ final class Recorder: StreamHandler {
     var onEnd: ((Stream) -> Void)?
     var onBacklog: ((Stream, Int) -> Void)?
     var onClose: ((StreamEnd) -> Void)?
-    var keeps = true
+    var storesBytes = true
     var count = 0
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         count += bytes.count
-        if keeps { received.append(contentsOf: bytes) }
+        if storesBytes { received.append(contentsOf: bytes) }
         onReceive?(stream, Array(bytes))
     }
     func streamReachedEnd(_ stream: Stream) {

@@ -9,7 +9,7 @@ import Testing
 private final class CompressedSocket {
     let socket: RawSocket
     /// The extensions that the server has accepted.
-    let agreed: [WebSocketExtension]
+    let negotiated: [WebSocketExtension]
     private let codec = MessageDeflate()
     private var parser: WebSocketParser
     private let mask = WebSocketMask(0x2B3C_4D5E)
@@ -20,17 +20,17 @@ private final class CompressedSocket {
         socket.send(
             WebSocketHandshake.request(host: "x", target: "/", key: key, offersCompression: true))
         var bytes: [UInt8] = []
-        let limit = Limit(seconds: 20)
+        let deadline = Deadline(seconds: 20)
         var reply: UpgradeReply?
-        while reply == nil, !limit.hasPassed {
+        while reply == nil, !deadline.hasPassed {
             if case .bytes(let more) = socket.receive(within: 1) { bytes += more }
             reply = try UpgradeReply.read(bytes)
         }
         guard let reply, WebSocketHandshake.accepts(reply, key: key, offeredCompression: true)
         else { throw LiveFailure("no upgrade but \(String(decoding: bytes, as: UTF8.self))") }
-        agreed = WebSocketExtension.list(in: reply.fields) ?? []
+        negotiated = WebSocketExtension.list(in: reply.fields) ?? []
         parser = WebSocketParser(
-            role: .client, maximumMessageBytes: 1 << 20, allowsCompression: !agreed.isEmpty)
+            role: .client, maximumMessageBytes: 1 << 20, allowsCompression: !negotiated.isEmpty)
         parser.feed(reply.rest)
     }
 
@@ -74,10 +74,10 @@ private final class CompressedSocket {
     }
 
     private func next() throws -> WebSocketParser.Input {
-        let limit = Limit(seconds: 20)
+        let deadline = Deadline(seconds: 20)
         while true {
             if let input = try parser.next() { return input }
-            guard !limit.hasPassed else { throw LiveFailure("no message came") }
+            guard !deadline.hasPassed else { throw LiveFailure("no message arrived") }
             switch socket.receive(within: 1) {
             case .bytes(let bytes): parser.feed(bytes)
             case .nothing: break
@@ -88,14 +88,14 @@ private final class CompressedSocket {
 }
 
 /// Sends one request and stores the response.
-private final class OneAnswer: WebSocketClientHandler {
-    let question: [UInt8]
+private final class SingleRequestHandler: WebSocketClientHandler {
+    let request: [UInt8]
     var answer: [UInt8]?
     var end: WebSocketEnd?
 
-    init(_ question: [UInt8]) { self.question = question }
+    init(_ request: [UInt8]) { self.request = request }
 
-    func webSocketOpened(_ client: WebSocketClient) { client.send(text: question) }
+    func webSocketOpened(_ client: WebSocketClient) { client.send(text: request) }
     func webSocket(_ client: WebSocketClient, received message: [UInt8]) {
         answer = message
         client.close()
@@ -116,7 +116,7 @@ extension Live {
             let plain = try node.join(room, as: "plain")
             let members = try ["a", "b"].map { name in
                 let socket = try CompressedSocket(node)
-                #expect(socket.agreed.map(\.name) == ["permessage-deflate"])
+                #expect(socket.negotiated.map(\.name) == ["permessage-deflate"])
                 let filler = String(repeating: " ", count: 300)
                 try socket.send(
                     "join_room", ["room_id": room, "username": name, "filler": filler])
@@ -139,7 +139,7 @@ extension Live {
         }
 
         private typealias Case = (
-            what: String, code: UInt16, act: @Sendable (CompressedSocket) throws -> Void
+            what: String, code: UInt16, action: @Sendable (CompressedSocket) throws -> Void
         )
 
         private static func deflated(_ bytes: [UInt8]) throws -> [UInt8] {
@@ -155,7 +155,7 @@ extension Live {
                 }
             ),
             (
-                "a bomb in fragments, of bytes", 1009,
+                "a fragmented binary bomb", 1009,
                 {
                     let bomb = try deflated([UInt8](repeating: 0, count: 12 << 20))
                     $0.send(.binary, Array(bomb.prefix(999)), isFinal: false, rsv1: true)
@@ -170,27 +170,27 @@ extension Live {
                 }
             ),
             (
-                "a stream that is cut", 1007,
+                "a truncated stream", 1007,
                 {
                     let bytes = try deflated((0..<900).map { UInt8(65 + $0 * $0 % 31) })
                     $0.send(.text, Array(bytes.dropLast(30)), rsv1: true)
                 }
             ),
             ("an empty stream", 1007, { $0.send(.text, [], rsv1: true) }),
-            ("what is no stream", 1007, { $0.send(.text, Array("plain".utf8), rsv1: true) }),
+            ("uncompressed data", 1007, { $0.send(.text, Array("plain".utf8), rsv1: true) }),
             (
                 "invalid UTF-8 inside", 1007,
                 { $0.send(.text, try deflated([UInt8](repeating: 0xC3, count: 300)), rsv1: true) }
             ),
             (
-                "the bit on a continuation", 1002,
+                "RSV1 on a continuation", 1002,
                 {
                     $0.send(.text, [], isFinal: false, rsv1: true)
                     $0.send(.continuation, [0], rsv1: true)
                 }
             ),
-            ("the bit on a ping", 1002, { $0.send(.ping, [], rsv1: true) }),
-            ("the bit on a close", 1002, { $0.send(.close, [], rsv1: true) }),
+            ("RSV1 on a ping", 1002, { $0.send(.ping, [], rsv1: true) }),
+            ("RSV1 on a close", 1002, { $0.send(.close, [], rsv1: true) }),
         ]
 
         @Test(
@@ -200,44 +200,44 @@ extension Live {
             let node = cluster.nodes[0]
             let room = try node.createRoom()
             let before = try #require(node.process?.memory("VmHWM"))
-            for (what, code, act) in Self.cases {
+            for (what, code, action) in Self.cases {
                 let socket = try CompressedSocket(node)
-                try act(socket)
+                try action(socket)
                 // The node ignores everything after the first error.
                 socket.send(.text, Array(#"{"type":"dance"}"#.utf8))
                 #expect(try socket.waitForClose() == code, "\(what)")
             }
             let after = try #require(node.process?.memory("VmHWM"))
-            #expect(after - before < 8 << 20, "a bomb took memory")
+            #expect(after - before < 8 << 20, "a bomb was inflated in memory")
             try node.expectService(in: room)
         }
 
         @Test("compression can be disabled")
-        func switchedOff() throws {
+        func disabled() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
             node.environment["WEBSOCKET_DEFLATE"] = "off"
             try cluster.start()
             let socket = try CompressedSocket(node)
-            #expect(socket.agreed == [])
+            #expect(socket.negotiated == [])
             socket.send(.text, [0xF2, 0x48, 0xCD, 0xC9, 0xC9, 0x07, 0x00], rsv1: true)
             #expect(try socket.waitForClose() == 1002)
         }
 
         @Test("Parley's WebSocket client works with and without compression")
-        func ownClient() throws {
+        func builtInClient() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let url = try #require(WebSocketURL("ws://127.0.0.1:\(node.ports.webSocket)"))
             for offers in [true, false] {
-                var question: [UInt8] = []
+                var request: [UInt8] = []
                 ChatJSON.encode(
                     .createRoom(name: "room \(offers)", creator: "c", description: content),
-                    into: &question)
+                    into: &request)
                 let loop = Loop()
-                let handler = OneAnswer(question)
+                let handler = SingleRequestHandler(request)
                 _ = WebSocketClient(
-                    loop: loop, url: url, limitMilliseconds: 20_000, offersCompression: offers,
+                    loop: loop, url: url, timeoutMilliseconds: 20_000, offersCompression: offers,
                     handler: handler)
                 #expect(run(loop, seconds: 30) { handler.end != nil })
                 loop.shutDown()
@@ -288,12 +288,12 @@ extension Live {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let room = try node.createRoom()
-            let (end, said) = try runToEnd(
+            let (end, output) = try runToEnd(
                 "/usr/bin/python3",
                 ["-c", Self.script, "ws://127.0.0.1:\(node.ports.webSocket)", room, content],
                 within: 60)
-            #expect(end == .exited(0), "\(said)")
-            #expect(said == "all heard\n")
+            #expect(end == .exited(0), "\(output)")
+            #expect(output == "all heard\n")
         }
     }
 }

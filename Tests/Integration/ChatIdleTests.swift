@@ -37,17 +37,17 @@ extension Live {
             #expect(node.logged("few files may be open"))
             let room = try node.createRoom()
             let member = try node.join(room, as: "member")
-            var crowd: [RawSocket] = []
-            for _ in 0..<200 { crowd.append(try RawSocket(port: node.ports.webSocket)) }
+            var idleSockets: [RawSocket] = []
+            for _ in 0..<200 { idleSockets.append(try RawSocket(port: node.ports.webSocket)) }
             try node.waitForLog("connections are refused")
             // HTTP clients and established chat connections are still served.
             #expect(try HTTPAnswer.get(node.ports.http, "/ready").status == 200)
             member.send("send_message", ["room_id": room, "username": "member", "content": "on"])
             #expect(try member.wait(for: "new_message").text("content") == "on")
-            let figures = try HTTPAnswer.get(node.ports.http, "/metrics").json
-            #expect(try #require(figures["connections_refused_total"] as? Int) >= 200 - 75)
-            crowd = []
-            try eventually("there is room again") {
+            let metrics = try HTTPAnswer.get(node.ports.http, "/metrics").json
+            #expect(try #require(metrics["connections_refused_total"] as? Int) >= 200 - 75)
+            idleSockets = []
+            try eventually("the node has capacity again") {
                 (try? node.expectService(in: room)) != nil
             }
         }
@@ -66,12 +66,12 @@ extension Live {
         }
 
         @Test("refusals are counted, and logged at most every ten seconds")
-        func telling() {
-            var lines = RareLines()
-            let told = [0, 1, 9_999, 10_000, 10_001, 30_000].map {
+        func refusalLogging() {
+            var lines = LogRateLimiter()
+            let counts = [0, 1, 9_999, 10_000, 10_001, 30_000].map {
                 lines.admit("refused", Instant.zero + Interval.milliseconds($0))?.count
             }
-            #expect(told == [1, nil, nil, 4, nil, 6])
+            #expect(counts == [1, nil, nil, 4, nil, 6])
         }
     }
 }

@@ -43,7 +43,7 @@ extension RawSocket {
 
 extension ChatSocket {
     fileprivate func authenticate(_ token: String) throws {
-        _ = try ask("authenticate", ["token": token], for: "authenticated")
+        _ = try request("authenticate", ["token": token], for: "authenticated")
     }
 }
 
@@ -82,15 +82,17 @@ extension Live {
             // only part of them.
             let greedy = try (0..<30).map { number in
                 let value = #"{"data":"\#(number)\#(String(repeating: "x", count: 900_000))"}"#
-                #expect(try ask("POST", node, "/cache/\(number)", value, bearer(ben)).status == 200)
+                #expect(
+                    try sendRequest("POST", node, "/cache/\(number)", value, bearer(ben)).status
+                        == 200)
                 let request = "GET /cache/\(number) HTTP/1.1\r\nHost: a\r\n\(bearer(ann))\r\n"
                 let socket = try RawSocket(port: node.ports.http, receiveBuffer: 4_096)
                 socket.send(Array(String(repeating: request, count: 8).utf8))
                 return socket
             }
             try node.waitForLog("pool=client_memory caller=web/ann")
-            #expect(try ask("GET", node, "/cache/0", "", bearer(ben)).body.count > 900_000)
-            _ = try modest.ask("list_rooms", for: "rooms_list")
+            #expect(try sendRequest("GET", node, "/cache/0", "", bearer(ben)).body.count > 900_000)
+            _ = try modest.request("list_rooms", for: "rooms_list")
             withExtendedLifetime(greedy) {}
         }
 
@@ -103,15 +105,15 @@ extension Live {
             let modest = try node.connect()
             try modest.authenticate(token("ben"))
             let field = hasToken ? bearer(try token("ann")) : ""
-            let crowd = try (0..<220).map { _ in
+            let idleSockets = try (0..<220).map { _ in
                 let socket = try RawSocket(node, "GET /health", field)
                 #expect(try socket.answer().status == 200)
                 return socket
             }
             try node.waitForLog("pool=connections caller=\(hasToken ? "web/ann" : "\"no token\"")")
             try node.connect().authenticate(token("eve"))
-            _ = try modest.ask("list_rooms", for: "rooms_list")
-            withExtendedLifetime(crowd) {}
+            _ = try modest.request("list_rooms", for: "rooms_list")
+            withExtendedLifetime(idleSockets) {}
         }
 
         @Test("many stalled downloads take little memory and do not block others")
@@ -130,7 +132,7 @@ extension Live {
             let greedy = try (0..<300).map {
                 try RawSocket(node, "GET \(path)", ann + "Range: bytes=\($0)-\r\n")
             }
-            #expect(try ask("GET", node, path, "", ben).body == Array(image.utf8))
+            #expect(try sendRequest("GET", node, path, "", ben).body == Array(image.utf8))
             // Wait until each download has started or has been closed.
             for socket in greedy { _ = socket.receive(within: 20) }
             #expect(try #require(node.process?.memory("VmHWM")) - before < 80 << 20)
@@ -152,8 +154,8 @@ extension Live {
                 #expect(refusal.status == 401, "\(line)")
                 #expect(refusal.field("Access-Control-Allow-Origin") == "*", "\(line)")
             }
-            let welcome = try RawSocket(node, "POST /queue/q", bearer(token("ann")) + expect)
-            #expect(try welcome.answer().status == 100)
+            let accepted = try RawSocket(node, "POST /queue/q", bearer(token("ann")) + expect)
+            #expect(try accepted.answer().status == 100)
         }
 
         @Test("a WebSocket is limited to few and small messages until it authenticates")
@@ -161,18 +163,18 @@ extension Live {
             let cluster = try closedNode()
             let node = cluster.nodes[0]
             let long = [UInt8](repeating: 0x61, count: 300_000)
-            let (chatty, wordy, known) = (
+            let (chatty, oversized, authenticated) = (
                 try node.connect(), try node.connect(), try node.connect()
             )
             for _ in 0..<100 { chatty.send("ping") }
             _ = try chatty.waitForClose()
             #expect(chatty.inbox.count == EdgeLimits().maximumAnonymousMessages)
-            wordy.send(text: long)
-            #expect(try wordy.waitForClose() == 1009)
-            known.send("authenticate", ["token": try token("ann")])
-            for _ in 0..<100 { known.send("ping") }
-            known.send(text: long)
-            #expect(try known.wait(for: "error").text("message") == "Invalid JSON format")
+            oversized.send(text: long)
+            #expect(try oversized.waitForClose() == 1009)
+            authenticated.send("authenticate", ["token": try token("ann")])
+            for _ in 0..<100 { authenticated.send("ping") }
+            authenticated.send(text: long)
+            #expect(try authenticated.wait(for: "error").text("message") == "Invalid JSON format")
         }
     }
 
@@ -183,7 +185,7 @@ extension Live {
             let cluster = try closedNode()
             let node = cluster.nodes[0]
             func challenge(_ field: String) throws -> String? {
-                try ask("POST", node, "/lock/a", "", field).field("WWW-Authenticate")
+                try sendRequest("POST", node, "/lock/a", "", field).field("WWW-Authenticate")
             }
             let scheme = #"Bearer realm="parley""#
             #expect(try challenge("") == scheme)
@@ -196,8 +198,11 @@ extension Live {
             let valid = try token("ann")
             #expect(try challenge(bearer(valid)) == nil)
             let cached = "Cache-Control: private"
-            #expect(try ask("GET", node, "/metrics?access_token=\(valid)").head.contains(cached))
-            #expect(try !ask("GET", node, "/metrics", "", bearer(valid)).head.contains(cached))
+            #expect(
+                try sendRequest("GET", node, "/metrics?access_token=\(valid)").head.contains(cached)
+            )
+            #expect(
+                try !sendRequest("GET", node, "/metrics", "", bearer(valid)).head.contains(cached))
         }
 
         @Test("parser errors have the same CORS headers as successful responses")
@@ -226,7 +231,7 @@ extension Live {
             }
             let preflight = "Origin: http://localhost\r\nAccess-Control-Request-Method: POST\r\n"
             for path in ["/images", "/images/x", "/queue/q"] {
-                let allowed = try ask("OPTIONS", node, path, "", preflight)
+                let allowed = try sendRequest("OPTIONS", node, path, "", preflight)
                 #expect(allowed.field("Access-Control-Allow-Headers") == "Authorization, *")
             }
         }

@@ -5,13 +5,14 @@ extension Live {
     @Suite("chat on three nodes")
     struct ClusterChat {
         /// 30 receivers and 3 senders, spread over the nodes.
-        private func crowd(_ cluster: Cluster, _ room: String, messages: Int) -> [Member] {
+        private func makeClients(_ cluster: Cluster, _ room: String, messages: Int) -> [RoomClient]
+        {
             let receivers = (0..<30).map {
-                Member("receiver\($0)", room, nodes: cluster.nodes, at: $0 % 3)
+                RoomClient("receiver\($0)", room, nodes: cluster.nodes, at: $0 % 3)
             }
-            let senders = (0..<3).map { place in
-                let sender = Member("sender\(place)", room, nodes: cluster.nodes, at: place)
-                sender.queue = (0..<messages).map { "message \($0) of sender\(place)" }
+            let senders = (0..<3).map { index in
+                let sender = RoomClient("sender\(index)", room, nodes: cluster.nodes, at: index)
+                sender.queue = (0..<messages).map { "message \($0) of sender\(index)" }
                 return sender
             }
             return senders + receivers
@@ -24,32 +25,32 @@ extension Live {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
             let each = 300
-            let members = crowd(cluster, room, messages: each)
-            let senders = members.prefix(3)
-            var acknowledged: [Said] { senders.flatMap(\.acknowledged) }
+            let clients = makeClients(cluster, room, messages: each)
+            let senders = clients.prefix(3)
+            var acknowledged: [RoomMessage] { senders.flatMap(\.acknowledged) }
 
-            try Member.run(members, within: 60) {
-                members.allSatisfy(\.isJoined) && acknowledged.count >= each / 2
+            try RoomClient.run(clients, within: 60) {
+                clients.allSatisfy(\.isJoined) && acknowledged.count >= each / 2
             }
             let leader = try cluster.leader()
             let before = acknowledged.count
-            #expect(before < 3 * each, "the leader must die in the midst of it")
+            #expect(before < 3 * each, "the leader must die during the load")
             leader.kill()
-            try Member.run(members, within: 60) { acknowledged.count >= before + each / 2 }
+            try RoomClient.run(clients, within: 60) { acknowledged.count >= before + each / 2 }
             try leader.start()
-            try Member.run(members, within: 120) {
-                senders.allSatisfy(\.isDone) && members.allSatisfy { $0.lastHeard >= 3 * each }
+            try RoomClient.run(clients, within: 120) {
+                senders.allSatisfy(\.isDone) && clients.allSatisfy { $0.lastSequence >= 3 * each }
             }
 
-            #expect(members.flatMap(\.faults) == [])
-            let order = members[3].heard
+            #expect(clients.flatMap(\.faults) == [])
+            let order = clients[3].received
             #expect(order.map(\.sequence) == Array(1...3 * each))
             #expect(Set(order.map(\.content)).count == 3 * each)
-            for member in members {
-                #expect(member.heard == order, "\(member.name) hears another order")
+            for client in clients {
+                #expect(client.received == order, "\(client.name) received a different order")
             }
             #expect(acknowledged.sorted { $0.sequence < $1.sequence } == order)
-            #expect(members.map(\.joins).reduce(0, +) >= members.count + 10)
+            #expect(clients.map(\.joins).reduce(0, +) >= clients.count + 10)
 
             cluster.killAll()
             try cluster.start()
@@ -67,20 +68,20 @@ extension Live {
             for round in 1...3 {
                 let leader = try cluster.leader()
                 let survivor = cluster.others(than: leader)[round % 2]
-                let sender = Member("sender", room, nodes: [survivor])
+                let sender = RoomClient("sender", room, nodes: [survivor])
                 sender.queue = ["before \(round)"]
-                try Member.run([sender], within: 30) { sender.isDone }
+                try RoomClient.run([sender], within: 30) { sender.isDone }
                 leader.kill()
-                let start = Limit.now
+                let start = Deadline.now
                 sender.queue = ["after \(round)"]
-                try Member.run([sender], within: 15) { sender.isDone }
-                times.append(Double(Limit.now - start) / 1e6)
+                try RoomClient.run([sender], within: 15) { sender.isDone }
+                times.append(Double(Deadline.now - start) / 1e6)
                 #expect(sender.faults == [])
                 sender.leave()
                 try leader.startAndServe()
             }
-            let figures = times.sorted().map { "\(Int($0)) ms" }
-            print("fail-over, kill -9 of the leader to the next acknowledged message: \(figures)")
+            let formatted = times.sorted().map { "\(Int($0)) ms" }
+            print("failover, kill -9 of the leader to the next acknowledged message: \(formatted)")
         }
     }
 }

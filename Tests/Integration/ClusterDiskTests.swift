@@ -10,14 +10,16 @@ extension Live {
             let old = try cluster.leader()
             let room = try old.createRoom()
             guard let disk = HungDisk(of: old.process!.id) else {
-                print("the test of a hung disk is skipped: no thread may be traced here")
+                print("skipping the hung disk test: ptrace is not permitted")
                 return
             }
-            let sender = Member("sender", room, nodes: cluster.others(than: old), window: 8)
+            let sender = RoomClient("sender", room, nodes: cluster.others(than: old), window: 8)
             sender.queue = (1...2_000).map { "message \($0)" }
-            try Member.run([sender], within: 60) { sender.isDone && sender.lastHeard == 2_000 }
+            try RoomClient.run([sender], within: 60) {
+                sender.isDone && sender.lastSequence == 2_000
+            }
             for path in ["/ready", "/health"] {
-                try eventually("\(path) of \(old.name) tells of its disk\n\(old.tail)") {
+                try eventually("\(path) of \(old.name) reports its disk\n\(old.logTail)") {
                     let answer = try HTTPAnswer.get(old.ports.http, path)
                     let text = String(decoding: answer.body, as: UTF8.self)
                     return answer.status == 503 && text.contains(old.dataDirectory)
@@ -28,32 +30,32 @@ extension Live {
                 cluster.others(than: old).contains { $0.isLeader }
             }
 
-            disk.work()
+            disk.resume()
             try old.waitUntilReady()
             try cluster.waitUntilEqual()
             try cluster.leader().expectService(in: room)
             #expect(sender.faults == [])
-            #expect(try old.history(of: room, through: 2_000) == sender.heard)
+            #expect(try old.history(of: room, through: 2_000) == sender.received)
         }
 
         @Test("the fatal error is logged even when the log file is on the full disk")
-        func lastLine() throws {
+        func fatalErrorOnFullDisk() throws {
             let cluster = try Cluster(1, starts: false)
             let node = cluster.nodes[0]
             let small = SmallDisk(megabytes: 4)
             guard small.isMounted else {
-                print("the test of a full disk is skipped: no tmpfs may be mounted here")
+                print("skipping the full disk test: cannot mount a tmpfs")
                 return
             }
             node.environment["DATA_DIR"] = small.path + "/data"
             node.environment["LOG_FILE"] = small.path + "/log"
             try cluster.start()
             let room = try node.createRoom()
-            let load = String(repeating: "😀", count: 4_900)
-            let sender = Member("sender", room, nodes: [node], window: 8)
-            sender.queue = (1...600).map { "message \($0) \(load)" }
-            try Member.run([sender], within: 60) { !node.isRunning }
-            #expect(try node.waitForEnd() == .exited(1))
+            let payload = String(repeating: "😀", count: 4_900)
+            let sender = RoomClient("sender", room, nodes: [node], window: 8)
+            sender.queue = (1...600).map { "message \($0) \(payload)" }
+            try RoomClient.run([sender], within: 60) { !node.isRunning }
+            #expect(try node.waitForExit() == .exited(1))
             let log = String(decoding: contents(of: small.path + "/log"), as: UTF8.self)
             let last = log.split(separator: "\n").last { $0.contains(" ERROR ") }
             #expect(last?.contains("disk full: ") == true, "\(log.suffix(1_000))")
@@ -75,7 +77,7 @@ final class HungDisk {
     private static let anyThread: Int32 = 0x4000_0000
 
     private let thread: pid_t
-    private var hangs = true
+    private var isHung = true
 
     /// Returns `nil` if the system does not allow `ptrace`.
     init?(of process: pid_t) {
@@ -90,10 +92,10 @@ final class HungDisk {
         waitpid(thread, &status, HungDisk.anyThread)
     }
 
-    deinit { work() }
+    deinit { resume() }
 
-    func work() {
-        if hangs { _ = HungDisk.trace(HungDisk.detach, thread, 0, 0) }
-        hangs = false
+    func resume() {
+        if isHung { _ = HungDisk.trace(HungDisk.detach, thread, 0, 0) }
+        isHung = false
     }
 }

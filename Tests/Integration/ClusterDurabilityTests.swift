@@ -5,20 +5,23 @@ extension Live {
     @Suite("data directories")
     struct ClusterDurability {
         /// One node with a room and some messages, stopped by `kill -9`.
-        private func stoppedNode(messages: Int = 20) throws -> (Cluster, room: String, said: [Said])
-        {
+        private func stoppedNode(messages: Int = 20) throws -> (
+            Cluster, room: String, messages: [RoomMessage]
+        ) {
             let cluster = try Cluster(1)
             let room = try cluster.nodes[0].createRoom()
-            let sender = Member("sender", room, nodes: cluster.nodes, window: 1)
+            let sender = RoomClient("sender", room, nodes: cluster.nodes, window: 1)
             sender.queue = (1...messages).map { "message \($0)" }
-            try Member.run([sender], within: 60) { sender.isDone && sender.lastHeard == messages }
+            try RoomClient.run([sender], within: 60) {
+                sender.isDone && sender.lastSequence == messages
+            }
             cluster.killAll()
-            return (cluster, room, sender.heard)
+            return (cluster, room, sender.received)
         }
 
         /// The node must exit with 1 and log one error, which contains all of these words.
         private func expectRefusal(_ node: NodeProcess, _ words: String...) throws {
-            #expect(try node.waitForEnd() == .exited(1))
+            #expect(try node.waitForExit() == .exited(1))
             let errors = node.errors
             #expect(errors.count == 1, "one line, not \(errors)")
             for word in words {
@@ -35,20 +38,20 @@ extension Live {
             "a torn tail is truncated, and no acknowledged message is lost",
             arguments: [1, 40, 5_000])
         func tornTail(bytes: Int) throws {
-            let (cluster, room, said) = try stoppedNode()
+            let (cluster, room, messages) = try stoppedNode()
             let node = cluster.nodes[0]
             let log = try lastSegment(node)
             let garbage = (0..<bytes).map { UInt8(truncatingIfNeeded: $0 &* 167 &+ 91) }
             try write(garbage, to: log, at: contents(of: log).count)
             try node.startAndServe()
             #expect(node.logged("the end of the log is damaged and is cut"))
-            #expect(try node.history(of: room, through: said.count) == said)
+            #expect(try node.history(of: room, through: messages.count) == messages)
             try node.expectService(in: room)
         }
 
         @Test("a log that is corrupt in its synced part is refused and left unchanged")
         func damagedLog() throws {
-            let (cluster, room, said) = try stoppedNode()
+            let (cluster, room, messages) = try stoppedNode()
             let node = cluster.nodes[0]
             let log = try lastSegment(node)
             let good = contents(of: log)
@@ -63,7 +66,7 @@ extension Live {
             // With the original bytes the node works again.
             try write(good, to: log)
             try node.startAndServe()
-            #expect(try node.history(of: room, through: said.count) == said)
+            #expect(try node.history(of: room, through: messages.count) == messages)
         }
 
         @Test("a corrupt or missing identity file is refused")
@@ -86,10 +89,10 @@ extension Live {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
             let room = try node.createRoom()
-            let load = String(repeating: "😀", count: 4_900)
-            let sender = Member("sender", room, nodes: [node], window: 32)
-            sender.queue = (1...1_800).map { "message \($0) \(load)" }
-            try Member.run([sender], within: 120) { sender.isDone }
+            let payload = String(repeating: "😀", count: 4_900)
+            let sender = RoomClient("sender", room, nodes: [node], window: 32)
+            sender.queue = (1...1_800).map { "message \($0) \(payload)" }
+            try RoomClient.run([sender], within: 120) { sender.isDone }
             try node.waitForLog("snapshot taken")
             var saved: String?
             try eventually("the snapshot is durable") {
@@ -101,7 +104,7 @@ extension Live {
             cluster.killAll()
             // First with intact files: the snapshot and the log after it contain all messages.
             try node.startAndServe()
-            #expect(try node.history(of: room, through: sender.lastHeard) == sender.heard)
+            #expect(try node.history(of: room, through: sender.lastSequence) == sender.received)
             cluster.killAll()
             let path = node.dataDirectory + "/" + (try #require(saved))
             var bytes = contents(of: path)
@@ -120,7 +123,7 @@ extension Live {
             second.environment["DATA_DIR"] = node.dataDirectory
             second.environment["LOG_FILE"] = cluster.directory.path + "/second.log"
             try second.start()
-            #expect(try second.waitForEnd() == .exited(1))
+            #expect(try second.waitForExit() == .exited(1))
             let log = String(
                 decoding: contents(of: cluster.directory.path + "/second.log"), as: UTF8.self)
             #expect(log.contains("\(node.dataDirectory) is in use by process \(node.process!.id)"))

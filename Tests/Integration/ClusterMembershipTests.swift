@@ -32,7 +32,7 @@ extension Live {
             node.process?.signal(SIGSTOP)
             for other in cluster.nodes.prefix(2) { try other.waitForLog("nothing was heard for") }
             node.process?.signal(SIGCONT)
-            try eventually("\(node.name) is linked to both others\n\(cluster.tails)") {
+            try eventually("\(node.name) is linked to both others\n\(cluster.logTails)") {
                 cluster.nodes.allSatisfy { ($0.status?["connected"] as? [String])?.count == 2 }
             }
         }
@@ -43,10 +43,10 @@ extension Live {
             let new = cluster.newNodes(2)
             defer { for node in new { node.kill() } }
             for node in new {
-                try giveImage(node, cluster)
+                try addImage(node, cluster)
                 try node.start()
             }
-            try eventually("both ask to join\n\(new.map(\.tail).joined(separator: "\n"))") {
+            try eventually("both ask to join\n\(new.map(\.logTail).joined(separator: "\n"))") {
                 cluster.nodes[0].status?["newcomers"] as? [String] == ["node4", "node5"]
             }
         }
@@ -58,10 +58,10 @@ extension Live {
             let cluster = try Cluster(starts: false)
             var images: [String] = []
             for node in cluster.nodes {
-                images.append(try giveImage(node, cluster))
+                images.append(try addImage(node, cluster))
                 try node.start()
             }
-            try eventually("one says why\n\(cluster.tails)") {
+            try eventually("a node logs the reason\n\(cluster.logTails)") {
                 cluster.nodes.contains { $0.logged("a new cluster would remove") }
             }
             #expect(cluster.nodes.allSatisfy { !$0.logged("the cluster has begun") })
@@ -71,7 +71,7 @@ extension Live {
         /// Puts an image file into a `SHARED_DIR` outside the node's data directory, and returns
         /// its path.
         @discardableResult
-        private func giveImage(_ node: NodeProcess, _ cluster: Cluster) throws -> String {
+        private func addImage(_ node: NodeProcess, _ cluster: Cluster) throws -> String {
             let directory = "\(cluster.directory.path)/images-\(node.name)"
             mkdir(directory, 0o750)
             node.environment["SHARED_DIR"] = directory
@@ -105,7 +105,7 @@ extension Live {
             for member in cluster.nodes { try member.waitForLog("has another CLUSTER_KEY") }
             #expect(node.isRunning)
             #expect(!node.output.contains("a5a5"))
-            try cluster.nodes[0].say("without node2", in: room)
+            try cluster.nodes[0].sendMessage("without node2", in: room)
             try cluster.nodes[2].expectService(in: room)
             #expect(try HTTPAnswer.get(node.ports.http, "/ready").status == 503)
             node.kill()
@@ -118,7 +118,7 @@ extension Live {
         func garbagePeer() throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
-            let term = cluster.nodes[0].figure("term")
+            let term = cluster.nodes[0].statusValue("term")
             let payloads: [[UInt8]] = [
                 Array("GET / HTTP/1.1\r\nHost: x\r\n\r\n".utf8),
                 (0..<4_096).map { UInt8(truncatingIfNeeded: $0 &* 197 &+ 13) },
@@ -150,11 +150,12 @@ extension Live {
             for node in cluster.nodes { try node.expectService(in: room) }
             silent.removeAll()
             #expect(cluster.running.count == 3)
-            #expect(cluster.nodes[0].figure("term") == term, "garbage must not cost a leader")
+            #expect(
+                cluster.nodes[0].statusValue("term") == term, "garbage must not cause an election")
         }
 
         @Test("idle unauthenticated connections do not keep a member from reconnecting")
-        func strangersHoldNoPlaces() throws {
+        func idleConnectionsDoNotBlockMembers() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]
             node.kill()
@@ -162,7 +163,7 @@ extension Live {
             for _ in 0..<100 { silent.append(try RawSocket(port: cluster.nodes[2].ports.tcp)) }
             try node.startAndServe()
             try cluster.waitUntilEqual()
-            try eventually("\(node.name) is linked to both others\n\(cluster.tails)") {
+            try eventually("\(node.name) is linked to both others\n\(cluster.logTails)") {
                 (node.status?["connected"] as? [String])?.sorted() == ["node2", "node3"]
             }
         }
@@ -175,32 +176,34 @@ extension Live {
             let node = cluster.nodes[2]
             let small = SmallDisk(megabytes: 8)
             guard small.isMounted else {
-                print("the test of a full disk is skipped: no tmpfs may be mounted here")
+                print("skipping the full disk test: cannot mount a tmpfs")
                 return
             }
             node.environment["DATA_DIR"] = small.path + "/data"
             try cluster.start()
             let room = try cluster.nodes[0].createRoom()
-            let load = String(repeating: "😀", count: 4_900)
-            let sender = Member("sender", room, nodes: Array(cluster.nodes.prefix(2)), window: 8)
-            sender.queue = (1...600).map { "message \($0) \(load)" }
-            try Member.run([sender], within: 60) { sender.isDone && sender.lastHeard == 600 }
+            let payload = String(repeating: "😀", count: 4_900)
+            let sender = RoomClient(
+                "sender", room, nodes: Array(cluster.nodes.prefix(2)), window: 8)
+            sender.queue = (1...600).map { "message \($0) \(payload)" }
+            try RoomClient.run([sender], within: 60) { sender.isDone && sender.lastSequence == 600 }
             #expect(sender.faults == [])
-            #expect(try node.waitForEnd() == .exited(1))
+            #expect(try node.waitForExit() == .exited(1))
             #expect(node.errors.count == 1)
             #expect(node.errors.first?.contains("disk full: ") == true, "\(node.errors)")
             #expect(node.errors.first?.contains(node.dataDirectory) == true)
-            try cluster.nodes[0].say("without node3", in: room)
+            try cluster.nodes[0].sendMessage("without node3", in: room)
 
             // The disk is still full, so the node fails to start with the same error.
             try node.start()
-            #expect(try node.waitForEnd() == .exited(1))
+            #expect(try node.waitForExit() == .exited(1))
             #expect(node.errors.first?.contains("disk full: ") == true, "\(node.errors)")
 
             try small.grow(megabytes: 128)
             try node.startAndServe()
             try cluster.waitUntilEqual()
-            #expect(try node.history(of: room, through: 601).dropLast() == sender.heard.prefix(600))
+            #expect(
+                try node.history(of: room, through: 601).dropLast() == sender.received.prefix(600))
             node.kill()
         }
     }
@@ -220,7 +223,7 @@ final class SmallDisk {
 
     func grow(megabytes: Int) throws {
         guard mount("tmpfs", path, "tmpfs", UInt(MS_REMOUNT), "size=\(megabytes)m") == 0 else {
-            throw LiveFailure("the small disk does not grow: \(errno)")
+            throw LiveFailure("cannot resize the tmpfs: \(errno)")
         }
     }
 

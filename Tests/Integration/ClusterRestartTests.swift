@@ -13,22 +13,22 @@ extension Live {
             // An idle HTTP connection must not delay shutdown.
             let idle = try RawSocket(port: leader.ports.http)
             let witness = try leader.join(room, as: "witness")
-            let sender = Member("sender", room, nodes: [leader] + others)
-            let receiver = Member("receiver", room, nodes: others)
+            let sender = RoomClient("sender", room, nodes: [leader] + others)
+            let receiver = RoomClient("receiver", room, nodes: others)
             sender.queue = (1...200).map { "message \($0)" }
             let both = [sender, receiver]
-            try Member.run(both, within: 30) {
+            try RoomClient.run(both, within: 30) {
                 receiver.isJoined && sender.acknowledged.count >= 50
             }
             leader.process?.signal(SIGTERM)
-            try Member.run(both, within: 60) {
-                sender.isDone && both.allSatisfy { $0.lastHeard >= 200 }
+            try RoomClient.run(both, within: 60) {
+                sender.isDone && both.allSatisfy { $0.lastSequence >= 200 }
             }
-            #expect(try leader.waitForEnd() == .exited(0))
+            #expect(try leader.waitForExit() == .exited(0))
             #expect(try witness.waitForClose() == 1012)
             #expect(both.flatMap(\.faults) == [])
-            #expect(receiver.heard == sender.heard)
-            #expect(sender.acknowledged.sorted { $0.sequence < $1.sequence } == sender.heard)
+            #expect(receiver.received == sender.received)
+            #expect(sender.acknowledged.sorted { $0.sequence < $1.sequence } == sender.received)
             #expect(leader.logged("draining"))
             #expect(leader.errors == [])
             idle.close()
@@ -40,10 +40,10 @@ extension Live {
         func stopAll(signal: Int32) throws {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
-            let said = try cluster.nodes[1].say("before", in: room)
+            let sent = try cluster.nodes[1].sendMessage("before", in: room)
             for node in cluster.nodes { #expect(try node.terminate(signal) == .exited(0)) }
             try cluster.start()
-            #expect(try cluster.nodes[2].history(of: room, through: said.sequence) == [said])
+            #expect(try cluster.nodes[2].history(of: room, through: sent.sequence) == [sent])
             for node in cluster.nodes { #expect(node.errors == []) }
         }
 
@@ -55,7 +55,7 @@ extension Live {
             try node.startAndServe()
             node.process?.signal(SIGTERM)
             node.process?.signal(SIGTERM)
-            #expect(try node.waitForEnd() == .exited(0))
+            #expect(try node.waitForExit() == .exited(0))
         }
 
         @Test("a follower that missed messages catches up from the log")
@@ -63,16 +63,17 @@ extension Live {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
             let follower = try cluster.follower()
-            try cluster.others(than: follower)[0].say("first", in: room)
+            try cluster.others(than: follower)[0].sendMessage("first", in: room)
             follower.kill()
-            let sender = Member("sender", room, nodes: cluster.others(than: follower), window: 32)
+            let sender = RoomClient(
+                "sender", room, nodes: cluster.others(than: follower), window: 32)
             sender.queue = (1...500).map { "message \($0)" }
-            try Member.run([sender], within: 60) { sender.isDone && sender.lastHeard == 501 }
+            try RoomClient.run([sender], within: 60) { sender.isDone && sender.lastSequence == 501 }
             sender.leave()
             try follower.startAndServe()
             try cluster.waitUntilEqual()
             #expect(!follower.logged("snapshot installed"))
-            #expect(try follower.history(of: room, through: 501) == sender.heard)
+            #expect(try follower.history(of: room, through: 501) == sender.received)
         }
 
         @Test("a follower that is behind the compacted log catches up from a snapshot")
@@ -80,22 +81,24 @@ extension Live {
             let cluster = try Cluster()
             let room = try cluster.nodes[0].createRoom()
             let follower = try cluster.follower()
-            try cluster.others(than: follower)[0].say("first", in: room)
+            try cluster.others(than: follower)[0].sendMessage("first", in: room)
             follower.kill()
             let others = cluster.others(than: follower)
             // 2,000 messages of 4,900 four-byte characters are 39 MB, above the snapshot threshold
             // of 32 MiB.
-            let load = String(repeating: "😀", count: 4_900)
-            let sender = Member("sender", room, nodes: others, window: 16)
-            sender.queue = (1...2_000).map { "message \($0) \(load)" }
-            try Member.run([sender], within: 120) { sender.isDone && sender.lastHeard == 2_001 }
+            let payload = String(repeating: "😀", count: 4_900)
+            let sender = RoomClient("sender", room, nodes: others, window: 16)
+            sender.queue = (1...2_000).map { "message \($0) \(payload)" }
+            try RoomClient.run([sender], within: 120) {
+                sender.isDone && sender.lastSequence == 2_001
+            }
             #expect(sender.faults == [])
             sender.leave()
             for node in others { try node.waitForLog("snapshot taken") }
             try follower.startAndServe()
             try follower.waitForLog("snapshot installed")
             try cluster.waitUntilEqual()
-            #expect(try follower.history(of: room, through: 2_001) == sender.heard)
+            #expect(try follower.history(of: room, through: 2_001) == sender.received)
             // The node must be able to restart from the installed snapshot.
             follower.kill()
             try follower.startAndServe()

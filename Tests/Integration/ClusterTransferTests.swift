@@ -9,18 +9,18 @@ extension Live {
             let room = try cluster.nodes[0].createRoom()
             let old = try cluster.leader()
             let next = cluster.others(than: old)[0]
-            try old.say("before", in: room)
+            try old.sendMessage("before", in: room)
             func transfer(to name: String) throws -> HTTPAnswer {
-                try ask("POST", next, "/members/\(name)/lead")
+                try sendRequest("POST", next, "/members/\(name)/lead")
             }
             #expect(try transfer(to: "node9").status == 404)
             #expect(try transfer(to: "nobody").status == 400)
             #expect(try cluster.leader() === old)
 
             // After the first start it takes a moment until the members are registered.
-            try eventually("the wish is taken") { try transfer(to: next.name).status == 202 }
-            try eventually("\(next.name) leads\n\(cluster.tails)") { next.isLeader }
-            try old.say("after", in: room)
+            try eventually("the transfer is accepted") { try transfer(to: next.name).status == 202 }
+            try eventually("\(next.name) leads\n\(cluster.logTails)") { next.isLeader }
+            try old.sendMessage("after", in: room)
             #expect(try next.history(of: room, through: 2).map(\.content) == ["before", "after"])
         }
     }

@@ -3,17 +3,18 @@ import Glibc
 import Testing
 
 @Suite("argument parsing")
-struct CommandWords {
+struct ArgumentParsing {
     @Test("--option=value equals --option value, except after --")
     func attachedValues() throws {
-        var words = Arguments(["--node=a=b", "x", "--json=1", "--", "--ttl=5"])
-        #expect(words.next() == "--node")
-        #expect(try words.value(of: "--node") == "a=b")
-        #expect(words.next() == "x")
-        #expect(words.next() == "--json")
+        var arguments = Arguments(["--node=a=b", "x", "--json=1", "--", "--ttl=5"])
+        #expect(arguments.next() == "--node")
+        #expect(try arguments.value(of: "--node") == "a=b")
+        #expect(arguments.next() == "x")
+        #expect(arguments.next() == "--json")
         // An unread value is returned with its option, as an argument that no command accepts.
-        #expect(words.next() == "--json=1")
-        #expect(words.next() == "--" && words.next() == "--ttl=5" && words.next() == nil)
+        #expect(arguments.next() == "--json=1")
+        #expect(
+            arguments.next() == "--" && arguments.next() == "--ttl=5" && arguments.next() == nil)
         var last = Arguments(["--node="])
         _ = last.next()
         #expect(try last.value(of: "--node") == "")
@@ -28,10 +29,11 @@ struct CommandWords {
             Array("café 👋🏽".utf8), [0x4D, 0xFC, 0x6C], [0xFF, 0xFE, 0x80], [0xF4, 0x8F, 0xBE, 0x80],
             [0xE2, 0x82], [0xED, 0xA0, 0x80, 0x41], [],
         ] as [[UInt8]] {
-            #expect(SystemText.bytes(of: SystemText.string(bytes)) == bytes)
+            #expect(SystemString.bytes(of: SystemString.string(bytes)) == bytes)
         }
-        #expect(SystemText.shown(SystemText.string([0x4D, 0xFC, 0x6C])) == #"M\xFCl"#)
-        #expect(SystemText.isText("👋🏽") && !SystemText.isText(SystemText.string([0xFC])))
+        #expect(SystemString.displayString(SystemString.string([0x4D, 0xFC, 0x6C])) == #"M\xFCl"#)
+        #expect(
+            SystemString.isValidUTF8("👋🏽") && !SystemString.isValidUTF8(SystemString.string([0xFC])))
     }
 }
 
@@ -56,7 +58,7 @@ extension Live {
 
         @Test("queue send preserves numbers, and reports the line to resume from after an error")
         func queue() throws {
-            let said = try run(
+            let output = try run(
                 #"""
                 printf '\xef\xbb\xbf{"v": 2.50}\r\n  \r\n{"v": [1e2]}\r\n' | parley queue send q | wc -l
                 printf '{"n":3}\n\n{"n":"\xe9"}\n{"n":4}\n' | parley queue send q - 2>&1 >ids; echo $?
@@ -65,24 +67,24 @@ extension Live {
                 parley queue send q {"a": 1} 2>&1 | head -n 1
                 """#, on: try Cluster(1))
             #expect(
-                said == [
+                output == [
                     "2", "parley: line 3 is not UTF-8: save the text as UTF-8",
-                    "parley: messages sent before line 3: 1. Go on with that line, as with tail -n +3",
+                    "parley: messages sent before line 3: 1. Resume from that line, for example with tail -n +3",
                     "1", "1", #"{"v":2.50}"#, #"{"v":[1e2]}"#, #"{"n":3}"#,
-                    "parley: '1}' is one word too many: put quotes around the JSON",
+                    "parley: '1}' is an unexpected argument: put quotes around the JSON",
                 ])
         }
 
         @Test("chat sends piped lines verbatim, and reports a line that is refused")
         func chat() throws {
-            let said = try run(
+            let output = try run(
                 #"""
                 printf '/quit\n//x\n \nna\xefve\n# 5\n' | parley chat --user=ann --room tea 2>notes; echo $?
                 grep 'not sent' notes
                 printf '/rooms\n/quit\nnot said\n' | parley chat --user ann --room tea --commands 2>&1 | tail -n 1
                 """#, on: try Cluster(1))
             #expect(
-                said == [
+                output == [
                     "[1] ann: /quit", "[2] ann: //x", "[3] ann: # 5", "1",
                     "* not sent: line 4 is not UTF-8: save the text as UTF-8",
                     "  tea (1 members, node1)",
@@ -91,7 +93,7 @@ extension Live {
 
         @Test("lock run passes arguments byte for byte, with and without --")
         func lock() throws {
-            let said = try run(
+            let output = try run(
                 #"""
                 parley lock run a printf %s $'\xe9\n' | od -An -tx1
                 parley lock run a --ttl=5s -- printf '%s ' --ttl=9s --help; echo
@@ -112,7 +114,7 @@ extension Live {
                 print(max(map(len, text.decode().splitlines())) <= 80)'
                 """#, on: try Cluster(1))
             #expect(
-                said == [
+                output == [
                     " e9 0a", "--ttl=9s --help ", "--json -h", "parley: the command is missing",
                     #"parley: '\xE9' is not UTF-8"#,
                     "usage: parley lock run NAME [options] [--] COMMAND [ARGUMENT ...]", "1",
@@ -122,7 +124,7 @@ extension Live {
 
         @Test("- means standard input or output, and a backup can be piped")
         func streams() throws {
-            let said = try run(
+            let output = try run(
                 #"""
                 printf 'GIF89a 1' | parley images send-image - --name 'a b.gif' --json >sent; echo $?
                 id=$(grep -o '[0-9a-f]\{32\}' sent)
@@ -137,17 +139,18 @@ extension Live {
                 ls
                 """#, on: try Cluster(1))
             #expect(
-                said == [
+                output == [
                     "0", "GIF89a 1", "two", "lines", "-", ", 1 images", "1",
-                    "parley: the standard input is not whole: it ends too early",
-                    "parley: 'two' is one word too many: the file is one",
-                    "parley: 'two' is one word too many: the file is one", "new", "sent", "summary",
+                    "parley: the standard input is incomplete: unexpected end of file",
+                    "parley: 'two' is an unexpected argument: the file is one",
+                    "parley: 'two' is an unexpected argument: the file is one", "new", "sent",
+                    "summary",
                 ])
         }
 
         @Test("an image keeps its file name, whatever characters the name contains")
         func fileNames() throws {
-            let said = try run(
+            let output = try run(
                 #"""
                 for name in 'a[b].gif' ab.gif "it's 1.gif" $'caf\xe9.gif'; do printf "GIF89a" >"$name"; done
                 function names { grep -o '"name":"[^"]*"'; }
@@ -161,11 +164,11 @@ extension Live {
                 parley images list ab.gif 2>&1; echo $?
                 """#, on: try Cluster(1))
             #expect(
-                said == [
+                output == [
                     #""name":"a[b].gif""#, #""name":"ab.gif""#, #""name":"it's 1.gif""#,
                     #""name":"it's 1.gif""#,
-                    #"parley: caf\xE9.gif: the name is not UTF-8: give the image another one with --name"#,
-                    #""name":"café.gif""#, #"parley: a quote has no end: send-image "ab.gif"#, "2",
+                    #"parley: caf\xE9.gif: the name is not UTF-8: choose another one with --name"#,
+                    #""name":"café.gif""#, #"parley: unterminated quote: send-image "ab.gif"#, "2",
                     "Usage: list, without 'ab.gif'", "2",
                 ])
         }

@@ -49,7 +49,7 @@ extension Live {
                     .contains("Threads:\t2")
             }
             process.signal(SIGINT)
-            #expect(try process.waitForEnd() == .exited(130))
+            #expect(try process.waitForExit() == .exited(130))
             let text = String(decoding: contents(of: output), as: UTF8.self)
             #expect(text.contains(#/[0-9]+ seeds? passed in /#), "\(text)")
         }
@@ -66,10 +66,10 @@ extension Live {
         }
 
         @Test("the simulator explains invalid arguments and says what it expects")
-        func mistakes() throws {
-            let cases: [(arguments: [String], says: String)] = [
-                (["dance"], "there is no command 'dance'"),
-                (["run", "--sedes", "3"], "there is no option '--sedes' here"),
+        func invalidArguments() throws {
+            let cases: [(arguments: [String], expected: String)] = [
+                (["dance"], "unknown command 'dance'"),
+                (["run", "--sedes", "3"], "unknown option '--sedes'"),
                 (["run", "--seeds", "abc"], "give a range such as '0..<1000', or one seed"),
                 (["run", "--seeds", "5..<5"], "there is no seed in it"),
                 (["run", "--mix", "martini"], "give one of swarm, calm, "),
@@ -79,15 +79,15 @@ extension Live {
                 (["run-scenario", "/tmp"], "/tmp cannot be read"),
                 (["run-scenario", "/dev/null"], "/dev/null is empty"),
             ]
-            for (arguments, says) in cases {
+            for (arguments, expected) in cases {
                 let (end, lines) = try run("parley-sim", arguments)
                 #expect(end == .exited(2), "\(arguments)")
-                #expect(lines.first?.contains(says) == true, "\(arguments): \(lines)")
+                #expect(lines.first?.contains(expected) == true, "\(arguments): \(lines)")
             }
         }
 
         @Test("shrinking succeeds even if some smaller scenarios are invalid")
-        func senseless() throws {
+        func invalidCandidates() throws {
             let directory = TemporaryDirectory()
             let (path, small) = ("\(directory.path)/a.scenario", "\(directory.path)/b.scenario")
             try write(

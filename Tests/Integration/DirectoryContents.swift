@@ -18,32 +18,32 @@ struct DirectoryContents {
     // MARK: Writing
 
     /// With `isLong`, the node also takes a snapshot, which holds part of the data.
-    func write(to node: NodeProcess, isLong: Bool) throws {
+    func write(to node: NodeProcess, withSnapshot: Bool) throws {
         let socket = try node.connect()
         defer { socket.close() }
         for number in 0..<3 {
             let (name, description) = names(number)
-            let room = try socket.ask(
+            let room = try socket.request(
                 "create_room",
                 ["room_name": name, "creator_id": "ann", "description": description],
                 for: "room_created"
             ).text("room_id")
-            _ = try socket.ask(
+            _ = try socket.request(
                 "join_room", ["room_id": room, "username": "ann"], for: "join_room_success")
             for line in 1...Self.lines {
-                _ = try socket.ask("send_message", message(line, in: room), for: "message_sent")
+                _ = try socket.request("send_message", message(line, in: room), for: "message_sent")
             }
         }
         for value in ["first", "second", "value 0 é"] {
-            _ = try socket.ask(
+            _ = try socket.request(
                 "register_set", ["key": "key 0", "value": value], for: "register_written")
         }
         for number in 1..<10 {
-            _ = try socket.ask(
+            _ = try socket.request(
                 "register_set", ["key": "key \(number)", "value": "value \(number) é"],
                 for: "register_written")
         }
-        if isLong { try fillLog(of: node) }
+        if withSnapshot { try fillLog(of: node) }
         if hasServices { try writeServices(to: node) }
     }
 
@@ -52,10 +52,10 @@ struct DirectoryContents {
     private func fillLog(of node: NodeProcess) throws {
         let filler = "{\"data\": \"" + String(repeating: "x", count: 60_000) + "\"}"
         try eventually("a snapshot is taken", within: 300) {
-            for _ in 0..<20 { _ = try ask("POST", node, "/cache/filler", filler) }
-            return node.figure("snapshot_index") ?? 0 > 0
+            for _ in 0..<20 { _ = try sendRequest("POST", node, "/cache/filler", filler) }
+            return node.statusValue("snapshot_index") ?? 0 > 0
         }
-        _ = try ask("DELETE", node, "/cache/filler")
+        _ = try sendRequest("DELETE", node, "/cache/filler")
     }
 
     private func message(_ line: Int, in room: String) -> [String: Any] {
@@ -67,7 +67,7 @@ struct DirectoryContents {
 
     private func writeServices(to node: NodeProcess) throws {
         func put(_ method: String, _ path: String, _ body: String = "") throws -> HTTPAnswer {
-            let answer = try ask(method, node, path, body)
+            let answer = try sendRequest(method, node, path, body)
             guard answer.status < 300 else {
                 throw LiveFailure("\(method) \(path): \(answer.status)")
             }
@@ -78,13 +78,15 @@ struct DirectoryContents {
         _ = try put("POST", "/queue/jobs/ack", "{\"receipt\": \"\(job)\"}")
         _ = try put("POST", "/lock/nightly?owner=ann&ttl=86400")
         _ = try put("POST", "/cache/page", "{\"data\": {\"text\": \"é\"}}")
-        try eventually("images are served") { try ask("GET", node, "/images").status == 200 }
-        let made = try upload(
+        try eventually("images are served") {
+            try sendRequest("GET", node, "/images").status == 200
+        }
+        let created = try upload(
             "POST", "/images",
             "Upload-Length: \(image.count)\r\nUpload-Metadata: filename Y2F0LnBuZw==", [], to: node)
-        let place = made.head.split(separator: "\r\n").first { $0.hasPrefix("Location: ") }
+        let location = created.head.split(separator: "\r\n").first { $0.hasPrefix("Location: ") }
         _ = try upload(
-            "PATCH", String(place?.dropFirst(10) ?? ""),
+            "PATCH", String(location?.dropFirst(10) ?? ""),
             "Upload-Offset: 0\r\nContent-Type: application/offset+octet-stream", image, to: node)
     }
 
@@ -107,10 +109,10 @@ struct DirectoryContents {
     /// Describes the data that is missing or different on a node.
     func missing(in node: NodeProcess) throws -> [String] {
         var missing: [String] = []
-        func expect(_ isThere: Bool, _ what: String) { if !isThere { missing.append(what) } }
+        func expect(_ isPresent: Bool, _ what: String) { if !isPresent { missing.append(what) } }
         let socket = try node.connect()
         defer { socket.close() }
-        let list = try socket.ask("discover_rooms", for: "global_rooms_list")
+        let list = try socket.request("discover_rooms", for: "global_rooms_list")
         let rooms = list.data["rooms"] as? [[String: Any]] ?? []
         expect(rooms.count == 3, "rooms: there are \(rooms.count)")
         for (number, room) in rooms.enumerated() {
@@ -119,19 +121,20 @@ struct DirectoryContents {
             expect(room["room_name"] as? String == name, "room \(number)")
             expect(room["description"] as? String == description, "description of room \(number)")
             expect(room["creator_id"] as? String == "ann", "creator of room \(number)")
-            let said = try node.history(of: id, through: Self.lines)
-            expect(said.map(\.sequence) == Array(1...Self.lines), "numbers in room \(number)")
+            let messages = try node.history(of: id, through: Self.lines)
+            expect(messages.map(\.sequence) == Array(1...Self.lines), "numbers in room \(number)")
             expect(
-                said.map(\.content) == (1...Self.lines).map { "line \($0) ☃" },
+                messages.map(\.content) == (1...Self.lines).map { "line \($0) ☃" },
                 "messages of room \(number)")
             // A retry with the same `client_message_id` must return the original message.
-            _ = try socket.ask(
+            _ = try socket.request(
                 "join_room", ["room_id": id, "username": "ann"], for: "join_room_success")
-            let again = try socket.ask("send_message", message(7, in: id), for: "message_sent")
-            expect(Said(again) == said[6].sent, "message id in room \(number)")
+            let again = try socket.request("send_message", message(7, in: id), for: "message_sent")
+            expect(
+                RoomMessage(again) == messages[6].acknowledgement, "message id in room \(number)")
         }
         for number in 0..<10 {
-            let register = try socket.ask(
+            let register = try socket.request(
                 "register_get", ["key": "key \(number)"], for: "register_value")
             expect(register.text("value") == "value \(number) é", "register \(number)")
             expect(register.number("version") == (number == 0 ? 3 : 1), "version \(number)")
@@ -142,22 +145,27 @@ struct DirectoryContents {
 
     private func missingServices(in node: NodeProcess) throws -> [String] {
         var missing: [String] = []
-        func expect(_ isThere: Bool, _ what: String) { if !isThere { missing.append(what) } }
-        let jobs = try ask("GET", node, "/queue/jobs/stats").json
+        func expect(_ isPresent: Bool, _ what: String) { if !isPresent { missing.append(what) } }
+        let jobs = try sendRequest("GET", node, "/queue/jobs/stats").json
         expect(jobs["depth"] as? Int == 4, "queue: \(jobs)")
-        let lock = try ask("GET", node, "/lock/nightly").json
+        let lock = try sendRequest("GET", node, "/lock/nightly").json
         expect(lock["owners"] as? [String] == ["ann"], "lock: \(lock)")
-        let page = try ask("GET", node, "/cache/page").json
+        let page = try sendRequest("GET", node, "/cache/page").json
         expect(page["data"] as? [String: String] == ["text": "é"], "cache: \(page)")
-        try eventually("images are served") { try ask("GET", node, "/images").status == 200 }
-        let images = try ask("GET", node, "/images").json["images"] as? [[String: Any]] ?? []
+        try eventually("images are served") {
+            try sendRequest("GET", node, "/images").status == 200
+        }
+        let images =
+            try sendRequest("GET", node, "/images").json["images"] as? [[String: Any]] ?? []
         let id = images.first?["id"] as? String ?? ""
-        expect(try ask("GET", node, "/images/\(id)").body == image, "image: \(images)")
+        expect(try sendRequest("GET", node, "/images/\(id)").body == image, "image: \(images)")
         return missing
     }
 }
 
-extension Said {
+extension RoomMessage {
     /// The acknowledgement of this message, which has no content.
-    fileprivate var sent: Said { Said(sequence: sequence, id: id, content: "") }
+    fileprivate var acknowledgement: RoomMessage {
+        RoomMessage(sequence: sequence, id: id, content: "")
+    }
 }

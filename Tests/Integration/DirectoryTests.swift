@@ -24,12 +24,12 @@ private enum OldDirectories {
         let child = try ChildProcess(
             "/bin/tar", arguments, environment: ["PATH": "/usr/bin:/bin"],
             output: log.path + "/log")
-        guard try child.waitForEnd(within: 30) == .exited(0) else {
+        guard try child.waitForExit(within: 30) == .exited(0) else {
             throw LiveFailure(String(decoding: contents(of: log.path + "/log"), as: UTF8.self))
         }
     }
 
-    static func wanted(in file: String) -> DirectoryContents {
+    static func expected(in file: String) -> DirectoryContents {
         DirectoryContents(hasServices: file != "1.tgz")
     }
 }
@@ -48,9 +48,9 @@ extension Live {
                 usleep(300_000)
             }
             try cluster.start()
-            let wanted = OldDirectories.wanted(in: file)
+            let expected = OldDirectories.expected(in: file)
             for node in cluster.nodes {
-                let missing = try wanted.missing(in: node)
+                let missing = try expected.missing(in: node)
                 #expect(missing == [])
             }
             try cluster.waitUntilEqual()
@@ -58,7 +58,7 @@ extension Live {
             cluster.killAll()
             try cluster.start()
             for node in cluster.nodes {
-                let missing = try wanted.missing(in: node)
+                let missing = try expected.missing(in: node)
                 #expect(missing == [])
             }
             try cluster.waitUntilEqual()
@@ -71,7 +71,7 @@ extension Live {
             let isOld = node.status?["newest_version"] == nil
             let contents = DirectoryContents(hasServices: !isOld)
             let kept = getenv("KEEP_DIRECTORY")
-            try contents.write(to: node, isLong: kept != nil && contents.hasServices)
+            try contents.write(to: node, withSnapshot: kept != nil && contents.hasServices)
             try node.terminate()
             if let path = kept {
                 try OldDirectories.tar([
@@ -146,27 +146,27 @@ extension Live {
     }
 
     @Test("a recovery that is interrupted at any step loses no data")
-    func brokenOff() throws {
+    func interruptedRecovery() throws {
         _ = try OldDirectories.unpack("1.tgz", into: directory.path)
         for number in 1...3 {
             let path = "\(directory.path)/node\(number)"
-            let whole = try durable(number)
+            let original = try durable(number)
             var files = FileTable()
             for name in names(in: path, prefix: "") {
                 files[name] = contents(of: "\(path)/\(name)")
             }
             let steps = try #require(try files.recovered()).operations
             for count in 0...steps.count {
-                var broken = files
-                for step in steps[..<count] { broken.perform(step) }
-                let found = try #require(try broken.recovered()).durable
-                #expect(found.snapshot == whole.snapshot && found.entries == whole.entries)
+                var partial = files
+                for step in steps[..<count] { partial.perform(step) }
+                let found = try #require(try partial.recovered()).durable
+                #expect(found.snapshot == original.snapshot && found.entries == original.entries)
             }
         }
     }
 
     @Test("a node does not start if the old version has appended after a newer one")
-    func writtenBehind() throws {
+    func oldEntriesAfterNew() throws {
         _ = try OldDirectories.unpack("1.tgz", into: directory.path)
         var durable = try durable(2)
         #expect(throws: Never.self) { try FirstVersion.open(durable) }
@@ -194,7 +194,7 @@ private struct FileTable {
         set { bytes[name] = newValue }
     }
 
-    func recovered() throws -> Recovered? {
+    func recovered() throws -> RecoveryResult? {
         try DataDirectory.recover(names: bytes.keys.sorted(), read: { bytes[$0] })
     }
 

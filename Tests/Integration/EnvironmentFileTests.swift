@@ -68,11 +68,12 @@ struct EnvironmentFileTests {
             let broken: [[UInt8]] = [[0], [0xE9], [0xEF, 0xBF, 0xBE]]
             try write(
                 Array(text.utf8) + (round % 100 == 0 ? broken[round / 100 % 3] : []), to: path)
-            let own = (try? EnvironmentFile(path: path))?.variables.map {
+            let parsed = (try? EnvironmentFile(path: path))?.variables.map {
                 Array("\($0)=\($1)".utf8)
             }
             try #require(
-                own?.sorted { $0.lexicographicallyPrecedes($1) } == Systemd.installed?.read(path),
+                parsed?.sorted { $0.lexicographicallyPrecedes($1) }
+                    == Systemd.installed?.read(path),
                 "\(round): \(text.debugDescription)")
         }
     }
@@ -101,14 +102,15 @@ struct EnvironmentFileTests {
             ("ACCESS=closed\nACCESS=open", "line 1 has no effect: line 2"),
             ("DATA_DIR=/a\\\nACCESS=closed", "line 2 does not set ACCESS"),
             ("DATA_DIR='/a\nACCESS=closed'", "line 2 does not set ACCESS"),
-            ("DATA_DIR=\"/a", "never closed"), ("PEERS=1=a:1,\\\n#2=b:1", "line 2 is no comment"),
+            ("DATA_DIR=\"/a", "never closed"),
+            ("PEERS=1=a:1,\\\n#2=b:1", "line 2 is not a comment"),
             ("DATA_DIR=/a # data", "includes the #"), ("DATA_DIR=\"/a\" # data", "includes the #"),
             ("DATA_DIR=/a ACCESS=closed", "assignment to ACCESS"),
             ("DATA_DIR=$HOME/a", "does not expand"),
             ("REDIS_PASSWORD=sec\\ret", "loses a backslash"),
             ("PEERS=1=a:1,\\ \n", "loses a backslash"),
             ("PEERS=1=a:1,\\\r\n", "loses a backslash"), ("REDIS_PASSWORD=sec\u{AD}ret", "U+00AD"),
-            ("# closed\u{2028}ACCESS=closed", "U+2028 is no line break"),
+            ("# closed\u{2028}ACCESS=closed", "U+2028 is not a line break"),
         ])
     func warnings(text: String, cause: String) throws {
         let warnings = try read(text).warnings

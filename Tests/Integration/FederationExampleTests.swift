@@ -74,18 +74,18 @@ extension Live {
         func documents() throws {
             let directory = TemporaryDirectory()
             let calls = FederationCalls()
-            try calls.begin([])
-            let peer = try TestPeer(calls.loop, .hangs)
+            try calls.setUp([])
+            let peer = try MockPeer(calls.loop, .hangs)
             var methods: Set<String> = []
             for (number, example) in try examples().enumerated() {
-                peer.manner = .answers(.value(example.answer))
+                peer.behavior = .answers(.value(example.answer))
                 let url = "http://127.0.0.1:\(peer.port)"
                 let words = example.command.replacing(" http://host:9091", with: " " + url)
                 let output = "\(directory.path)/\(number)"
                 let process = try ChildProcess(
                     "/bin/sh", ["-c", try program("parley-node") + words], environment: [:],
                     output: output)
-                #expect(run(calls.loop, until: { process.hasEnded }))
+                #expect(run(calls.loop, until: { process.hasExited }))
                 #expect(process.end == .exited(0), "\(example.command)")
                 let printed = String(decoding: contents(of: output), as: UTF8.self)
                 #expect(try value(of: printed) == example.answer)
@@ -102,7 +102,7 @@ extension Live {
                 #expect(try value(of: json) == example.answer)
             }
             #expect(methods == Set(FederationMethod.allCases.map(\.rawValue)))
-            calls.end()
+            calls.shutDown()
         }
     }
 }

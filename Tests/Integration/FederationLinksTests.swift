@@ -5,25 +5,25 @@ import Testing
 @testable import LiveNet
 
 /// A mock XML-RPC server that runs on the test's loop.
-final class TestPeer {
-    enum Manner {
+final class MockPeer {
+    enum Behavior {
         case answers(RPCReply)
         /// Accepts calls and never answers.
         case hangs
         /// Sends these bytes and closes.
-        case says(String)
+        case sendsRaw(String)
         /// Answers the first call on each connection, and closes it on the second.
-        case closesAtSecond(RPCReply)
+        case closesOnSecondCall(RPCReply)
     }
 
-    var manner: Manner
+    var behavior: Behavior
     private(set) var accepted = 0
     private(set) var requests: [HTTPRequest] = []
     private var listener: Listener?
     var port: UInt16 { listener?.port ?? 0 }
 
-    init(_ loop: Loop, _ manner: Manner) throws {
-        self.manner = manner
+    init(_ loop: Loop, _ behavior: Behavior) throws {
+        self.behavior = behavior
         listener = try Listener.listen(loop: loop, host: "127.0.0.1", port: 0) { [unowned self] in
             accepted += 1
             $0.start(Connection(self))
@@ -36,11 +36,11 @@ final class TestPeer {
     }
 
     private final class Connection: StreamHandler {
-        let peer: TestPeer
+        let peer: MockPeer
         var parser = HTTP1Parser()
         var count = 0
 
-        init(_ peer: TestPeer) { self.peer = peer }
+        init(_ peer: MockPeer) { self.peer = peer }
 
         func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
             parser.feed(Array(bytes))
@@ -56,13 +56,13 @@ final class TestPeer {
                 let response = HTTPResponse(.ok, body: RPCWriter.encode(reply))
                 stream.write(response.encoded(keepsAlive: true))
             }
-            switch peer.manner {
+            switch peer.behavior {
             case .answers(let reply): send(reply)
             case .hangs: break
-            case .says(let text):
+            case .sendsRaw(let text):
                 stream.write(Array(text.utf8))
                 stream.closeAfterFlush()
-            case .closesAtSecond(let reply): count == 1 ? send(reply) : stream.close()
+            case .closesOnSecondCall(let reply): count == 1 ? send(reply) : stream.close()
             }
         }
 
@@ -80,7 +80,7 @@ final class FederationCalls {
     private var last: UInt64 = 0
 
     /// Creates links to the named peers. Each peer's ports are tried in order.
-    func begin(_ peers: [(name: String, ports: [UInt16])]) throws {
+    func setUp(_ peers: [(name: String, ports: [UInt16])]) throws {
         let peers = try peers.map { name, ports in
             FederationPeer(
                 name: ClusterName(name),
@@ -113,7 +113,7 @@ final class FederationCalls {
         return [load.connections, load.waiting]
     }
 
-    func end() {
+    func shutDown() {
         links.close()
         loop.shutDown()
     }
@@ -126,8 +126,8 @@ struct FederationLinksTests {
     @Test("a connection is reused for the next call")
     func keepAlive() throws {
         let calls = FederationCalls()
-        let peer = try TestPeer(calls.loop, .answers(noRooms))
-        try calls.begin([("a", [peer.port])])
+        let peer = try MockPeer(calls.loop, .answers(noRooms))
+        try calls.setUp([("a", [peer.port])])
         for _ in 0..<3 { #expect(calls.call() == .answered(.hostedRooms([]))) }
         #expect(peer.accepted == 1)
         #expect(peer.requests.map(\.method) == [.post, .post, .post])
@@ -135,60 +135,60 @@ struct FederationLinksTests {
         #expect(peer.requests[0].host == "127.0.0.1:\(peer.port)")
         #expect(try XMLRPCReader.call(peer.requests[0].body) == RPCCall("get_hosted_rooms"))
         #expect(calls.load() == [1, 0])
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("each call to an HTTP/1.0 server that closes after its response opens a new connection")
     func closing() throws {
         let calls = FederationCalls()
         let body = String(decoding: RPCWriter.encode(noRooms), as: UTF8.self)
-        let peer = try TestPeer(calls.loop, .says("HTTP/1.0 200 OK\r\n\r\n" + body))
-        try calls.begin([("a", [peer.port])])
+        let peer = try MockPeer(calls.loop, .sendsRaw("HTTP/1.0 200 OK\r\n\r\n" + body))
+        try calls.setUp([("a", [peer.port])])
         for _ in 0..<2 { #expect(calls.call() == .answered(.hostedRooms([]))) }
         #expect(peer.accepted == 2)
         #expect(calls.load() == [0, 0])
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("a call to a closed port or an unknown peer fails as not sent")
     func refused() throws {
         let calls = FederationCalls()
-        let peer = try TestPeer(calls.loop, .hangs)
+        let peer = try MockPeer(calls.loop, .hangs)
         let port = peer.port
         peer.close()
-        try calls.begin([("a", [port])])
+        try calls.setUp([("a", [port])])
         #expect(calls.call() == .failed(wasSent: false))
         #expect(calls.call("b") == .failed(wasSent: false))
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("a peer's other addresses are tried, and the working one is remembered")
     func alternatives() throws {
         let calls = FederationCalls()
-        let dead = try TestPeer(calls.loop, .hangs)
-        let live = try TestPeer(calls.loop, .closesAtSecond(noRooms))
+        let dead = try MockPeer(calls.loop, .hangs)
+        let live = try MockPeer(calls.loop, .closesOnSecondCall(noRooms))
         let deadPort = dead.port
         dead.close()
-        try calls.begin([("a", [deadPort, live.port, deadPort])])
+        try calls.setUp([("a", [deadPort, live.port, deadPort])])
         for _ in 0..<3 { #expect(calls.call() == .answered(.hostedRooms([]))) }
         live.close()
         calls.links.close()
-        try calls.begin([("a", [deadPort, deadPort])])
+        try calls.setUp([("a", [deadPort, deadPort])])
         #expect(calls.call() == .failed(wasSent: false))
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("a call on a connection that the server has closed is retried once")
     func stale() throws {
         let calls = FederationCalls()
-        let peer = try TestPeer(calls.loop, .closesAtSecond(noRooms))
-        try calls.begin([("a", [peer.port])])
+        let peer = try MockPeer(calls.loop, .closesOnSecondCall(noRooms))
+        try calls.setUp([("a", [peer.port])])
         for _ in 0..<3 { #expect(calls.call() == .answered(.hostedRooms([]))) }
         // One request for the first call and two for each later call: on the stale connection, then
         // on a new one.
         #expect(peer.requests.count == 5)
         #expect(peer.accepted == 3)
-        calls.end()
+        calls.shutDown()
     }
 
     @Test(
@@ -203,32 +203,32 @@ struct FederationLinksTests {
         ])
     func garbage(text: String) throws {
         let calls = FederationCalls()
-        let peer = try TestPeer(calls.loop, .says(text))
-        let live = try TestPeer(calls.loop, .answers(noRooms))
-        try calls.begin([("a", [peer.port, live.port])])
+        let peer = try MockPeer(calls.loop, .sendsRaw(text))
+        let live = try MockPeer(calls.loop, .answers(noRooms))
+        try calls.setUp([("a", [peer.port, live.port])])
         #expect(calls.call() == .failed(wasSent: true))
         #expect(peer.requests.count == 1)
         #expect(calls.load() == [0, 0])
-        #expect(calls.call() == .answered(.hostedRooms([])), "the next call goes elsewhere")
-        calls.end()
+        #expect(calls.call() == .answered(.hostedRooms([])), "the next call uses the other address")
+        calls.shutDown()
     }
 
     @Test("an XML-RPC fault is reported as a fault")
     func fault() throws {
         let calls = FederationCalls()
-        let peer = try TestPeer(calls.loop, .answers(.fault(RPCFault(7, "no"))))
-        try calls.begin([("a", [peer.port])])
+        let peer = try MockPeer(calls.loop, .answers(.fault(RPCFault(7, "no"))))
+        try calls.setUp([("a", [peer.port])])
         #expect(calls.call() == .fault(code: 7, "no"))
         #expect(calls.load() == [1, 0])
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("a hung peer uses only its own few connections and does not block other peers")
     func hung() throws {
         let calls = FederationCalls()
-        let hung = try TestPeer(calls.loop, .hangs)
-        let live = try TestPeer(calls.loop, .answers(noRooms))
-        try calls.begin([("a", [hung.port]), ("b", [live.port])])
+        let hung = try MockPeer(calls.loop, .hangs)
+        let live = try MockPeer(calls.loop, .answers(noRooms))
+        try calls.setUp([("a", [hung.port]), ("b", [live.port])])
         let ids = (0..<12).map { _ in calls.start() }
         #expect(calls.load() == [8, 4])
         let heartbeat = calls.start("a", .heartbeat)
@@ -244,32 +244,32 @@ struct FederationLinksTests {
         #expect(calls.load() == [0, 0])
         #expect(calls.results.count == 1)
         #expect(hung.accepted == 12)
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("calls fail immediately when the queue is full")
     func queue() throws {
         let calls = FederationCalls()
-        let hung = try TestPeer(calls.loop, .hangs)
-        try calls.begin([("a", [hung.port])])
+        let hung = try MockPeer(calls.loop, .hangs)
+        try calls.setUp([("a", [hung.port])])
         for _ in 0..<1_032 { calls.start() }
         #expect(calls.results.isEmpty)
         let one = calls.start()
         #expect(calls.results == [one: .failed(wasSent: false)])
         #expect(calls.load() == [8, 1_024])
-        calls.end()
+        calls.shutDown()
     }
 
     @Test("a call can be abandoned while it is connecting")
     func abandonedEarly() throws {
         let calls = FederationCalls()
-        let peer = try TestPeer(calls.loop, .answers(noRooms))
-        try calls.begin([("a", [peer.port])])
+        let peer = try MockPeer(calls.loop, .answers(noRooms))
+        try calls.setUp([("a", [peer.port])])
         calls.links.abandon(calls.start())
         #expect(calls.load() == [0, 0])
         #expect(calls.call() == .answered(.hostedRooms([])))
         #expect(calls.results.count == 1)
-        calls.end()
+        calls.shutDown()
     }
 }
 
@@ -278,7 +278,7 @@ struct RPCRequestTests {
     private static func request(_ call: RPCCall) -> RPCRequest { request(RPCWriter.encode(call)) }
 
     private static func request(_ body: [UInt8]) -> RPCRequest {
-        RPCRequest(RPCPlan(reading: body), to: ClusterName("node1"), at: nil)
+        RPCRequest(RPCPlan(context: body), to: ClusterName("node1"), at: nil)
     }
 
     private static func next(_ request: RPCRequest) -> FederationCall? {
@@ -296,9 +296,9 @@ struct RPCRequestTests {
             })
         var request = Self.request(RPCCall("system.multicall", [calls]))
         #expect(Self.next(request) == .heartbeat && request.response == nil)
-        request.take(.refused(.unavailable, "no leader"), toAll: false)
+        request.record(.refused(.unavailable, "no leader"), toAll: false)
         #expect(Self.next(request) == .hostedRooms && request.response == nil)
-        request.take(.hostedRooms([]), toAll: false)
+        request.record(.hostedRooms([]), toAll: false)
         #expect(Self.next(request) == nil)
         let response = try #require(request.response)
         guard case .value(let value) = try XMLRPCReader.reply(response.body) else {

@@ -15,7 +15,7 @@ extension Live {
         private func startPythonServer(
             _ arguments: [String] = [], in directory: TemporaryDirectory
         ) throws -> (process: ChildProcess, url: String) {
-            let file = "\(directory.path)/server\(Limit.now)"
+            let file = "\(directory.path)/server\(Deadline.now)"
             let process = try ChildProcess(
                 "/usr/bin/python3", [peerPrograms + "xmlrpc_server.py"] + arguments,
                 environment: ["PYTHONUTF8": "1"], output: file)
@@ -73,11 +73,11 @@ extension Live {
             let (server, url) = try startPythonServer(arguments, in: directory)
             let port = try #require(url.split(separator: ":").last.flatMap { UInt16($0) })
             let calls = FederationCalls()
-            try calls.begin([("python", [port])])
+            try calls.setUp([("python", [port])])
             func call(_ call: FederationCall) -> CallResult? { calls.call("python", call) }
             let id = try #require(UniqueID("11111111-2222-4333-8444-555555555555"))
             let other = UniqueID(high: 1, low: 2)
-            let us = ClusterName("node1")
+            let local = ClusterName("node1")
             func room(_ count: Int) -> HostedRoom {
                 HostedRoom(
                     id: id, name: "täglich <&>", description: "", memberCount: count,
@@ -91,51 +91,52 @@ extension Live {
             #expect(heartbeat.at > WallTime(milliseconds: 1_700_000_000_000))
             #expect(call(.hostedRooms) == .answered(.hostedRooms([room(0)])))
             #expect(
-                call(.joinRoom(room: other, user: "ann", from: us))
+                call(.joinRoom(room: other, user: "ann", from: local))
                     == .answered(.refused(.roomNotFound, "no such room")))
             #expect(
-                call(.joinRoom(room: id, user: "ann", from: us))
+                call(.joinRoom(room: id, user: "ann", from: local))
                     == .answered(.joined(room(1), members: ["ann"], messages: [])))
             #expect(
-                call(.forwardMessage(room: id, user: "bob", content: "x", from: us))
+                call(.forwardMessage(room: id, user: "bob", content: "x", from: local))
                     == .answered(.refused(.notMember, "join first")))
-            let forward = call(.forwardMessage(room: id, user: "ann", content: "x\u{0}y", from: us))
-            guard case .answered(.forwarded(let said, let sequence, let at)) = forward else {
+            let forward = call(
+                .forwardMessage(room: id, user: "ann", content: "x\u{0}y", from: local))
+            guard case .answered(.forwarded(let messageID, let sequence, let at)) = forward else {
                 throw LiveFailure("not forwarded: \(String(describing: forward))")
             }
             let message = ChatMessage(
-                id: said, sequence: sequence, user: "ann", content: "x\u{FFFD}y", at: at)
+                id: messageID, sequence: sequence, user: "ann", content: "x\u{FFFD}y", at: at)
             #expect(
-                call(.joinRoom(room: id, user: "bob", from: us))
+                call(.joinRoom(room: id, user: "bob", from: local))
                     == .answered(.joined(room(2), members: ["ann", "bob"], messages: [message])))
-            #expect(call(.leaveRoom(room: id, user: "bob", from: us)) == .answered(.left))
+            #expect(call(.leaveRoom(room: id, user: "bob", from: local)) == .answered(.left))
             #expect(
-                call(.leaveRoom(room: id, user: "bob", from: us))
+                call(.leaveRoom(room: id, user: "bob", from: local))
                     == .answered(.refused(.notInRoom, "not there")))
-            let told = ChatMessage(
-                id: said, sequence: 1 << 40, user: "ann", content: "a\r\nb <&> €", at: at)
-            #expect(call(.messageBroadcast(room: id, told)) == .answered(.received(true)))
+            let broadcast = ChatMessage(
+                id: messageID, sequence: 1 << 40, user: "ann", content: "a\r\nb <&> €", at: at)
+            #expect(call(.messageBroadcast(room: id, broadcast)) == .answered(.received(true)))
             let left = MemberEvent(
                 kind: .left, user: "ann", memberCount: 0, reason: .inactive, at: at)
             #expect(call(.memberEventBroadcast(room: id, left)) == .answered(.received(true)))
             #expect(
-                call(.memberDisconnected(room: id, user: "ann", from: us, reason: .disconnected))
+                call(.memberDisconnected(room: id, user: "ann", from: local, reason: .disconnected))
                     == .answered(.left))
             #expect(
-                call(.prepareDeletion(room: id, transaction: other, coordinator: us))
+                call(.prepareDeletion(room: id, transaction: other, coordinator: local))
                     == .answered(.vote(abort: "in use")))
             #expect(
-                call(.prepareDeletion(room: other, transaction: other, coordinator: us))
+                call(.prepareDeletion(room: other, transaction: other, coordinator: local))
                     == .answered(.vote(abort: nil)))
             #expect(
                 call(.commitDeletion(room: id, transaction: other, name: nil))
                     == .answered(.finished))
             guard
-                case .fault(1, let why)? = call(.rollbackDeletion(room: id, transaction: other))
+                case .fault(1, let reason)? = call(.rollbackDeletion(room: id, transaction: other))
             else { throw LiveFailure("no fault") }
-            #expect(why.contains("this one is broken"))
+            #expect(reason.contains("this one is broken"))
             #expect(calls.load("python") == [arguments.isEmpty ? 0 : 1, 0])
-            calls.end()
+            calls.shutDown()
             server.kill()
         }
 
@@ -203,9 +204,9 @@ extension Live {
                 "Content-Type: application/x-www-form-urlencoded\r\nContent-Length: 1\r\n\r\n"
             #expect(try status("POST /", form + "a").status == 415)
             // A POST that is a command on the HTTP port is only an empty XML-RPC call here.
-            let order = try status("POST /cluster/create", "Content-Length: 0\r\n\r\n")
-            #expect(order.status == 200)
-            #expect(String(decoding: order.body, as: UTF8.self).contains("-32700"))
+            let command = try status("POST /cluster/create", "Content-Length: 0\r\n\r\n")
+            #expect(command.status == 200)
+            #expect(String(decoding: command.body, as: UTF8.self).contains("-32700"))
             try node.terminate()
         }
     }

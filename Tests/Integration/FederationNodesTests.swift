@@ -25,7 +25,7 @@ extension Live {
             -> (room: String, socket: ChatSocket)
         {
             let socket = try node.connect()
-            let answer = try socket.ask(
+            let answer = try socket.request(
                 "create_room", ["room_name": name, "creator_id": user], for: "room_created")
             return (answer.text("room_id"), socket)
         }
@@ -36,7 +36,7 @@ extension Live {
         ) throws -> WireMessage {
             var answer: WireMessage?
             try eventually("\(user) joins \(room)") {
-                answer = try socket.ask(
+                answer = try socket.request(
                     "join_room", ["room_id": room, "username": user], for: "join_room_success",
                     "join_room_error")
                 return answer?.type == "join_room_success"
@@ -44,12 +44,12 @@ extension Live {
             return answer!
         }
 
-        private func say(
+        private func sendMessage(
             _ content: String, in room: String, by user: String, on socket: ChatSocket
         ) throws -> WireMessage {
             var answer: WireMessage?
             try eventually("\(user) says \(content)") {
-                answer = try socket.ask(
+                answer = try socket.request(
                     "send_message",
                     [
                         "room_id": room, "username": user, "content": content,
@@ -61,7 +61,7 @@ extension Live {
         }
 
         /// The next `count` messages on the socket, each as its sequence number and content.
-        private func hear(_ count: Int, on socket: ChatSocket) throws -> [String] {
+        private func receiveMessages(_ count: Int, on socket: ChatSocket) throws -> [String] {
             try (0..<count).map { _ in
                 let message = try socket.wait(for: "new_message")
                 return "\(message.number("sequence_number")) \(message.text("content"))"
@@ -76,7 +76,7 @@ extension Live {
             _ = try join(room, as: "ann", on: ann)
             let bob = try nodes[1].connect()
             try eventually("node2 finds the room of node1") {
-                let list = try bob.ask("discover_rooms", for: "global_rooms_list")
+                let list = try bob.request("discover_rooms", for: "global_rooms_list")
                 let rooms = list.data["rooms"] as? [[String: Any]] ?? []
                 guard let found = rooms.first(where: { $0["room_id"] as? String == room }) else {
                     return false
@@ -96,13 +96,14 @@ extension Live {
             let sockets = [("ann", ann), ("bob", bob), ("eve", eve)]
             for round in 0..<3 {
                 for (user, socket) in sockets {
-                    _ = try say("\(user) \(round)", in: room, by: user, on: socket)
+                    _ = try sendMessage("\(user) \(round)", in: room, by: user, on: socket)
                 }
             }
-            let heard = try hear(9, on: ann)
-            #expect(heard.count == 9 && heard[0].hasPrefix("1 ") && heard[8].hasPrefix("9 "))
-            #expect(try hear(9, on: bob) == heard)
-            #expect(try hear(9, on: eve) == heard)
+            let received = try receiveMessages(9, on: ann)
+            #expect(
+                received.count == 9 && received[0].hasPrefix("1 ") && received[8].hasPrefix("9 "))
+            #expect(try receiveMessages(9, on: bob) == received)
+            #expect(try receiveMessages(9, on: eve) == received)
 
             nodes[2].kill()
             for socket in [ann, bob] {
@@ -135,11 +136,11 @@ extension Live {
             _ = try join(room, as: "ann", on: ann)
             try node.waitForLog("another cluster does not answer")
             // A pending `discover_rooms` must not delay messages.
-            let asker = try node.connect()
-            asker.send("discover_rooms")
-            for number in 0..<200 { _ = try say("\(number)", in: room, by: "ann", on: ann) }
-            #expect(try hear(200, on: ann).last == "200 199")
-            let list = try asker.wait(for: "global_rooms_list")
+            let discoverer = try node.connect()
+            discoverer.send("discover_rooms")
+            for number in 0..<200 { _ = try sendMessage("\(number)", in: room, by: "ann", on: ann) }
+            #expect(try receiveMessages(200, on: ann).last == "200 199")
+            let list = try discoverer.wait(for: "global_rooms_list")
             #expect(list.number("total_count") == 1)
             #expect(list.data["nodes_unavailable"] as? [String] == ["hung"])
             try node.terminate()
@@ -155,7 +156,7 @@ extension Live {
             try node.startAndServe()
             let (room, alice) = try create("lobby", at: node, by: "alice")
             _ = try join(room, as: "alice", on: alice)
-            _ = try say("before", in: room, by: "alice", on: alice)
+            _ = try sendMessage("before", in: room, by: "alice", on: alice)
             let output = directory.path + "/guest"
             let guest = try ChildProcess(
                 "/usr/bin/python3",
@@ -165,21 +166,21 @@ extension Live {
                 ], environment: ["PYTHONUTF8": "1"], output: output)
             func fail(_ error: any Error) -> LiveFailure {
                 LiveFailure(
-                    "\(error)\n\(String(decoding: contents(of: output), as: UTF8.self))\n\(node.tail)"
+                    "\(error)\n\(String(decoding: contents(of: output), as: UTF8.self))\n\(node.logTail)"
                 )
             }
             do {
-                #expect(try hear(1, on: alice) == ["1 before"])
+                #expect(try receiveMessages(1, on: alice) == ["1 before"])
                 #expect(try alice.wait(for: "member_joined").text("username") == "pia")
-                #expect(try hear(1, on: alice) == ["2 from python: ä <&>"])
-                _ = try say("from alice", in: room, by: "alice", on: alice)
+                #expect(try receiveMessages(1, on: alice) == ["2 from python: ä <&>"])
+                _ = try sendMessage("from alice", in: room, by: "alice", on: alice)
                 #expect(try alice.wait(for: "member_left").text("username") == "pia")
                 alice.send("delete_room", ["room_id": room, "username": "alice"])
                 _ = try alice.wait(for: "delete_room_success")
-                _ = try guest.waitForEnd()
+                _ = try guest.waitForExit()
             } catch { throw fail(error) }
-            let said = String(decoding: contents(of: output), as: UTF8.self)
-            #expect(said.hasSuffix("all is well\n"), "\(said)")
+            let log = String(decoding: contents(of: output), as: UTF8.self)
+            #expect(log.hasSuffix("all is well\n"), "\(log)")
             try node.terminate()
         }
 
@@ -208,19 +209,19 @@ extension Live {
                 let joined = try join(room, as: "alice", on: alice)
                 #expect(joined.text("room_name") == "täglich <&>")
                 #expect(joined.text("admin_node") == "python")
-                let sent = try say("to python: ä <&>", in: room, by: "alice", on: alice)
+                let sent = try sendMessage("to python: ä <&>", in: room, by: "alice", on: alice)
                 #expect(sent.number("sequence_number") == 1)
-                #expect(try hear(1, on: alice) == ["1 to python: ä <&>"])
+                #expect(try receiveMessages(1, on: alice) == ["1 to python: ä <&>"])
                 alice.send("leave_room", ["room_id": room, "username": "alice"])
                 _ = try alice.wait(for: "leave_room_success")
                 try eventually("the host has no member any more") {
-                    let list = try alice.ask("discover_rooms", for: "global_rooms_list")
+                    let list = try alice.request("discover_rooms", for: "global_rooms_list")
                     let rooms = list.data["rooms"] as? [[String: Any]] ?? []
                     return rooms.first?["member_count"] as? Int == 0
                 }
             } catch {
                 throw LiveFailure(
-                    "\(error)\n\(String(decoding: contents(of: output), as: UTF8.self))\n\(node.tail)"
+                    "\(error)\n\(String(decoding: contents(of: output), as: UTF8.self))\n\(node.logTail)"
                 )
             }
             host.kill()

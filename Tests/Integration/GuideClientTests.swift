@@ -6,14 +6,14 @@ extension Live {
     @Suite("a Python client of the predecessor's chat protocol")
     struct GuideClient {
         private func runClient(_ arguments: [String], at nodes: [NodeProcess]) throws {
-            let (end, said) = try runToEnd(
+            let (end, output) = try runToEnd(
                 "/usr/bin/python3",
                 [peerPrograms + "guide_client.py"] + arguments
                     + nodes.map { "ws://127.0.0.1:\($0.ports.webSocket)" },
                 ["PYTHONUTF8": "1"], within: 120)
-            let logs = nodes.map(\.tail).joined(separator: "\n")
-            #expect(end == .exited(0), "\(said)\n\(logs)")
-            #expect(said == "all is well\n")
+            let logs = nodes.map(\.logTail).joined(separator: "\n")
+            #expect(end == .exited(0), "\(output)\n\(logs)")
+            #expect(output == "all is well\n")
         }
 
         @Test("every request is answered as documented", arguments: [1, 3])
@@ -39,7 +39,7 @@ extension Live {
             for node in nodes { try node.waitUntilReady() }
             let third = try #require(nodes[2].process?.id)
             try runClient(["federation", "\(third)"], at: nodes)
-            #expect(try nodes[2].waitForEnd() == .killed(SIGKILL))
+            #expect(try nodes[2].waitForExit() == .killed(SIGKILL))
             for node in nodes.dropLast() { #expect(node.errors == []) }
         }
     }

@@ -17,11 +17,11 @@ extension Live {
         }
 
         /// The number of nodes that have the image on disk, under a name with this suffix.
-        private func holders(_ image: [UInt8], _ nodes: [NodeProcess], _ ending: String) -> Int {
+        private func holders(_ image: [UInt8], _ nodes: [NodeProcess], _ suffix: String) -> Int {
             nodes.count { node in
                 let directory = node.dataDirectory + "/images"
                 return names(in: directory, prefix: "").contains {
-                    $0.hasSuffix(ending) && contents(of: "\(directory)/\($0)") == image
+                    $0.hasSuffix(suffix) && contents(of: "\(directory)/\($0)") == image
                 }
             }
         }
@@ -41,11 +41,11 @@ extension Live {
                 try eventually("node \(3 - round) coordinates") {
                     nodes[0].status?["coordinator"] as? String == "node\(3 - round)"
                 }
-                let said = try send(path, to: cluster)
-                #expect(said.contains("✓ SUCCESS"), "\(said)\n\(cluster.tails)")
-                #expect(said.contains("Leader: \(3 - round)"))
-                #expect(said.contains("to leader (node \(3 - round))"))
-                try eventually("those who run have it") {
+                let output = try send(path, to: cluster)
+                #expect(output.contains("✓ SUCCESS"), "\(output)\n\(cluster.logTails)")
+                #expect(output.contains("Leader: \(3 - round)"))
+                #expect(output.contains("to leader (node \(3 - round))"))
+                try eventually("all running nodes have the image") {
                     holders(image, nodes, ".png") == cluster.running.count
                 }
                 nodes[2].kill()
@@ -61,7 +61,7 @@ extension Live {
         @Test(
             "garbage, a partial frame and a wrong key are refused and logged, and the port keeps serving"
         )
-        func strangers() throws {
+        func invalidFrames() throws {
             let cluster = try Cluster()
             let node = cluster.nodes[0]
             for bytes in [[0, 0, 1, 0] + randomBytes(256), [0xFF, 0xFF] + randomBytes(100)] {
@@ -72,7 +72,7 @@ extension Live {
             try node.waitForLog("it has another ENCRYPTION_KEY")
             let idle = try RawSocket(port: node.ports.tcp)
             idle.send([0, 0])
-            #expect(try idle.receiveAll(within: 30).isEmpty, "half a frame is not waited for")
+            #expect(try idle.receiveAll(within: 30).isEmpty, "a partial frame times out")
             try node.waitForLog("nothing came for 10 s")
             let http = try RawSocket(port: node.ports.tcp)
             http.send(Array("GET /ready HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n".utf8))
@@ -80,11 +80,11 @@ extension Live {
         }
 
         @Test("a client that keeps sending requests and never reads takes little memory")
-        func deaf() throws {
+        func neverReads() throws {
             let cluster = try Cluster(1)
             let node = cluster.nodes[0]
-            let question = UploadFrames.sealed(Array("\"QueryLeader\"".utf8), with: .none)
-            let burst = (0..<1_000).flatMap { _ in question }
+            let query = UploadFrames.sealed(Array("\"QueryLeader\"".utf8), with: .none)
+            let burst = (0..<1_000).flatMap { _ in query }
             let socket = try RawSocket(port: node.ports.tcp, receiveBuffer: 4_096)
             #expect(socket.send(burst))
             let before = try #require(node.process?.memory("VmHWM"))
@@ -99,13 +99,13 @@ extension Live {
         )
         func partition() throws {
             let programs = try program("parley-node").split(separator: "/").dropLast()
-            let (end, said) = try runToEnd(
+            let (end, output) = try runToEnd(
                 "/bin/bash", [package + "/scripts/partition"],
                 [
                     "PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
                     "PROGRAMS": programs.map { "/\($0)" }.joined(),
                 ], within: 180)
-            if end == .exited(77) { print(said) } else { #expect(end == .exited(0), "\(said)") }
+            if end == .exited(77) { print(output) } else { #expect(end == .exited(0), "\(output)") }
         }
     }
 }

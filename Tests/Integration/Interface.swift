@@ -14,16 +14,16 @@ enum Interface {
         let text = String(
             decoding: contents(of: package + "/Tests/Promises/Interface.txt"), as: UTF8.self)
         var entries: [Entry] = []
-        var isMeant = false
-        for (place, line) in text.split(separator: "\n", omittingEmptySubsequences: false)
+        var isInSection = false
+        for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)
             .enumerated()
         {
             if line.hasPrefix("== ") {
-                isMeant = line.dropFirst(3) == name
-            } else if isMeant, line.hasPrefix("  "), !entries.isEmpty {
+                isInSection = line.dropFirst(3) == name
+            } else if isInSection, line.hasPrefix("  "), !entries.isEmpty {
                 entries[entries.count - 1].details.append(String(line.dropFirst(2)))
-            } else if isMeant, !line.isEmpty, !line.hasPrefix("#") {
-                entries.append(Entry(number: place + 1, text: String(line)))
+            } else if isInSection, !line.isEmpty, !line.hasPrefix("#") {
+                entries.append(Entry(number: index + 1, text: String(line)))
             }
         }
         guard !entries.isEmpty else { throw LiveFailure("Interface.txt has no section \(name)") }
@@ -35,24 +35,24 @@ enum Interface {
         """
         Interface.txt:\(entry.number): \(entry.text)
         \(String(describing: why))
-        Programs rely on this. Let the old form go on working beside the new one (docs/Promises.md).
+        Programs rely on this. Keep the old form working alongside the new one (docs/Promises.md).
         """
     }
 
     /// The failure message for an addition that has no entry yet.
     static func unlisted(_ what: String) -> Comment {
-        "\(what) is new: add a line that uses it to Tests/Promises/Interface.txt, so that it stays"
+        "\(what) is new: add a line that uses it to Tests/Promises/Interface.txt, to keep it stable"
     }
 }
 
 /// A JSON value, compared the way clients read it: known fields are checked and others are ignored.
-indirect enum JSONForm: Decodable {
+indirect enum JSONShape: Decodable {
     case null
     case bool(Bool)
     case number(String)
     case text(String)
-    case list([JSONForm])
-    case object([String: JSONForm])
+    case list([JSONShape])
+    case object([String: JSONShape])
 
     init(from decoder: any Decoder) throws {
         let value = try decoder.singleValueContainer()
@@ -66,37 +66,39 @@ indirect enum JSONForm: Decodable {
             self = .number("\(number)")
         } else if let text = try? value.decode(String.self) {
             self = .text(text)
-        } else if let list = try? value.decode([JSONForm].self) {
+        } else if let list = try? value.decode([JSONShape].self) {
             self = .list(list)
         } else {
-            self = .object(try value.decode([String: JSONForm].self))
+            self = .object(try value.decode([String: JSONShape].self))
         }
     }
 
     init(_ text: some StringProtocol) throws {
-        self = try JSONDecoder().decode(JSONForm.self, from: Data(text.utf8))
+        self = try JSONDecoder().decode(JSONShape.self, from: Data(text.utf8))
     }
 
     /// Describes what a client written for this value would miss in `other`; nil if nothing.
     ///
     /// Numbers may differ, and so may strings that contain a digit, such as IDs and times. Each
     /// element of a list must match some element of the other list. A null matches any value.
-    func missing(in other: JSONForm, _ path: String = "the answer") -> String? {
+    func missing(in other: JSONShape, _ path: String = "the answer") -> String? {
         switch (self, other) {
         case (.null, _), (.number, .number): return nil
-        case (.bool(let mine), .bool(let other)) where mine == other: return nil
-        case (.text(let mine), .text(let other))
-        where mine == other || mine.contains(where: \.isNumber): return nil
-        case (.list(let mine), .list(let others)):
-            for element in mine {
-                let faults = others.map { element.missing(in: $0, path + "[]") }
-                guard faults.contains(nil) else { return faults.first ?? "\(path) is empty" }
+        case (.bool(let expected), .bool(let other)) where expected == other: return nil
+        case (.text(let expected), .text(let other))
+        where expected == other || expected.contains(where: \.isNumber): return nil
+        case (.list(let expected), .list(let others)):
+            for element in expected {
+                let mismatches = others.map { element.missing(in: $0, path + "[]") }
+                guard mismatches.contains(nil) else {
+                    return mismatches.first ?? "\(path) is empty"
+                }
             }
             return nil
-        case (.object(let mine), .object(let others)):
-            for (name, value) in mine.sorted(by: { $0.key < $1.key }) {
+        case (.object(let expected), .object(let others)):
+            for (name, value) in expected.sorted(by: { $0.key < $1.key }) {
                 guard let other = others[name] else { return "\(path) has no \(name)" }
-                if let fault = value.missing(in: other, "\(path).\(name)") { return fault }
+                if let mismatch = value.missing(in: other, "\(path).\(name)") { return mismatch }
             }
             return nil
         default: return "\(path) is \(other), not \(self)"
@@ -106,7 +108,7 @@ indirect enum JSONForm: Decodable {
 
 /// Values captured from earlier responses for later requests: `$token` is the latest field named
 /// `token`.
-struct AnswerMemory {
+struct CapturedValues {
     private var values: [String: String] = [:]
 
     subscript(name: String) -> String? {
@@ -114,16 +116,16 @@ struct AnswerMemory {
         set { values[name] = newValue }
     }
 
-    mutating func take(_ form: JSONForm, as name: String = "") {
-        switch form {
+    mutating func capture(_ shape: JSONShape, as name: String = "") {
+        switch shape {
         case .text(let value), .number(let value): values[name] = value
-        case .list(let elements): for element in elements { take(element, as: name) }
-        case .object(let fields): for (name, value) in fields { take(value, as: name) }
+        case .list(let elements): for element in elements { capture(element, as: name) }
+        case .object(let fields): for (name, value) in fields { capture(value, as: name) }
         case .null, .bool: break
         }
     }
 
-    func filled(_ text: String) -> String {
+    func substituted(_ text: String) -> String {
         text.replacing(#/\$([a-z_]+)/#) { values[String($0.output.1)] ?? String($0.output.0) }
     }
 }

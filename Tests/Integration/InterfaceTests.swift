@@ -8,7 +8,7 @@ import Testing
 @Suite("published settings")
 struct PublishedSettings {
     /// A description of the parsed settings, or the error.
-    private func reading(
+    private func describeSettings(
         _ arguments: [String], _ environment: [String: String] = [:]
     ) -> String {
         do throws(SettingError) {
@@ -29,16 +29,16 @@ struct PublishedSettings {
         let path = directory.path + "/config.json"
         for entry in try Interface.section("settings") {
             let variables = variables(in: entry.text)
-            func flags(without left: String? = nil) -> [String] {
-                variables.filter { $0.name != left }.map {
+            func flags(without omitted: String? = nil) -> [String] {
+                variables.filter { $0.name != omitted }.map {
                     "--\($0.name.lowercased().replacing("_", with: "-"))=\($0.value)"
                 }
             }
-            let expected = reading(flags())
+            let expected = describeSettings(flags())
             #expect(!expected.hasPrefix("refused"), Interface.broken(entry, expected))
             for (name, _) in variables {
                 #expect(
-                    reading(flags(without: name)) != expected,
+                    describeSettings(flags(without: name)) != expected,
                     Interface.broken(entry, "\(name) changes nothing"))
             }
             var environment: [String: String] = [:]
@@ -47,10 +47,12 @@ struct PublishedSettings {
                 environment[name] = value
                 keys[name.lowercased()] = value
             }
-            #expect(reading([], environment) == expected, Interface.broken(entry, "as variables"))
+            #expect(
+                describeSettings([], environment) == expected,
+                Interface.broken(entry, "as variables"))
             try write(Array(try JSONEncoder().encode(keys)), to: path)
             #expect(
-                reading([], ["CONFIG_FILE": path]) == expected,
+                describeSettings([], ["CONFIG_FILE": path]) == expected,
                 Interface.broken(entry, "in CONFIG_FILE"))
         }
     }
@@ -100,9 +102,9 @@ extension Live {
                 #expect(
                     end == .exited(try #require(Int32(words[0]))), Interface.broken(entry, output))
                 guard let expected = entry.details.first else { continue }
-                let fault = try JSONForm(expected)
-                    .missing(in: JSONForm(output.split(separator: "\n").last ?? ""))
-                #expect(fault == nil, Interface.broken(entry, fault ?? ""))
+                let mismatch = try JSONShape(expected)
+                    .missing(in: JSONShape(output.split(separator: "\n").last ?? ""))
+                #expect(mismatch == nil, Interface.broken(entry, mismatch ?? ""))
             }
         }
 
@@ -114,7 +116,7 @@ extension Live {
             let answer: HTTPAnswer
         }
 
-        private func ask(
+        private func sendRequest(
             _ request: String, _ fields: [String], _ node: NodeProcess
         ) throws -> Exchange {
             let words = request.split(separator: " ", maxSplits: 2)
@@ -131,69 +133,71 @@ extension Live {
         }
 
         /// How a response differs from its entry; nil if it matches.
-        private func fault(_ entry: Interface.Entry, _ answer: HTTPAnswer) throws -> String? {
+        private func mismatch(_ entry: Interface.Entry, _ answer: HTTPAnswer) throws -> String? {
             let words = entry.text.split(separator: " ", maxSplits: 1)
             guard "\(answer.status)" == words[0] else { return "the status is \(answer.status)" }
             for field in entry.details {
                 let parts = field.split(separator: ": ", maxSplits: 1).map(String.init)
                 guard let value = answer.field(parts[0]) else { return "there is no \(parts[0])" }
-                if let fault = JSONForm.text(parts[1]).missing(in: .text(value), parts[0]) {
-                    return fault
+                if let mismatch = JSONShape.text(parts[1]).missing(in: .text(value), parts[0]) {
+                    return mismatch
                 }
             }
             guard words.count > 1 else { return nil }
             let body = String(decoding: answer.body, as: UTF8.self)
-            return try JSONForm(words[1]).missing(in: JSONForm(body))
+            return try JSONShape(words[1]).missing(in: JSONShape(body))
         }
 
         @Test("HTTP requests get their published responses")
         func http() throws {
             let cluster = try Cluster()
             let node = try cluster.leader()
-            try eventually("all nodes have said where they are") {
+            try eventually("all nodes have registered their addresses") {
                 let answer = try HTTPAnswer.get(node.ports.http, "/members")
                 return String(decoding: answer.body, as: UTF8.self).ranges(of: "127.0.0.1:").count
                     == 3
             }
-            var memory = AnswerMemory()
+            var captured = CapturedValues()
             var exchanges: [Exchange] = []
             for entry in try Interface.section("http") {
                 guard let last = exchanges.last, entry.text.first?.isNumber == true else {
                     exchanges.append(
-                        try ask(
-                            memory.filled(entry.text), entry.details.map(memory.filled), node))
+                        try sendRequest(
+                            captured.substituted(entry.text),
+                            entry.details.map(captured.substituted), node))
                     continue
                 }
-                let fault = try fault(entry, last.answer)
+                let mismatch = try mismatch(entry, last.answer)
                 let body = String(decoding: last.answer.body.prefix(1_000), as: UTF8.self)
                 #expect(
-                    fault == nil,
+                    mismatch == nil,
                     Interface.broken(
-                        entry, "\(last.method) \(last.target): \(fault ?? "")\n\(body)"))
-                if let form = try? JSONForm(body) { memory.take(form) }
-                memory["location"] = last.answer.field("Location") ?? memory["location"]
+                        entry, "\(last.method) \(last.target): \(mismatch ?? "")\n\(body)"))
+                if let shape = try? JSONShape(body) { captured.capture(shape) }
+                captured["location"] = last.answer.field("Location") ?? captured["location"]
             }
             try checkDescription(node, exchanges)
         }
 
         /// Checks that every operation in `/openapi.yaml` was exercised, and that it lists the
         /// status of each response.
-        private func checkDescription(_ node: NodeProcess, _ asked: [Exchange]) throws {
+        private func checkDescription(_ node: NodeProcess, _ exchanges: [Exchange]) throws {
             let text = String(
                 decoding: try HTTPAnswer.get(node.ports.http, "/openapi.yaml").body, as: UTF8.self)
             var path = ""
             var method = ""
             var name = ""
             var statuses: [String: Set<String>] = [:]
-            func isMeant(_ exchange: Exchange) -> Bool {
+            func matchesOperation(_ exchange: Exchange) -> Bool {
                 let segments = exchange.target.split(separator: "?")[0].split(separator: "/")
-                let named = path.split(separator: "/")
-                return exchange.method == method && segments.count == named.count
-                    && zip(segments, named).allSatisfy { $0 == $1 || $1.hasPrefix("{") }
+                let pattern = path.split(separator: "/")
+                return exchange.method == method && segments.count == pattern.count
+                    && zip(segments, pattern).allSatisfy { $0 == $1 || $1.hasPrefix("{") }
             }
-            func isAsked(_ parameter: String = "") -> Bool {
-                asked.contains {
-                    isMeant($0) && (parameter.isEmpty || $0.target.contains("\(parameter)="))
+            func wasRequested(_ parameter: String = "") -> Bool {
+                exchanges.contains {
+                    matchesOperation($0)
+                        && (parameter.isEmpty || $0.target.contains("\(parameter)="))
                 }
             }
             for line in text.split(separator: "\n") {
@@ -201,20 +205,20 @@ extension Live {
                     path = String(line.dropFirst(2).dropLast())
                 } else if let found = line.wholeMatch(of: #/ {4}([a-z]+):/#) {
                     method = found.output.1.uppercased()
-                    #expect(isAsked(), Interface.unlisted("\(method) \(path)"))
+                    #expect(wasRequested(), Interface.unlisted("\(method) \(path)"))
                 } else if let found = line.wholeMatch(of: #/ {8}"(\d+)":.+/#) {
-                    for exchange in asked where isMeant(exchange) {
+                    for exchange in exchanges where matchesOperation(exchange) {
                         statuses["\(method) \(exchange.target)", default: []]
                             .insert(String(found.output.1))
                     }
                 } else if let found = line.wholeMatch(of: #/ +- name: (.+)/#) {
                     name = String(found.output.1)
                 } else if line.hasSuffix("in: query"), name != "consistency" {
-                    #expect(isAsked(name), Interface.unlisted("\(method) \(path)?\(name)="))
+                    #expect(wasRequested(name), Interface.unlisted("\(method) \(path)?\(name)="))
                 }
             }
             #expect(path != "" && method != "" && name != "")
-            for exchange in asked {
+            for exchange in exchanges {
                 guard let known = statuses["\(exchange.method) \(exchange.target)"] else {
                     continue
                 }
@@ -229,7 +233,7 @@ extension Live {
         @Test("WebSocket messages get their published responses")
         func webSocket() throws {
             let cluster = try Cluster(1)
-            var memory = AnswerMemory()
+            var captured = CapturedValues()
             var clients: [Substring: ChatSocket] = [:]
             for entry in try Interface.section("websocket") {
                 let words = entry.text.split(separator: " ", maxSplits: 1)
@@ -237,22 +241,22 @@ extension Live {
                 let client = try clients[name] ?? cluster.nodes[0].connect()
                 clients[name] = client
                 guard words[0].hasSuffix("<") else {
-                    client.send(text: Array(memory.filled(String(words[1])).utf8))
+                    client.send(text: Array(captured.substituted(String(words[1])).utf8))
                     continue
                 }
-                let expected = try JSONForm(words[1])
+                let expected = try JSONShape(words[1])
                 guard case .object(let fields) = expected, case .text(let type)? = fields["type"]
                 else { throw LiveFailure("\(entry.text) has no type") }
                 do {
                     let message = try client.take([type], within: 10)
                     let object: [String: Any] = ["type": message.type, "data": message.data]
-                    let form = try JSONForm(
+                    let shape = try JSONShape(
                         String(
                             decoding: JSONSerialization.data(withJSONObject: object), as: UTF8.self)
                     )
-                    let fault = expected.missing(in: form)
-                    #expect(fault == nil, Interface.broken(entry, fault ?? ""))
-                    memory.take(form)
+                    let mismatch = expected.missing(in: shape)
+                    #expect(mismatch == nil, Interface.broken(entry, mismatch ?? ""))
+                    captured.capture(shape)
                 } catch { Issue.record(Interface.broken(entry, error)) }
             }
         }

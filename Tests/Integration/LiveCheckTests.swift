@@ -19,7 +19,7 @@ extension Live {
         @Test("make live-check: the simulator's checkers find no violation on real nodes")
         func checked() throws {
             let node = try program("parley-node")
-            let (end, said) = try runToEnd(
+            let (end, log) = try runToEnd(
                 "/bin/bash", [package + "/scripts/live-check"],
                 [
                     "PATH": "/usr/sbin:/usr/bin:/sbin:/bin",
@@ -29,9 +29,9 @@ extension Live {
                     // The pause is longer than most leases.
                     "FAULTS": "pause:leader:5 cut:leader:3 kill:leader:1",
                 ], within: 150)
-            #expect(end == .exited(0), "\(said)")
-            #expect(said.hasSuffix("\n3 faults, every promise held\n"), "\(said)")
-            let report = try report(said)
+            #expect(end == .exited(0), "\(log)")
+            #expect(log.hasSuffix("\n3 faults, every promise held\n"), "\(log)")
+            let report = try report(log)
             #expect(report["reconnects"] as? Int ?? 0 > 0)
             for checker in ["exclusion", "custody", "freshness", "linearizability", "chat"] {
                 #expect(report[checker] as? Int ?? 0 > 5, "\(checker): \(report)")
@@ -55,10 +55,10 @@ extension Live {
             victim.kill()
             try victim.startAndServe()
             load.signal(SIGINT)
-            let end = try load.waitForEnd(within: 90)
-            let said = String(decoding: contents(of: output), as: UTF8.self)
-            #expect(end == .exited(0), "\(said)")
-            let report = try report(said)
+            let end = try load.waitForExit(within: 90)
+            let log = String(decoding: contents(of: output), as: UTF8.self)
+            #expect(end == .exited(0), "\(log)")
+            let report = try report(log)
             #expect(report["acknowledged"] as? Int ?? 0 > 50)
             #expect(report["member_lists"] as? Int == 30 + 3 * 3)
             #expect(report["disconnects"] as? Int ?? 0 > 0)
@@ -71,7 +71,7 @@ extension Live {
 struct LedgerTests {
     private func receipts(_ sequences: [UInt64]) -> Receipts {
         var receipts = Receipts()
-        for sequence in sequences { _ = receipts.take(sequence) }
+        for sequence in sequences { _ = receipts.record(sequence) }
         return receipts
     }
 
@@ -93,8 +93,8 @@ struct LedgerTests {
         #expect(ledger.lost(receipts([1, 2])) == 1)
         #expect(ledger.lost(receipts([])) == 3)
         var unanswered = Ledger()
-        unanswered.note(10, at: 1)
-        #expect(unanswered.lost(receipts([])) == 0, "nobody was promised anything")
+        unanswered.record(10, at: 1)
+        #expect(unanswered.lost(receipts([])) == 0, "the message was not acknowledged")
     }
 
     @Test("duplicate and late messages are counted")
@@ -106,50 +106,51 @@ struct LedgerTests {
     @Test("conflicting, duplicated and skipped sequence numbers are detected")
     func order() {
         var contradicted = ledger([10, 20])
-        contradicted.note(30, at: 2)
-        #expect(contradicted.contradictions == 1)
-        #expect(ledger([10, 20, 10]).doubled == 1)
+        contradicted.record(30, at: 2)
+        #expect(contradicted.conflicts == 1)
+        #expect(ledger([10, 20, 10]).duplicates == 1)
         var gap = ledger([10])
         gap.acknowledge(30, at: 3)
         #expect(gap.gaps == 1)
         let good = ledger([10, 20, 30])
-        #expect(good.contradictions == 0 && good.doubled == 0 && good.gaps == 0)
+        #expect(good.conflicts == 0 && good.duplicates == 0 && good.gaps == 0)
     }
 
     @Test("inconsistent joins and leaves are counted as faults")
     func roster() {
         var roster = Roster(of: "ann")
         roster.joined(["ann", "bob"], count: 2)
-        roster.came("eve", count: 3)
-        roster.left("bob", count: 2)
+        roster.memberJoined("eve", count: 3)
+        roster.memberLeft("bob", count: 2)
         #expect(roster.names == ["ann", "eve"] && roster.faults == 0 && roster.events == 2)
         var again = roster
-        again.came("eve", count: 2)
-        #expect(again.faults == 1, "who is there cannot come")
-        again.left("bob", count: 2)
-        #expect(again.faults == 2, "who is gone cannot go")
-        again.came("pia", count: 4)
+        again.memberJoined("eve", count: 2)
+        #expect(again.faults == 1, "a user who is present cannot join")
+        again.memberLeft("bob", count: 2)
+        #expect(again.faults == 2, "a user who is absent cannot leave")
+        again.memberJoined("pia", count: 4)
         #expect(again.faults == 3, "the count is wrong")
-        var strange = Roster(of: "ann")
-        strange.joined(["bob"], count: 1)
-        #expect(strange.faults == 1, "who joined is not there")
+        var withoutSelf = Roster(of: "ann")
+        withoutSelf.joined(["bob"], count: 1)
+        #expect(withoutSelf.faults == 1, "the joining user is not in the list")
     }
 
     @Test("a report with any fault fails")
     func report() throws {
         var words = Arguments(["--url", "ws://127.0.0.1:1", "--reconnect"])
-        let options = try ChatOptions(&words)
+        let options = try ChatOptions(parsing: &words)
         var report = ChatReport()
-        #expect(!report.isGood(options), "nothing was acknowledged")
+        #expect(!report.passed(options), "nothing was acknowledged")
         report.ackLatency.add(1)
-        #expect(report.isGood(options))
+        #expect(report.passed(options))
         for fault in [
-            \ChatReport.lost, \.duplicates, \.disorder, \.rejected, \.unreadable, \.unanswered,
+            \ChatReport.lost, \.duplicates, \.orderViolations, \.rejected, \.unreadable,
+            \.unanswered,
             \.memberFaults,
         ] {
             var bad = report
             bad[keyPath: fault] = 1
-            #expect(!bad.isGood(options))
+            #expect(!bad.passed(options))
         }
     }
 }

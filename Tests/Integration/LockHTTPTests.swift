@@ -4,7 +4,7 @@ import Testing
 extension Live {
     @Suite("locks over HTTP")
     struct LockHTTP {
-        private func ask(
+        private func sendRequest(
             _ method: String, _ node: NodeProcess, _ target: String
         ) throws -> HTTPAnswer {
             try HTTPAnswer.exchange(node.ports.http, request(method, target), within: 40)
@@ -23,33 +23,34 @@ extension Live {
         }
 
         @Test("a lock is acquired, inspected and released, each at a different node")
-        func guide() throws {
+        func basicUsage() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
-            let taken = try ask("POST", nodes[0], "/lock/test-lock?lock_type=exclusive")
-            #expect(taken.status == 200)
-            #expect(taken.json["status"] as? String == "lock acquired")
+            let acquired = try sendRequest("POST", nodes[0], "/lock/test-lock?lock_type=exclusive")
+            #expect(acquired.status == 200)
+            #expect(acquired.json["status"] as? String == "lock acquired")
             // The default lease of 60 s, minus the response time.
-            let rest = Double("\(taken.json["expires_in"] ?? "")") ?? 0
-            #expect(rest > 50 && rest <= 60)
+            let remaining = Double("\(acquired.json["expires_in"] ?? "")") ?? 0
+            #expect(remaining > 50 && remaining <= 60)
             #expect(try status(nodes[1], "test-lock") == "held")
-            let refused = try ask("POST", nodes[2], "/lock/test-lock?lock_type=shared&owner=bob")
+            let refused = try sendRequest(
+                "POST", nodes[2], "/lock/test-lock?lock_type=shared&owner=bob")
             #expect(refused.status == 423 && refused.json["owners"] as? [String] == ["anonymous"])
             #expect(refused.json["status"] as? Int == 423)
-            #expect(try ask("DELETE", nodes[2], "/lock/test-lock").status == 200)
+            #expect(try sendRequest("DELETE", nodes[2], "/lock/test-lock").status == 200)
             #expect(try status(nodes[0], "test-lock") == "available")
-            #expect(try ask("DELETE", nodes[0], "/lock/test-lock").status == 404)
-            #expect(try ask("POST", nodes[0], "/lock/a?lock_type=mine").status == 400)
-            #expect(try ask("POST", nodes[0], "/lock/a?ttl=0").status == 400)
-            #expect(try ask("POST", nodes[0], "/lock/").status == 404)
-            #expect(try ask("PATCH", nodes[0], "/lock/a").status == 405)
+            #expect(try sendRequest("DELETE", nodes[0], "/lock/test-lock").status == 404)
+            #expect(try sendRequest("POST", nodes[0], "/lock/a?lock_type=mine").status == 400)
+            #expect(try sendRequest("POST", nodes[0], "/lock/a?ttl=0").status == 400)
+            #expect(try sendRequest("POST", nodes[0], "/lock/").status == 404)
+            #expect(try sendRequest("PATCH", nodes[0], "/lock/a").status == 405)
         }
 
         @Test("a waiter gets the lock when it is released, unless it has disconnected")
         func waiting() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
-            let first = try ask("POST", nodes[0], "/lock/a?owner=ann")
+            let first = try sendRequest("POST", nodes[0], "/lock/a?owner=ann")
             let fence = first.json["fence"] as? Int ?? 0
             var waiters: [RawSocket] = []
             for owner in ["bob", "cat"] {
@@ -64,15 +65,15 @@ extension Live {
             try eventually("bob has gone") {
                 try !text(nodes[2], "/lock/a").contains("bob")
             }
-            let released = try ask("DELETE", nodes[2], "/lock/a?token=\(fence)")
+            let released = try sendRequest("DELETE", nodes[2], "/lock/a?token=\(fence)")
             #expect(released.json["granted_to"] as? [String] == ["cat"])
             let answer = String(decoding: try waiters[1].receiveAll(), as: UTF8.self)
             #expect(answer.hasPrefix("HTTP/1.1 200") && answer.contains(#""owner":"cat""#))
-            #expect(try ask("DELETE", nodes[0], "/lock/a?token=\(fence)").status == 409)
+            #expect(try sendRequest("DELETE", nodes[0], "/lock/a?token=\(fence)").status == 409)
         }
 
         @Test("a lock granted to a disconnected client is released, even if it did not ask to wait")
-        func gone() throws {
+        func disconnectedClient() throws {
             let cluster = try Cluster()
             let leader = try cluster.leader()
             let others = cluster.others(than: leader)
@@ -82,7 +83,7 @@ extension Live {
             socket.close()
             for node in others { node.process?.signal(SIGCONT) }
             // The log has the grant first, then its release.
-            #expect(try ask("POST", leader, "/lock/a?wait=20").status == 200)
+            #expect(try sendRequest("POST", leader, "/lock/a?wait=20").status == 200)
         }
 
         @Test("a job runs even if the first node hangs")
@@ -94,10 +95,10 @@ extension Live {
             let list = ([hanging] + cluster.others(than: hanging)).map {
                 "127.0.0.1:\($0.ports.http)"
             }.joined(separator: ",")
-            let (end, said) = try runToEnd(
+            let (end, output) = try runToEnd(
                 program("parley"),
                 ["lock", "run", "a", "--node", list, "--", "/bin/echo", "it runs"], within: 20)
-            #expect(end == .exited(0) && said.contains("it runs"), "\(said)")
+            #expect(end == .exited(0) && output.contains("it runs"), "\(output)")
         }
 
         @Test("a blocking read waits for the next index, and a stale read reports its age")
@@ -111,21 +112,21 @@ extension Live {
                     "index"] as? Int == index)
             let socket = try RawSocket(port: nodes[1].ports.http)
             socket.send(Array(request("GET", "/lock/a?index=\(index)&wait=60").utf8))
-            #expect(try ask("POST", nodes[0], "/lock/a?owner=ann").status == 200)
+            #expect(try sendRequest("POST", nodes[0], "/lock/a?owner=ann").status == 200)
             let answer = String(decoding: try socket.receiveAll(), as: UTF8.self)
             #expect(answer.contains(#""owners":["ann"]"#), "\(answer)")
-            #expect(try ask("GET", nodes[1], "/lock/a?index=x").status == 400)
+            #expect(try sendRequest("GET", nodes[1], "/lock/a?index=x").status == 400)
 
             // Without a majority, a node can serve only stale reads.
             for node in cluster.others(than: nodes[2]) { node.kill() }
-            let copy = try ask("GET", nodes[2], "/lock/a?consistency=stale")
+            let copy = try sendRequest("GET", nodes[2], "/lock/a?consistency=stale")
             #expect(copy.status == 200 && copy.json["owners"] as? [String] == ["ann"])
             #expect(copy.head.lowercased().contains("\r\nage: "), "\(copy.head)")
-            #expect(try ask("GET", nodes[2], "/lock/a?consistency=weak").status == 400)
+            #expect(try sendRequest("GET", nodes[2], "/lock/a?consistency=weak").status == 400)
             #expect(
-                try ask("POST", nodes[2], "/lock/b?lease=5").status == 400,
-                "it is called ttl, and a misspelt name must not give a lease of 60 s")
-            #expect(try ask("GET", nodes[2], "/lock/a?consistency=stale&_=1").status == 200)
+                try sendRequest("POST", nodes[2], "/lock/b?lease=5").status == 400,
+                "the parameter is ttl, and a wrong name must not grant the default lease")
+            #expect(try sendRequest("GET", nodes[2], "/lock/a?consistency=stale&_=1").status == 200)
         }
 
         @Test("a lease survives the leader's death and expires on time")
@@ -134,13 +135,13 @@ extension Live {
             let leader = try cluster.leader()
             let others = cluster.others(than: leader)
             let start = ContinuousClock.now
-            #expect(try ask("POST", others[0], "/lock/a?ttl=6").status == 200)
+            #expect(try sendRequest("POST", others[0], "/lock/a?ttl=6").status == 200)
             leader.kill()
             try eventually("the lock is free again") {
-                try ask("POST", others[1], "/lock/a?wait=30").status == 200
+                try sendRequest("POST", others[1], "/lock/a?wait=30").status == 200
             }
             #expect(ContinuousClock.now - start >= .seconds(6))
-            #expect(try ask("POST", others[0], "/lock/a").status == 423)
+            #expect(try sendRequest("POST", others[0], "/lock/a").status == 423)
         }
 
         @Test("a command is stopped before its lease expires, even if the renewal hangs")
@@ -176,10 +177,10 @@ extension Live {
                 words = ["lock", "run", "a", "--ttl", "4s", "--node", node, "--", "sleep", "30"]
                 os._exit(subprocess.call([sys.argv[1]] + words))
                 """
-            let (end, said) = try runToEnd(
+            let (end, output) = try runToEnd(
                 "/usr/bin/python3", ["-c", script, try program("parley")],
                 ["PATH": "/usr/bin:/bin"], within: 15)
-            #expect(end == .exited(75) && said.contains("the lock was lost"), "\(said)")
+            #expect(end == .exited(75) && output.contains("the lock was lost"), "\(output)")
         }
     }
 }

@@ -33,9 +33,9 @@ final class ChildProcess {
         _ path: String, _ arguments: [String], _ environment: [String: String],
         _ actions: inout posix_spawn_file_actions_t
     ) throws -> pid_t {
-        var words = ([path] + arguments).map { strdup($0) } + [nil]
-        var variables = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
-        defer { for word in words + variables { free(word) } }
+        var argv = ([path] + arguments).map { strdup($0) } + [nil]
+        var envp = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
+        defer { for word in argv + envp { free(word) } }
         // A child would keep the sockets and files of other tests open, and count them as its own.
         for name in names(in: "/proc/self/fd", prefix: "") {
             guard let descriptor = Int32(name), descriptor > 2 else { continue }
@@ -50,39 +50,39 @@ final class ChildProcess {
         posix_spawnattr_setsigmask(&attributes, &none)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
         var id = pid_t()
-        let code = posix_spawn(&id, path, &actions, &attributes, &words, &variables)
+        let code = posix_spawn(&id, path, &actions, &attributes, &argv, &envp)
         guard code == 0 else { throw LiveFailure("\(path) does not start: \(code)") }
         return id
     }
 
     /// Sends a signal, unless the process has ended.
     func signal(_ number: Int32) {
-        if !hasEnded { _ = Glibc.kill(id, number) }
+        if !hasExited { _ = Glibc.kill(id, number) }
     }
 
     /// `kill -9`, and waits until the process is gone.
     func kill() {
-        guard !hasEnded else { return }
+        guard !hasExited else { return }
         _ = Glibc.kill(id, SIGKILL)
         reap(options: 0)
     }
 
-    var hasEnded: Bool {
+    var hasExited: Bool {
         if end == nil { reap(options: WNOHANG) }
         return end != nil
     }
 
     /// Waits until the process ends by itself.
-    func waitForEnd(within seconds: Double = 30) throws -> ProcessEnd {
-        try eventually("process \(id) ends", within: seconds) { hasEnded }
+    func waitForExit(within seconds: Double = 30) throws -> ProcessEnd {
+        try eventually("process \(id) ends", within: seconds) { hasExited }
         return end!
     }
 
     private func reap(options: Int32) {
         var status: Int32 = 0
-        var got: pid_t
-        repeat { got = waitpid(id, &status, options) } while got < 0 && errno == EINTR
-        guard got == id else { return }
+        var reaped: pid_t
+        repeat { reaped = waitpid(id, &status, options) } while reaped < 0 && errno == EINTR
+        guard reaped == id else { return }
         let signal = status & 0x7F
         end = signal == 0 ? .exited(status >> 8 & 0xFF) : .killed(signal)
         ProcessGuard.shared.remove(id)
@@ -92,8 +92,8 @@ final class ChildProcess {
     func memory(_ name: String) -> Int? {
         let text = String(decoding: contents(of: "/proc/\(id)/status"), as: UTF8.self)
         for line in text.split(separator: "\n") where line.hasPrefix(name + ":") {
-            let words = line.split { $0 == " " || $0 == "\t" }
-            return words.count > 1 ? Int(words[1]).map { $0 * 1024 } : nil
+            let argv = line.split { $0 == " " || $0 == "\t" }
+            return argv.count > 1 ? Int(argv[1]).map { $0 * 1024 } : nil
         }
         return nil
     }
@@ -107,7 +107,7 @@ func runToEnd(
     let directory = TemporaryDirectory()
     let output = directory.path + "/output"
     let process = try ChildProcess(path, arguments, environment: environment, output: output)
-    let end = try process.waitForEnd(within: seconds)
+    let end = try process.waitForExit(within: seconds)
     return (end, String(decoding: contents(of: output), as: UTF8.self))
 }
 
@@ -150,11 +150,11 @@ final class ProcessGuard: Sendable {
         pipe = Mutex(ends[1])
     }
 
-    func add(_ id: pid_t) { say("+\(id)") }
-    func remove(_ id: pid_t) { say("-\(id)") }
-    func addMount(_ path: String) { say("m\(path)") }
+    func add(_ id: pid_t) { send("+\(id)") }
+    func remove(_ id: pid_t) { send("-\(id)") }
+    func addMount(_ path: String) { send("m\(path)") }
 
-    private func say(_ line: String) {
+    private func send(_ line: String) {
         let bytes = Array("\(line)\n".utf8)
         pipe.withLock { _ = Glibc.write($0, bytes, bytes.count) }
     }

@@ -51,9 +51,9 @@ final class Cluster {
     /// The node that leads, once there is one on which all running nodes agree.
     func leader(within seconds: Double = 30) throws -> NodeProcess {
         var found: NodeProcess?
-        try eventually("there is a leader\n\(tails)", within: seconds) {
-            let named = running.map { $0.status?["leader"] as? String }
-            guard let name = named.first ?? nil, named.allSatisfy({ $0 == name }) else {
+        try eventually("there is a leader\n\(logTails)", within: seconds) {
+            let leaders = running.map { $0.status?["leader"] as? String }
+            guard let name = leaders.first ?? nil, leaders.allSatisfy({ $0 == name }) else {
                 return false
             }
             found = running.first { $0.name == name }
@@ -73,7 +73,7 @@ final class Cluster {
 
     /// Waits until all running nodes have applied the same entries to the same state.
     func waitUntilEqual(within seconds: Double = 30) throws {
-        try eventually("all nodes have applied the same\n\(tails)", within: seconds) {
+        try eventually("all nodes have applied the same\n\(logTails)", within: seconds) {
             let states = running.map(\.status)
             let indices = states.map { $0?["applied_index"] as? Int }
             let digests = states.map { $0?["state_digest"] as? String }
@@ -84,5 +84,5 @@ final class Cluster {
         }
     }
 
-    var tails: String { nodes.map(\.tail).joined(separator: "\n") }
+    var logTails: String { nodes.map(\.logTail).joined(separator: "\n") }
 }

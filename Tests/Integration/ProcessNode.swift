@@ -47,7 +47,7 @@ final class NodeProcess {
 
     var name: String { "node\(number)" }
     var dataDirectory: String { environment["DATA_DIR"]! }
-    var isRunning: Bool { process.map { !$0.hasEnded } ?? false }
+    var isRunning: Bool { process.map { !$0.hasExited } ?? false }
 
     // MARK: The process
 
@@ -77,12 +77,12 @@ final class NodeProcess {
     func terminate(_ signal: Int32 = SIGTERM) throws -> ProcessEnd {
         guard let process else { throw LiveFailure("\(name) was never started") }
         process.signal(signal)
-        return try waitForEnd()
+        return try waitForExit()
     }
 
-    func waitForEnd(within seconds: Double = 30) throws -> ProcessEnd {
-        do { return try process!.waitForEnd(within: seconds) } catch {
-            throw LiveFailure("\(error)\n\(tail)")
+    func waitForExit(within seconds: Double = 30) throws -> ProcessEnd {
+        do { return try process!.waitForExit(within: seconds) } catch {
+            throw LiveFailure("\(error)\n\(logTail)")
         }
     }
 
@@ -99,7 +99,7 @@ final class NodeProcess {
     }
 
     /// The last lines of the log, for the message of a failed test.
-    var tail: String {
+    var logTail: String {
         output.split(separator: "\n").suffix(12).map { "  \(name): \($0)" }.joined(separator: "\n")
     }
 
@@ -113,21 +113,23 @@ final class NodeProcess {
         return answer.status == 200 ? answer.json : nil
     }
 
-    func figure(_ name: String) -> Int? { status?[name] as? Int }
+    func statusValue(_ name: String) -> Int? { status?[name] as? Int }
 
     var isLeader: Bool { status?["role"] as? String == "leader" }
 
     /// Waits until it serves; throws when it ends instead.
     func waitUntilReady(within seconds: Double = 40) throws {
-        try eventually("\(name) is ready\n\(tail)", within: seconds) {
-            guard isRunning else { throw LiveFailure("\(name) ended: \(process!.end!)\n\(tail)") }
+        try eventually("\(name) is ready\n\(logTail)", within: seconds) {
+            guard isRunning else {
+                throw LiveFailure("\(name) ended: \(process!.end!)\n\(logTail)")
+            }
             return (try? HTTPAnswer.get(ports.http, "/ready"))?.status == 200
         }
     }
 
     /// Waits until a line with this text is in the log of the latest start.
     func waitForLog(_ text: String, within seconds: Double = 30) throws {
-        try eventually("\(name) logs '\(text)'\n\(tail)", within: seconds) { logged(text) }
+        try eventually("\(name) logs '\(text)'\n\(logTail)", within: seconds) { logged(text) }
     }
 
     // MARK: Chat
@@ -145,7 +147,8 @@ final class NodeProcess {
         let socket = try connect(receiveBuffer: receiveBuffer)
         var data: [String: Any] = ["room_id": room, "username": user]
         data["since"] = since
-        let answer = try socket.ask("join_room", data, for: "join_room_success", "join_room_error")
+        let answer = try socket.request(
+            "join_room", data, for: "join_room_success", "join_room_error")
         guard answer.type == "join_room_success" else {
             throw LiveFailure("no join: \(answer.data)")
         }
@@ -154,7 +157,7 @@ final class NodeProcess {
 
     func createRoom(_ name: String = "room") throws -> String {
         let socket = try connect()
-        let answer = try socket.ask(
+        let answer = try socket.request(
             "create_room", ["room_name": name, "creator_id": "creator"], for: "room_created")
         guard !answer.text("room_id").isEmpty else { throw LiveFailure("no room: \(answer.data)") }
         socket.close()
@@ -162,44 +165,48 @@ final class NodeProcess {
     }
 
     /// A room's messages up to a sequence number, as a client that joins now gets them.
-    func history(of room: String, through last: Int, within seconds: Double = 30) throws -> [Said] {
+    func history(of room: String, through last: Int, within seconds: Double = 30) throws
+        -> [RoomMessage]
+    {
         let socket = try join(room, as: "historian", since: 0)
         defer { socket.close() }
-        var said: [Said] = []
-        let limit = Limit(seconds: seconds)
-        while (said.last?.sequence ?? 0) < last {
-            guard !limit.hasPassed else {
+        var messages: [RoomMessage] = []
+        let deadline = Deadline(seconds: seconds)
+        while (messages.last?.sequence ?? 0) < last {
+            guard !deadline.hasPassed else {
                 throw LiveFailure(
-                    "history of \(name) stops at \(said.last?.sequence ?? 0) of \(last)")
+                    "history of \(name) stops at \(messages.last?.sequence ?? 0) of \(last)")
             }
             let message = try socket.wait(for: "new_message")
-            said.append(Said(message))
+            messages.append(RoomMessage(message))
         }
-        return said
+        return messages
     }
 
     /// Sends a message and waits until it is acknowledged, with retries if necessary.
     @discardableResult
-    func say(_ content: String, in room: String, by user: String = "speaker") throws -> Said {
-        let member = Member(user, room, nodes: [self])
-        member.queue = [content]
-        try Member.run([member], within: 30) { member.acknowledged.count == 1 }
-        let said = member.acknowledged[0]
-        member.leave()
-        return said
+    func sendMessage(_ content: String, in room: String, by user: String = "speaker") throws
+        -> RoomMessage
+    {
+        let client = RoomClient(user, room, nodes: [self])
+        client.queue = [content]
+        try RoomClient.run([client], within: 30) { client.acknowledged.count == 1 }
+        let sent = client.acknowledged[0]
+        client.leave()
+        return sent
     }
 
     /// Checks that a new client can chat. Tests call this after bad input.
     func expectService(in room: String) throws {
-        let content = "still serving \(Limit.now)"
-        let said = try say(content, in: room)
-        let history = try history(of: room, through: said.sequence)
-        guard history.last == said else { throw LiveFailure("\(name) does not serve: \(history)") }
+        let content = "still serving \(Deadline.now)"
+        let sent = try sendMessage(content, in: room)
+        let history = try history(of: room, through: sent.sequence)
+        guard history.last == sent else { throw LiveFailure("\(name) does not serve: \(history)") }
     }
 }
 
 /// One message of a room.
-struct Said: Equatable {
+struct RoomMessage: Equatable {
     let sequence: Int
     let id: String
     let content: String

@@ -43,7 +43,7 @@ final class RawSocket {
     /// Sends everything; false if the other side has closed, or has not taken all of it within `seconds`.
     @discardableResult
     func send(_ bytes: [UInt8], within seconds: Double = 10) -> Bool {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         var offset = 0
         while offset < bytes.count {
             let sent = bytes.withUnsafeBytes {
@@ -53,10 +53,10 @@ final class RawSocket {
             if sent > 0 {
                 offset += sent
             } else {
-                guard sent < 0, errno == EAGAIN || errno == EINTR, !limit.hasPassed else {
+                guard sent < 0, errno == EAGAIN || errno == EINTR, !deadline.hasPassed else {
                     return false
                 }
-                _ = wait(for: Int16(POLLOUT), limit)
+                _ = wait(for: Int16(POLLOUT), deadline)
             }
         }
         return true
@@ -70,22 +70,22 @@ final class RawSocket {
 
     /// The received bytes; waits for some for up to `seconds`. A reset counts as the end.
     func receive(within seconds: Double = 0) -> Received {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         var chunk = [UInt8](repeating: 0, count: 1 << 16)
         while true {
             let count = recv(descriptor, &chunk, chunk.count, 0)
             if count > 0 { return .bytes(Array(chunk[..<count])) }
             guard count < 0, errno == EAGAIN || errno == EINTR else { return .end }
-            guard !limit.hasPassed else { return .nothing }
-            _ = wait(for: Int16(POLLIN), limit)
+            guard !deadline.hasPassed else { return .nothing }
+            _ = wait(for: Int16(POLLIN), deadline)
         }
     }
 
     /// Everything up to the end; throws when the end does not come in time.
     func receiveAll(within seconds: Double = 20) throws -> [UInt8] {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         var all: [UInt8] = []
-        while !limit.hasPassed {
+        while !deadline.hasPassed {
             switch receive(within: 0.1) {
             case .bytes(let bytes): all += bytes
             case .nothing: break
@@ -96,9 +96,9 @@ final class RawSocket {
             "the connection was not closed within \(Int(seconds)) s; so far \(all.count) bytes")
     }
 
-    private func wait(for events: Int16, _ limit: Limit) -> Bool {
+    private func wait(for events: Int16, _ deadline: Deadline) -> Bool {
         var entry = pollfd(fd: descriptor, events: events, revents: 0)
-        return poll(&entry, 1, min(limit.milliseconds, 100)) > 0
+        return poll(&entry, 1, min(deadline.milliseconds, 100)) > 0
     }
 }
 
@@ -153,7 +153,7 @@ struct HTTPAnswer {
 }
 
 /// Asks a node over HTTP, with JSON in the body.
-func ask(
+func sendRequest(
     _ method: String, _ node: NodeProcess, _ target: String, _ body: String = "",
     _ field: String = ""
 ) throws -> HTTPAnswer {
@@ -202,11 +202,11 @@ final class ChatSocket {
         socket.send(request.dropLast(2) + Array((fields + "\r\n").utf8))
     }
 
-    var isOver: Bool { closeCode != nil }
+    var isClosed: Bool { closeCode != nil }
 
     /// Reads what has arrived; waits for something for up to `seconds`.
     func pump(within seconds: Double = 0) {
-        guard !isOver else { return }
+        guard !isClosed else { return }
         switch socket.receive(within: seconds) {
         case .bytes(let bytes): take(bytes)
         case .nothing: break
@@ -229,7 +229,7 @@ final class ChatSocket {
             } catch { return end(1002) }
         }
         do {
-            while !isOver, let input = try parser.next() { take(input) }
+            while !isClosed, let input = try parser.next() { take(input) }
         } catch { end(Int(error.closeCode.rawValue)) }
     }
 
@@ -279,9 +279,9 @@ final class ChatSocket {
 
     /// Waits until the upgrade is done.
     func waitUntilOpen(within seconds: Double = 20) throws {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         while !isOpen {
-            guard !isOver, !limit.hasPassed else {
+            guard !isClosed, !deadline.hasPassed else {
                 throw LiveFailure("no WebSocket: \(closeCode ?? 0)")
             }
             pump(within: 0.1)
@@ -290,16 +290,16 @@ final class ChatSocket {
 
     /// The next message of one of these types; others before it are dropped.
     func wait(for types: String..., within seconds: Double = 20) throws -> WireMessage {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         while true {
             while !inbox.isEmpty {
                 let message = inbox.removeFirst()
                 if types.contains(message.type) { return message }
             }
-            guard !isOver else {
+            guard !isClosed else {
                 throw LiveFailure("closed with \(closeCode!) while \(types) was awaited")
             }
-            guard !limit.hasPassed else {
+            guard !deadline.hasPassed else {
                 throw LiveFailure("no \(types) within \(Int(seconds)) s")
             }
             pump(within: 0.1)
@@ -308,16 +308,18 @@ final class ChatSocket {
 
     /// The code with which the other side closes; 1006 for a cut.
     func waitForClose(within seconds: Double = 20) throws -> Int {
-        let limit = Limit(seconds: seconds)
-        while !isOver {
-            guard !limit.hasPassed else { throw LiveFailure("not closed within \(Int(seconds)) s") }
+        let deadline = Deadline(seconds: seconds)
+        while !isClosed {
+            guard !deadline.hasPassed else {
+                throw LiveFailure("not closed within \(Int(seconds)) s")
+            }
             pump(within: 0.1)
         }
         return closeCode!
     }
 
     /// Sends a request and returns the first answer of these types.
-    func ask(
+    func request(
         _ type: String, _ data: [String: Any]? = nil, for types: String...,
         within seconds: Double = 20
     ) throws -> WireMessage {
@@ -327,15 +329,15 @@ final class ChatSocket {
 
     /// The first message of these types; others stay in the inbox.
     func take(_ types: [String], within seconds: Double) throws -> WireMessage {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         while true {
-            if let place = inbox.firstIndex(where: { types.contains($0.type) }) {
-                return inbox.remove(at: place)
+            if let index = inbox.firstIndex(where: { types.contains($0.type) }) {
+                return inbox.remove(at: index)
             }
-            guard !isOver else {
+            guard !isClosed else {
                 throw LiveFailure("closed with \(closeCode!) while \(types) was awaited")
             }
-            guard !limit.hasPassed else {
+            guard !deadline.hasPassed else {
                 throw LiveFailure("no \(types) within \(Int(seconds)) s")
             }
             pump(within: 0.1)

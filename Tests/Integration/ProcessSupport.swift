@@ -15,10 +15,10 @@ struct LiveFailure: Error, CustomStringConvertible {
 }
 
 /// A time limit on the monotonic clock.
-struct Limit: Sendable {
+struct Deadline: Sendable {
     private let end: UInt64
 
-    init(seconds: Double) { end = Limit.now + UInt64(seconds * 1e9) }
+    init(seconds: Double) { end = Deadline.now + UInt64(seconds * 1e9) }
 
     static var now: UInt64 {
         var time = timespec()
@@ -26,11 +26,11 @@ struct Limit: Sendable {
         return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
     }
 
-    var hasPassed: Bool { Limit.now >= end }
+    var hasPassed: Bool { Deadline.now >= end }
 
     /// The time that is left, for `poll`.
     var milliseconds: Int32 {
-        let now = Limit.now
+        let now = Deadline.now
         return now >= end ? 0 : Int32(min((end - now) / 1_000_000 + 1, 1_000_000))
     }
 }
@@ -40,9 +40,11 @@ func eventually(
     _ what: @autoclosure () -> String, within seconds: Double = 30,
     _ condition: () throws -> Bool
 ) throws {
-    let limit = Limit(seconds: seconds)
+    let deadline = Deadline(seconds: seconds)
     while !(try condition()) {
-        guard !limit.hasPassed else { throw LiveFailure("not within \(Int(seconds)) s: \(what())") }
+        guard !deadline.hasPassed else {
+            throw LiveFailure("not within \(Int(seconds)) s: \(what())")
+        }
         usleep(10_000)
     }
 }
@@ -111,7 +113,7 @@ func program(_ name: String) throws -> String {
     var directory = String(
         decoding: path[..<max(0, count)].map { UInt8(bitPattern: $0) }, as: UTF8.self)
     directory = String(directory[..<(directory.lastIndex(of: "/") ?? directory.startIndex)])
-    if let named = getenv("PARLEY_BIN_DIR") { directory = String(cString: named) }
+    if let override = getenv("PARLEY_BIN_DIR") { directory = String(cString: override) }
     let file = directory + "/" + name
     guard access(file, X_OK) == 0 else {
         throw LiveFailure("\(file) is not there: build the package, or set PARLEY_BIN_DIR")

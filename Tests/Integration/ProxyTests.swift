@@ -12,22 +12,22 @@ extension Live {
         private func start(before nodes: [NodeProcess]) throws -> ChildProcess {
             var file = String(
                 decoding: contents(of: package + "/deployment/nginx/parley.conf"), as: UTF8.self)
-            for (place, node) in nodes.enumerated() {
-                let host = "192.168.1.1\(place)"
-                file.replace("\(host):808\(place + 1)", with: "127.0.0.1:\(node.ports.webSocket)")
-                file.replace("\(host):800\(place + 1)", with: "127.0.0.1:\(node.ports.http)")
+            for (index, node) in nodes.enumerated() {
+                let host = "192.168.1.1\(index)"
+                file.replace("\(host):808\(index + 1)", with: "127.0.0.1:\(node.ports.webSocket)")
+                file.replace("\(host):800\(index + 1)", with: "127.0.0.1:\(node.ports.http)")
             }
             file.replace("listen 80;", with: "listen 127.0.0.1:\(port);")
             let path = directory.path
             let folders = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
                 .map { "\($0)_temp_path \(path)/\($0);" }.joined(separator: " ")
-            let whole = """
+            let configuration = """
                 pid \(path)/pid; error_log \(path)/errors; daemon off; master_process off; events {}
                 http { access_log off; \(folders)
                 \(file)
                 }
                 """
-            try write(Array(whole.utf8), to: path + "/nginx.conf")
+            try write(Array(configuration.utf8), to: path + "/nginx.conf")
             let server = try ChildProcess(
                 Self.nginx, ["-c", path + "/nginx.conf", "-e", path + "/errors"], environment: [:],
                 output: path + "/output")
@@ -46,7 +46,8 @@ extension Live {
             let cluster = try Cluster()
             let server = try start(before: cluster.nodes)
             defer { server.kill() }
-            func ask(_ method: String, _ target: String, _ body: String = "") throws -> Int {
+            func sendRequest(_ method: String, _ target: String, _ body: String = "") throws -> Int
+            {
                 try HTTPAnswer.exchange(
                     port,
                     "\(method) \(target) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"
@@ -56,18 +57,19 @@ extension Live {
             try cluster.follower().kill()
             var sent = 0
             for number in 0..<20 {
-                let status = try ask("POST", "/queue/jobs", "{\"n\": \(number)}")
-                #expect(status == 200, "an idle node that is gone costs no request")
+                let status = try sendRequest("POST", "/queue/jobs", "{\"n\": \(number)}")
+                #expect(status == 200, "no request fails because an idle node died")
                 sent += 1
             }
             let stats = try HTTPAnswer.get(port, "/queue/jobs/stats").json
             #expect(stats["depth"] as? Int == sent, "\(stats)")
             for number in 0..<6 {
-                #expect(try ask("PUT", "/registers/r\(number)", "{\"value\": \"1\"}") == 200)
+                #expect(
+                    try sendRequest("PUT", "/registers/r\(number)", "{\"value\": \"1\"}") == 200)
                 #expect(
                     try HTTPAnswer.get(port, "/registers/r\(number)").json["version"] as? Int == 1)
             }
-            #expect(try ask("GET", "/backup") == 403)
+            #expect(try sendRequest("GET", "/backup") == 403)
         }
     }
 }

@@ -5,45 +5,49 @@ extension Live {
     @Suite("queues over HTTP")
     struct QueueHTTP {
         @Test("a message is produced, consumed and acknowledged, each at a different node")
-        func guide() throws {
+        func basicUsage() throws {
             let cluster = try Cluster()
             let nodes = cluster.nodes
-            let sent = try ask("POST", nodes[0], "/queue/test-queue", #"{"data": "Hello World"}"#)
+            let sent = try sendRequest(
+                "POST", nodes[0], "/queue/test-queue", #"{"data": "Hello World"}"#)
             #expect(sent.status == 200)
             #expect(sent.json["status"] as? String == "message produced")
             #expect((sent.json["node"] as? String)?.hasPrefix("node") == true)
-            #expect(try ask("HEAD", nodes[1], "/queue/test-queue").status == 200)
-            let taken = try ask("GET", nodes[1], "/queue/test-queue")
+            #expect(try sendRequest("HEAD", nodes[1], "/queue/test-queue").status == 200)
+            let taken = try sendRequest("GET", nodes[1], "/queue/test-queue")
             #expect(taken.json["status"] as? String == "message consumed")
             #expect(taken.json["message"] as? [String: String] == ["data": "Hello World"])
             #expect(taken.json["deliveries"] as? Int == 1)
-            let empty = try ask("GET", nodes[2], "/queue/test-queue")
+            let empty = try sendRequest("GET", nodes[2], "/queue/test-queue")
             #expect(empty.status == 404 && empty.json["detail"] as? String == "Queue is empty")
             let token = try #require(taken.json["ack_token"] as? String)
-            #expect(try ask("POST", nodes[2], "/queue/ack/\(token)").status == 200)
-            #expect(try ask("POST", nodes[2], "/queue/ack/\(token)").status == 409)
+            #expect(try sendRequest("POST", nodes[2], "/queue/ack/\(token)").status == 200)
+            #expect(try sendRequest("POST", nodes[2], "/queue/ack/\(token)").status == 409)
             // Clients may percent-encode the token again, which must not change it.
             let name = pathSegment("orders: ~50% (eu)")
-            _ = try ask("POST", nodes[0], "/queue/\(name)", "{}")
-            let order = try ask("GET", nodes[1], "/queue/\(name)").json["ack_token"] as? String
+            _ = try sendRequest("POST", nodes[0], "/queue/\(name)", "{}")
+            let order =
+                try sendRequest("GET", nodes[1], "/queue/\(name)").json["ack_token"] as? String
             let encoded = pathSegment(try #require(order))
             #expect(encoded == order)
-            #expect(try ask("POST", nodes[2], "/queue/ack/\(encoded)").status == 200)
-            #expect(try ask("POST", nodes[0], "/queue/a", "[1]").status == 400)
-            #expect(try ask("POST", nodes[0], "/queue/a?priority=11", "{}").status == 400)
-            #expect(try ask("POST", nodes[0], "/queue/a/ack", "{}").status == 400)
-            #expect(try ask("PUT", nodes[0], "/queue/a").status == 405)
+            #expect(try sendRequest("POST", nodes[2], "/queue/ack/\(encoded)").status == 200)
+            #expect(try sendRequest("POST", nodes[0], "/queue/a", "[1]").status == 400)
+            #expect(try sendRequest("POST", nodes[0], "/queue/a?priority=11", "{}").status == 400)
+            #expect(try sendRequest("POST", nodes[0], "/queue/a/ack", "{}").status == 400)
+            #expect(try sendRequest("PUT", nodes[0], "/queue/a").status == 405)
             // A parameter that the node would not read in that position is an error.
             for (path, body) in [
                 ("/queue/a/ack", #"{"receipt": "8-9", "delay": 60}"#),
                 ("/queue/a/receive", #"{"invisible": 60}"#), ("/lock/a", "ttl=3600"),
                 ("/cache/a", #"{"data": 1, "expires_at": 60}"#),
             ] {
-                #expect(try ask("POST", nodes[0], path, body).status == 400, "\(path)")
+                #expect(try sendRequest("POST", nodes[0], path, body).status == 400, "\(path)")
             }
             // A DELETE that names one message must not purge the whole queue.
-            #expect(try ask("DELETE", nodes[0], "/queue/a", #"{"receipt": "8-9"}"#).status == 400)
-            let routes = try ask("GET", nodes[0], "/openapi.yaml")
+            #expect(
+                try sendRequest("DELETE", nodes[0], "/queue/a", #"{"receipt": "8-9"}"#).status
+                    == 400)
+            let routes = try sendRequest("GET", nodes[0], "/openapi.yaml")
             #expect(String(decoding: routes.body, as: UTF8.self).contains("/queue/{name}/ack:"))
         }
 
@@ -57,7 +61,8 @@ extension Live {
                 socket.send(Array("GET \(path) HTTP/1.1\r\nHost: localhost\r\n\r\n".utf8))
             }
             try eventually("the worker waits") {
-                try ask("GET", nodes[1], "/queue/jobs/stats").json["waiting_consumers"] as? Int == 1
+                try sendRequest("GET", nodes[1], "/queue/jobs/stats").json["waiting_consumers"]
+                    as? Int == 1
             }
             for node in nodes[1...] { node.kill() }
             let answer = String(decoding: try socket.receiveAll(within: 60), as: UTF8.self)
@@ -70,17 +75,19 @@ extension Live {
             let leader = try cluster.leader()
             let others = cluster.others(than: leader)
             for number in 0..<20 {
-                let sent = try ask("POST", others[0], "/queue/jobs", "{\"job\": \(number)}")
+                let sent = try sendRequest("POST", others[0], "/queue/jobs", "{\"job\": \(number)}")
                 #expect(sent.status == 200)
             }
-            #expect(try ask("GET", others[0], "/queue/jobs?visibility=2&max=5").status == 200)
+            #expect(
+                try sendRequest("GET", others[0], "/queue/jobs?visibility=2&max=5").status == 200)
             leader.kill()
             var jobs: Set<Int> = []
             try eventually("all jobs are done") {
-                let taken = try ask("POST", others[1], "/queue/jobs/receive?wait=5&visibility=20")
+                let taken = try sendRequest(
+                    "POST", others[1], "/queue/jobs/receive?wait=5&visibility=20")
                 if let job = taken.json["message"] as? [String: Int],
                     let receipt = taken.json["receipt"] as? String,
-                    try ask(
+                    try sendRequest(
                         "POST", others[0], "/queue/jobs/ack", "{\"receipt\": \"\(receipt)\"}"
                     ).status == 200
                 {
@@ -88,7 +95,7 @@ extension Live {
                 }
                 return jobs == Set(0..<20)
             }
-            let left = try ask("GET", others[0], "/queue/jobs/stats")
+            let left = try sendRequest("GET", others[0], "/queue/jobs/stats")
             #expect(left.json["depth"] as? Int == 0 && left.json["in_flight"] as? Int == 0)
         }
     }

@@ -38,28 +38,28 @@ extension Live {
             let room = try cluster.nodes[0].createRoom()
             let leader = try cluster.leader()
             let senders = cluster.nodes.indices.map {
-                Member("sender \($0)", room, nodes: cluster.nodes, at: $0, window: 16)
+                RoomClient("sender \($0)", room, nodes: cluster.nodes, at: $0, window: 16)
             }
             for sender in senders {
                 sender.queue = (1...1_500).map { "\(sender.name): message \($0)" }
             }
-            try Member.run(senders, within: 60) {
+            try RoomClient.run(senders, within: 60) {
                 senders.allSatisfy { $0.acknowledged.count >= 300 }
             }
             leader.kill()
-            try Member.run(senders, within: 60) {
+            try RoomClient.run(senders, within: 60) {
                 senders.allSatisfy { $0.acknowledged.count >= 900 }
             }
             try leader.startAndServe()
-            try Member.run(senders, within: 120) {
-                senders.allSatisfy { $0.isDone && $0.lastHeard == 4_500 }
+            try RoomClient.run(senders, within: 120) {
+                senders.allSatisfy { $0.isDone && $0.lastSequence == 4_500 }
             }
             #expect(senders.flatMap(\.faults) == [])
             try cluster.waitUntilEqual()
             // The last blocks reach the files within milliseconds. Wait until the state has
             // settled.
             var digest = ""
-            try eventually("the state stays as it is") {
+            try eventually("the state has settled") {
                 digest = cluster.nodes[0].status?["state_digest"] as? String ?? ""
                 usleep(300_000)
                 return cluster.nodes.allSatisfy { $0.status?["state_digest"] as? String == digest }
@@ -130,10 +130,10 @@ extension Live {
             try cluster.start()
             let node = cluster.nodes[0]
             let room = try node.createRoom()
-            let said = try node.say("the last words", in: room)
-            #expect(said.sequence == 1)
+            let sent = try node.sendMessage("the last words", in: room)
+            #expect(sent.sequence == 1)
             node.process?.signal(SIGILL)
-            #expect(try node.waitForEnd() == .killed(SIGILL))
+            #expect(try node.waitForExit() == .killed(SIGILL))
             let directory = recordings(of: node, in: cluster)
             let (end, text) = try replay(directory, ["--trace", "-"], in: cluster)
             #expect(end == .exited(0) && text.contains("MATCH"), "\(text)")
@@ -146,9 +146,9 @@ extension Live {
             try cluster.start()
             let node = cluster.nodes[0]
             let room = try node.createRoom()
-            let sender = Member("sender", room, nodes: [node], window: 16)
+            let sender = RoomClient("sender", room, nodes: [node], window: 16)
             sender.queue = (1...600).map { "\($0) " + String(repeating: "x", count: 4_000) }
-            try Member.run([sender], within: 60) { sender.isDone }
+            try RoomClient.run([sender], within: 60) { sender.isDone }
             try node.waitForLog("recording stopped: it is full")
             try node.expectService(in: room)
             let directory = recordings(of: node, in: cluster)
@@ -211,7 +211,8 @@ extension Live {
                     "node1-000003-0001.rec", "node1-000003-0002.rec", "node1-000003-0003.rec",
                 ])
             for _ in 0..<12 { _ = try files(1, 100_000) }
-            #expect(names(in: directory.path, prefix: "node1-").count == RecordingFiles.kept)
+            #expect(
+                names(in: directory.path, prefix: "node1-").count == RecordingFiles.maxRecordings)
             #expect(names(in: directory.path, prefix: "node2-").count == 1)
         }
     }

@@ -18,9 +18,9 @@ extension Live {
         }
 
         /// The lines that redis-cli prints.
-        private func redis(_ words: String...) throws -> [String] {
-            let words = ["-p", "\(port)", "-a", "secret", "--no-auth-warning"] + words
-            return try runToEnd("/usr/bin/redis-cli", words).text.split(separator: "\n")
+        private func redis(_ arguments: String...) throws -> [String] {
+            let arguments = ["-p", "\(port)", "-a", "secret", "--no-auth-warning"] + arguments
+            return try runToEnd("/usr/bin/redis-cli", arguments).text.split(separator: "\n")
                 .map(String.init)
         }
 
@@ -61,18 +61,18 @@ extension Live {
             // Existing lists from other programs are preserved under another name.
             _ = try redis("LPUSH", "jobs0", "old")
             _ = try redis("LPUSH", "parley:queues", "older")
-            func send(_ number: Int, from place: Int) throws {
+            func send(_ number: Int, from index: Int) throws {
                 for name in names {
-                    let answer = try ask(
-                        "POST", nodes[place], "/queue/\(name)", "{\"n\": \(number)}")
+                    let answer = try sendRequest(
+                        "POST", nodes[index], "/queue/\(name)", "{\"n\": \(number)}")
                     #expect(answer.status == 200)
                 }
             }
             func waitForCopy(_ numbers: [Int]) throws {
                 for name in names {
-                    let wanted = numbers.reversed().map { "{\"n\": \($0)}" }
-                    try eventually("\(name) is \(wanted)\n\(cluster.tails)") {
-                        try redis("LRANGE", name, "0", "-1") == wanted
+                    let expected = numbers.reversed().map { "{\"n\": \($0)}" }
+                    try eventually("\(name) is \(expected)\n\(cluster.logTails)") {
+                        try redis("LRANGE", name, "0", "-1") == expected
                     }
                 }
             }
@@ -81,7 +81,7 @@ extension Live {
             #expect(try redis("LRANGE", "jobs0:before-parley", "0", "-1") == ["old"])
             #expect(try redis("LRANGE", "parley:queues:before-parley", "0", "-1") == ["older"])
             for name in names {
-                #expect(try ask("GET", nodes[0], "/queue/\(name)?ack=auto").status == 200)
+                #expect(try sendRequest("GET", nodes[0], "/queue/\(name)?ack=auto").status == 200)
             }
             try waitForCopy([2, 3])
 
@@ -99,7 +99,7 @@ extension Live {
             // After a failover the old master refuses writes. The node reconnects until a server accepts them.
             _ = try redis("REPLICAOF", "127.0.0.1", "1")
             try send(6, from: 0)
-            try eventually("the refusal is logged\n\(cluster.tails)") {
+            try eventually("the refusal is logged\n\(cluster.logTails)") {
                 nodes.contains { $0.logged("READONLY") }
             }
             _ = try redis("REPLICAOF", "NO", "ONE")

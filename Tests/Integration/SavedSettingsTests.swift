@@ -3,21 +3,21 @@ import LiveNet
 import Testing
 
 /// Variants of `text` in the encodings and line endings of editors, Windows and spreadsheets.
-private func saved(_ text: String) -> [(how: String, bytes: [UInt8])] {
+private func encodings(_ text: String) -> [(encoding: String, bytes: [UInt8])] {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     let windows = lines.joined(separator: "\r\n")
-    let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
+    let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
     return [
         ("as it is", Array(text.utf8)),
         ("CR LF", Array(windows.utf8)),
         ("CR", Array(lines.joined(separator: "\r").utf8)),
-        ("a mark and CR LF", mark + Array(windows.utf8)),
+        ("BOM and CR LF", byteOrderMark + Array(windows.utf8)),
         (
-            "UTF-16, little end first",
+            "UTF-16LE",
             [0xFF, 0xFE] + windows.utf16.flatMap { [UInt8($0 & 255), UInt8($0 >> 8)] }
         ),
         (
-            "UTF-16, big end first",
+            "UTF-16BE",
             [0xFE, 0xFF] + text.utf16.flatMap { [UInt8($0 >> 8), UInt8($0 & 255)] }
         ),
         ("no-break spaces", Array(text.replacing("    ", with: "\u{A0}\u{A0}").utf8)),
@@ -63,19 +63,19 @@ struct SavedSettingsTests {
                 "insecure": true,
             }
             """
-        for (how, bytes) in saved(text) {
+        for (encoding, bytes) in encodings(text) {
             let settings = try read(["CONFIG_FILE": file(bytes)])
-            #expect(settings.members.map(\.endpoint.port) == [7001, 7002], "\(how)")
-            #expect(settings.dataDirectory == "/srv/zoë", "\(how)")
-            #expect(settings.logLevel == .debug, "\(how)")
-            #expect(settings.ignoredKeys == ["comment"], "\(how)")
+            #expect(settings.members.map(\.endpoint.port) == [7001, 7002], "\(encoding)")
+            #expect(settings.dataDirectory == "/srv/zoë", "\(encoding)")
+            #expect(settings.logLevel == .debug, "\(encoding)")
+            #expect(settings.ignoredKeys == ["comment"], "\(encoding)")
         }
     }
 
     @Test(
         "an error in a configuration file names its line or the closest setting"
     )
-    func mistakes() throws {
+    func syntaxErrors() throws {
         let cases = [
             (#"{"pers": "1=127.0.0.1:7001"}"#, #"no setting "pers"; the nearest is "peers""#),
             (#"{"port": 1, "PORT": 2}"#, #""PORT" is there twice, also as "port""#),
@@ -86,9 +86,9 @@ struct SavedSettingsTests {
             ("{\"data_dir\": \"C:\\data\"}", "write \\\\ for a backslash"),
             ("{\"peers\": {\"id\": 1}}", "needs an id and an address"),
         ]
-        for (text, why) in cases {
+        for (text, reason) in cases {
             let line = refusal(["CONFIG_FILE": try file(Array(text.utf8))])
-            #expect(line.hasPrefix("CONFIG_FILE=") && line.contains(why), "\(text): \(line)")
+            #expect(line.hasPrefix("CONFIG_FILE=") && line.contains(reason), "\(text): \(line)")
         }
         let latin = refusal(["CONFIG_FILE": try file(Array("{\n\"data_dir\": \"".utf8) + [0xEB])])
         #expect(latin.contains("line 2 is not UTF-8"), "\(latin)")
@@ -104,18 +104,18 @@ struct SavedSettingsTests {
             DATA_DIR=/srv/zoë
             PORT=8000
             """
-        for (how, bytes) in saved(text) {
+        for (encoding, bytes) in encodings(text) {
             let path = try file(bytes)
-            guard !how.hasPrefix("UTF-16") else {
+            guard !encoding.hasPrefix("UTF-16") else {
                 #expect(throws: SettingError.self) { try EnvironmentFile(path: path) }
                 continue
             }
             let file = try EnvironmentFile(path: path)
-            #expect(file.variables.count == 4, "\(how): \(file.variables)")
+            #expect(file.variables.count == 4, "\(encoding): \(file.variables)")
             let settings = try read(file.variables)
-            #expect(settings.members.map(\.endpoint.port) == [7001, 7002], "\(how)")
-            #expect(settings.keySource == .cluster && settings.http?.port == 8000, "\(how)")
-            #expect(settings.dataDirectory == "/srv/zoë", "\(how)")
+            #expect(settings.members.map(\.endpoint.port) == [7001, 7002], "\(encoding)")
+            #expect(settings.keySource == .cluster && settings.http?.port == 8000, "\(encoding)")
+            #expect(settings.dataDirectory == "/srv/zoë", "\(encoding)")
         }
     }
 
@@ -142,14 +142,14 @@ struct SavedSettingsTests {
                 CLUSTER_KEY = \(Self.key)
             REGISTRY=localhost
             """
-        for (how, bytes) in saved(text) {
+        for (encoding, bytes) in encodings(text) {
             unlink(secret)
             let script = package + "/deployment/scripts/deploy.sh"
             let (_, output) = try runToEnd(script, ["-e", try file(bytes)], environment)
             #expect(
                 String(decoding: contents(of: secret), as: UTF8.self)
                     == #"{"cluster_key": "\#(Self.key)", "encryption_key": ""}"#,
-                "\(how): \(output)")
+                "\(encoding): \(output)")
         }
         let short = try file(Array("CLUSTER_KEY=abc\n".utf8))
         let (end, output) = try runToEnd(
@@ -218,6 +218,6 @@ struct SavedSettingsTests {
         #expect(redis?.endpoint == Endpoint(host: "10.0.0.1", port: 6380))
         #expect(redis?.password == "\" a\"")
         #expect(!refusal(["REDIS_HOST": "redis://:secret@10.0.0.1"]).contains("secret"))
-        #expect(Setting.doubts(about: ["PEER", "peers", "PATH", "PEERS"]).count == 2)
+        #expect(Setting.typoWarnings(about: ["PEER", "peers", "PATH", "PEERS"]).count == 2)
     }
 }

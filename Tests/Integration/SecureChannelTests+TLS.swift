@@ -8,7 +8,7 @@ import Testing
 extension SecureChannelTests {
     /// Exchanges bytes between two ends, `size` at a time, until neither has more to send. `change`
     /// may modify the hellos: index 0 goes to `a`, index 1 to `b`.
-    private func talk(
+    private func exchangeBytes(
         _ a: SecureChannel, _ b: SecureChannel, size: Int = 100_000,
         change: (inout [[UInt8]]) -> Void = { _ in }
     ) -> (events: [[SecureChannelEvent]], errors: [SecureChannelError?]) {
@@ -40,7 +40,7 @@ extension SecureChannelTests {
         let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: maximumFrame)
         let b = channel(
             .acceptor, node: 2, random: 2, payload: SecureChannel.tls, maximumFrame: maximumFrame)
-        #expect(talk(a, b).errors == [nil, nil])
+        #expect(exchangeBytes(a, b).errors == [nil, nil])
         return (a, b)
     }
 
@@ -58,12 +58,12 @@ extension SecureChannelTests {
             [UInt8](repeating: UInt8(truncatingIfNeeded: $0), count: $0)
         }
         for size in [1, 61, 1000, 1_000_000] {
-            let words = Array("later tls".utf8)
+            let offer = Array("later tls".utf8)
             let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 30_000)
-            let b = channel(.acceptor, node: 2, random: 2, payload: words, maximumFrame: 30_000)
-            let (events, errors) = talk(a, b, size: size)
+            let b = channel(.acceptor, node: 2, random: 2, payload: offer, maximumFrame: 30_000)
+            let (events, errors) = exchangeBytes(a, b, size: size)
             #expect(errors == [nil, nil])
-            #expect(events[0] == [.established(node: NodeID(2), payload: words)])
+            #expect(events[0] == [.established(node: NodeID(2), payload: offer)])
             #expect(events[1] == [.established(node: NodeID(1), payload: SecureChannel.tls)])
             for (sender, receiver) in [(a, b), (b, a)] {
                 var wire: [UInt8] = []
@@ -84,7 +84,7 @@ extension SecureChannelTests {
     }
 
     @Test("short frames share a record, and a full record is sent without a flush")
-    func gathers() throws {
+    func coalescesFrames() throws {
         let (a, b) = try encryptedPair()
         var wire: [UInt8] = []
         for _ in 0..<10 { try a.seal([1, 2, 3], into: &wire) }
@@ -106,7 +106,7 @@ extension SecureChannelTests {
         for offers in [[SecureChannel.tls, []], [[], SecureChannel.tls]] {
             let a = channel(.initiator, payload: offers[0])
             let b = channel(.acceptor, node: 2, random: 2, payload: offers[1])
-            let (events, errors) = talk(a, b)
+            let (events, errors) = exchangeBytes(a, b)
             #expect(errors == [nil, nil])
             #expect(events[0] == [.established(node: NodeID(2), payload: offers[1])])
             #expect(events[1] == [.established(node: NodeID(1), payload: offers[0])])
@@ -130,7 +130,7 @@ extension SecureChannelTests {
         // Strip the offer from the hello to the first end, to the second, or to both.
         for sides in [[0], [1], [0, 1]] {
             let pair = ends()
-            let (events, errors) = talk(pair[0], pair[1]) { wire in
+            let (events, errors) = exchangeBytes(pair[0], pair[1]) { wire in
                 for side in sides {
                     wire[side].removeLast(3)
                     wire[side][3] -= 3
@@ -143,7 +143,7 @@ extension SecureChannelTests {
         for side in [0, 1] {
             for position in 10..<49 {
                 let pair = ends()
-                let (events, errors) = talk(pair[0], pair[1]) { $0[side][position] ^= 1 }
+                let (events, errors) = exchangeBytes(pair[0], pair[1]) { $0[side][position] ^= 1 }
                 #expect(events == [[], []])
                 #expect(errors.contains(.wrongKey), "byte \(position) to \(side)")
             }
@@ -154,7 +154,7 @@ extension SecureChannelTests {
     func wrongKeyOverTLS() {
         let a = channel(.initiator, payload: SecureChannel.tls)
         let b = channel(.acceptor, key: Self.otherKey, random: 2, payload: SecureChannel.tls)
-        let (events, errors) = talk(a, b)
+        let (events, errors) = exchangeBytes(a, b)
         #expect(events == [[], []])
         #expect(errors == [.wrongKey, .wrongKey])
         #expect(error(a, []) == .wrongKey)
@@ -219,7 +219,7 @@ extension SecureChannelTests {
     func lengthsOverTLS() throws {
         let a = channel(.initiator, payload: SecureChannel.tls, maximumFrame: 65)
         let b = channel(.acceptor, random: 2, payload: SecureChannel.tls, maximumFrame: 64)
-        #expect(talk(a, b).errors == [nil, nil])
+        #expect(exchangeBytes(a, b).errors == [nil, nil])
         #expect(throws: SecureChannelError.tooLarge(66)) {
             try record(a, [UInt8](repeating: 0, count: 66))
         }
@@ -228,7 +228,7 @@ extension SecureChannelTests {
     }
 
     @Test("each end updates its key independently after a fixed number of records")
-    func newKeys() throws {
+    func keyUpdate() throws {
         let a = PeerTLS(isClient: true, key: Self.key.bytes, recordsPerKey: 2)
         let b = PeerTLS(isClient: false, key: Self.key.bytes, recordsPerKey: 3)
         var toA: [UInt8] = []
@@ -242,10 +242,10 @@ extension SecureChannelTests {
                 #expect(rest.isEmpty)
             }
         }
-        deliver(&toA) { #expect(a.shakeHands(&$0, into: &toB) == false) }
-        deliver(&toB) { #expect(b.shakeHands(&$0, into: &toA) == false) }
-        deliver(&toA) { #expect(a.shakeHands(&$0, into: &toB) == true) }
-        deliver(&toB) { #expect(b.shakeHands(&$0, into: &toA) == true) }
+        deliver(&toA) { #expect(a.handshake(&$0, into: &toB) == false) }
+        deliver(&toB) { #expect(b.handshake(&$0, into: &toA) == false) }
+        deliver(&toA) { #expect(a.handshake(&$0, into: &toB) == true) }
+        deliver(&toB) { #expect(b.handshake(&$0, into: &toA) == true) }
         var lengths: Set<Int> = []
         for number in 0..<20 {
             let payload = [UInt8(number)]

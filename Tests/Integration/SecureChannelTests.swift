@@ -202,9 +202,9 @@ struct SecureChannelTests {
         #expect(error(b, sealed[0]) == .forged)
         // A frame cannot be reflected to its sender.
         let (c, d) = try pair()
-        var own: [UInt8] = []
-        try c.seal([1], into: &own)
-        #expect(error(c, own) == .forged)
+        var reflected: [UInt8] = []
+        try c.seal([1], into: &reflected)
+        #expect(error(c, reflected) == .forged)
         #expect(d.isEstablished)
     }
 
@@ -226,17 +226,17 @@ struct SecureChannelTests {
     @Test("SHA-256 and HKDF match their test vectors (FIPS 180-4, RFC 5869 A.1)")
     func vectors() {
         #expect(
-            hexText(sha256(Array("abc".utf8)))
+            hexString(sha256(Array("abc".utf8)))
                 == "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad")
         #expect(sha256(Array("a".utf8), [], Array("bc".utf8)) == sha256(Array("abc".utf8)))
         #expect(
-            hexText(sha256())
+            hexString(sha256())
                 == "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
         let okm = hkdfSHA256(
             key: [UInt8](repeating: 0x0B, count: 22), salt: Array(0...12),
             info: Array(0xF0...0xF9), length: 42)
         #expect(
-            hexText(okm)
+            hexString(okm)
                 == "3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf34007208d5b887185865"
         )
     }

@@ -90,7 +90,7 @@ struct SettingsTests {
             #expect(settings.members.count == 2)
         }
         withFile(#"{"data_dir": ["a"]}"#) { path in
-            #expect(refusal(["CONFIG_FILE": path]).contains("\"data_dir\" must be a text"))
+            #expect(refusal(["CONFIG_FILE": path]).contains("\"data_dir\" must be a string"))
         }
     }
 
@@ -127,11 +127,11 @@ struct SettingsTests {
         #expect(all.members.allSatisfy { $0.transport == .upgrade })
 
         // IP addresses contain no node number, so the position in the list is used.
-        let placed = try read([
+        let byPosition = try read([
             "NODE_ID": "3", "ENCRYPTION_KEY": Self.key,
             "ALL_NODES": "http://10.0.0.9:8000,http://10.0.0.7:8000,http://10.0.0.8:8000",
         ])
-        #expect(placed.members.map(\.endpoint.host) == ["10.0.0.9", "10.0.0.7", "10.0.0.8"])
+        #expect(byPosition.members.map(\.endpoint.host) == ["10.0.0.9", "10.0.0.7", "10.0.0.8"])
 
         // In the predecessor system, `PEER_NODES` lists only the other members.
         let others = try read([
@@ -196,11 +196,11 @@ struct SettingsTests {
         #expect(try read(["PEERS": Self.three]).keySource == .none)
         // Image clients and members can use different keys.
         let other = String(repeating: "cd", count: 32)
-        let apart = try read(
+        let separateKeys = try read(
             remote.merging(["ENCRYPTION_KEY": Self.key, "CLUSTER_KEY": other]) { $1 })
-        #expect(apart.keySource == .cluster)
-        #expect(try apart.key == EncryptionKey(hex: other))
-        #expect(try apart.clientKey == EncryptionKey(hex: Self.key))
+        #expect(separateKeys.keySource == .cluster)
+        #expect(try separateKeys.key == EncryptionKey(hex: other))
+        #expect(try separateKeys.clientKey == EncryptionKey(hex: Self.key))
         #expect(refusal(["TLS_CERT": "a.pem"]).contains("TLS_KEY"))
         // The error never shows a mistyped key.
         let broken = refusal(["ENCRYPTION_KEY": String(Self.key.dropLast()) + "g"])
@@ -249,14 +249,14 @@ struct SettingsTests {
             ("HEARTBEAT_TIMEOUT", "soon", "expected seconds from 0.05 to 60"),
             ("XMLRPC_ADDRESS", "host:9090", "expected http://host:port"),
         ])
-    func badValues(variable: String, value: String, right: String) {
+    func badValues(variable: String, value: String, expected: String) {
         let line = refusal([variable: value])
         #expect(line.hasPrefix(variable), "\(line)")
-        #expect(line.contains(right), "\(line)")
+        #expect(line.contains(expected), "\(line)")
         #expect(!line.contains("\n"))
         // The error shows the election timeout bounds as separate numbers.
         let shown =
-            value.contains("-") && right.hasPrefix("at least")
+            value.contains("-") && expected.hasPrefix("at least")
             ? String(value.split(separator: "-")[0]) : value
         #expect(line.contains(shown), "\(line)")
     }

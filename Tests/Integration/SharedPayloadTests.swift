@@ -11,7 +11,7 @@ struct SharedPayloadTests {
         defer { loop.shutDown() }
         var streams: [Stream] = []
         let listener = try Listener.listen(loop: loop, host: "127.0.0.1", port: 0) {
-            $0.start(Recorder())
+            $0.start(StreamRecorder())
             streams.append($0)
         }
         let readers = try (0..<3).map { _ in

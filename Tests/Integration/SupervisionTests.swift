@@ -24,12 +24,14 @@ extension Live {
             // The node reports twice as often as the supervisor requires.
             for _ in 0..<3 { #expect(try socket.next().hasPrefix("WATCHDOG=1\nSTATUS=")) }
             try node.waitUntilReady()
-            try eventually("the status says what the node does") {
+            try eventually("the status reports the node's role") {
                 try socket.next().contains("STATUS=leader of 1 members")
             }
             node.process?.signal(SIGTERM)
-            try eventually("the node says that it stops") { try socket.next() == "STOPPING=1" }
-            #expect(try node.waitForEnd() == .exited(0))
+            try eventually("the node reports that it is stopping") {
+                try socket.next() == "STOPPING=1"
+            }
+            #expect(try node.waitForExit() == .exited(0))
         }
 
         @Test("healthcheck locates the node from its settings and reports failures")
@@ -40,7 +42,7 @@ extension Live {
                 1, in: directory.path,
                 peers: "1=127.0.0.1:\(FreePorts.take(1)[0]),2=127.0.0.1:1,3=127.0.0.1:2")
             try node.start()
-            try eventually("node1 is healthy\n\(node.tail)") {
+            try eventually("node1 is healthy\n\(node.logTail)") {
                 try run("parley-node", ["healthcheck"], node.environment).end == .exited(0)
             }
             node.kill()
@@ -58,17 +60,17 @@ extension Live {
                 try run("parley", ["doctor", "--node", list])
             }
             try eventually("nothing is bad") { try doctor().end == .exited(0) }
-            #expect(try doctor().text.contains("ok       all 3 members are there"))
+            #expect(try doctor().text.contains("ok       all 3 members are up"))
             cluster.nodes[2].kill()
             let one = try doctor()
             #expect(one.end == .exited(1))
-            #expect(one.text.contains("bad      nobody answers at"), "\(one.text)")
+            #expect(one.text.contains("bad      no response from"), "\(one.text)")
             try eventually("the others notice") {
-                try doctor().text.contains("if one more goes, nothing can be written\n")
+                try doctor().text.contains("one more failure would make writes unavailable\n")
             }
             cluster.nodes[1].kill()
             try eventually("the last one notices") {
-                try doctor().text.contains("1 of 3 members are there: nothing can be written")
+                try doctor().text.contains("1 of 3 members are up: writes are unavailable")
             }
         }
 
@@ -89,7 +91,7 @@ extension Live {
             let good = try run("parley", ["doctor", "--here", "--settings", file])
             #expect(good.end == .exited(0), "\(good.text)")
             for line in [
-                "ok       the settings are those of node1; the members are node1, node2",
+                "ok       the settings are for node1; the members are node1, node2",
                 "ok       port \(ports[2]) for HTTP is free",
                 "warning  node2 cannot be reached at 127.0.0.1:\(ports[1]): Connection refused",
                 "warning  the links between members are not encrypted",
@@ -127,7 +129,7 @@ private final class DatagramSocket {
     func next() throws -> String {
         var buffer = [UInt8](repeating: 0, count: 4_096)
         let count = recv(descriptor, &buffer, buffer.count, 0)
-        guard count > 0 else { throw LiveFailure("nothing came") }
+        guard count > 0 else { throw LiveFailure("no notification arrived") }
         return String(decoding: buffer[..<count], as: UTF8.self)
     }
 }

@@ -41,13 +41,14 @@ struct TestCertificate {
 struct TLSTests {
     /// Exchanges bytes until neither side has more to send. Returns the plaintext that each side
     /// received.
-    private func talk(_ a: TLSSession, _ b: TLSSession) throws -> (a: [UInt8], b: [UInt8]) {
-        var heard: (a: [UInt8], b: [UInt8]) = ([], [])
+    private func exchangeBytes(_ a: TLSSession, _ b: TLSSession) throws -> (a: [UInt8], b: [UInt8])
+    {
+        var received: (a: [UInt8], b: [UInt8]) = ([], [])
         while true {
             let (fromA, fromB) = (a.output, b.output)
-            guard !fromA.isEmpty || !fromB.isEmpty else { return heard }
-            heard.b += try fromA.withUnsafeBytes { try b.open($0) }
-            heard.a += try fromB.withUnsafeBytes { try a.open($0) }
+            guard !fromA.isEmpty || !fromB.isEmpty else { return received }
+            received.b += try fromA.withUnsafeBytes { try b.open($0) }
+            received.a += try fromB.withUnsafeBytes { try a.open($0) }
         }
     }
 
@@ -57,7 +58,7 @@ struct TLSTests {
         let server = TLSSession(try files.server())
         let client = TLSSession(
             try TLSContext.client(trusting: files.authority), host: "127.0.0.1")
-        _ = try talk(client, server)
+        _ = try exchangeBytes(client, server)
         var plain = Array("hello".utf8)
         client.seal(&plain)
         let record = client.output
@@ -77,17 +78,17 @@ struct TLSTests {
             try TLSContext.client(trusting: files.authority), host: "127.0.0.1")
         var early = Array("hello".utf8)
         client.seal(&early)
-        #expect(early.count == 5, "nothing is sealed before the keys are agreed on")
-        _ = try talk(client, server)
+        #expect(early.count == 5, "nothing is sealed before the handshake")
+        _ = try exchangeBytes(client, server)
         client.seal(&early)
         var long = [UInt8](repeating: 9, count: 100_000)
         server.seal(&long)
         #expect(early.isEmpty && long.isEmpty)
-        let heard = try talk(client, server)
-        #expect(heard.b == Array("hello".utf8))
-        #expect(heard.a == [UInt8](repeating: 9, count: 100_000))
+        let received = try exchangeBytes(client, server)
+        #expect(received.b == Array("hello".utf8))
+        #expect(received.a == [UInt8](repeating: 9, count: 100_000))
         client.end()
-        _ = try talk(client, server)
+        _ = try exchangeBytes(client, server)
         #expect(server.hasEnded && !client.hasEnded)
     }
 
@@ -100,7 +101,7 @@ struct TLSTests {
         ] {
             let server = TLSSession(try files.server())
             let client = TLSSession(try TLSContext.client(trusting: authority), host: host)
-            #expect(throws: TLSError.self) { _ = try talk(client, server) }
+            #expect(throws: TLSError.self) { _ = try exchangeBytes(client, server) }
         }
         // This RSA key does not match the certificate, which has an elliptic-curve key.
         _ = try shell("openssl genrsa -out \(files.key) 2048")
@@ -132,26 +133,26 @@ struct TLSTests {
             printf '\\357\\273\\277' | cat - node.crt | sed 's/$/\\r/' >windows.crt
             iconv -t UTF-16 node.key >unicode.key
             """)
-        let place = files.directory.path + "/"
+        let prefix = files.directory.path + "/"
         let cases = [
-            (place + "der.crt", key, "TLS_CERT", "openssl x509 -inform DER"),
-            (place + "both.p12", key, "TLS_CERT", "openssl pkcs12"),
-            (place + "cut.crt", key, "TLS_CERT", "damaged"),
-            (place + "none", key, "TLS_CERT", "No such file"),
+            (prefix + "der.crt", key, "TLS_CERT", "openssl x509 -inform DER"),
+            (prefix + "both.p12", key, "TLS_CERT", "openssl pkcs12"),
+            (prefix + "cut.crt", key, "TLS_CERT", "damaged"),
+            (prefix + "none", key, "TLS_CERT", "No such file"),
             (key, good, "TLS_CERT", "exchanged"),
-            (good, place + "der.key", "TLS_KEY", "openssl pkey -inform DER"),
-            (good, place + "locked.key", "TLS_KEY", "has a passphrase"),
-            (good, place + "old.key", "TLS_KEY", "has a passphrase"),
-            (good, place + "other.key", "TLS_KEY", "not the key of the certificate"),
+            (good, prefix + "der.key", "TLS_KEY", "openssl pkey -inform DER"),
+            (good, prefix + "locked.key", "TLS_KEY", "has a passphrase"),
+            (good, prefix + "old.key", "TLS_KEY", "has a passphrase"),
+            (good, prefix + "other.key", "TLS_KEY", "not the key of the certificate"),
             (good, good, "TLS_KEY", "holds no key"),
         ]
-        for (certificate, key, variable, why) in cases {
+        for (certificate, key, variable, reason) in cases {
             let line = refusal(certificate, key)
-            #expect(line.hasPrefix("\(variable)=") && line.contains(why), "\(line)")
+            #expect(line.hasPrefix("\(variable)=") && line.contains(reason), "\(line)")
             #expect(!line.contains("\n"))
         }
-        #expect(refusal(place + "all.pem", place + "all.pem") == "", "the chain may come first")
-        #expect(refusal(place + "windows.crt", place + "unicode.key") == "")
+        #expect(refusal(prefix + "all.pem", prefix + "all.pem") == "", "the chain may come first")
+        #expect(refusal(prefix + "windows.crt", prefix + "unicode.key") == "")
     }
 }
 
@@ -171,11 +172,11 @@ extension Live {
             node.environment["TLS_KEY"] = files.key
             try node.start()
             try node.waitUntilReady()
-            let place = "localhost:\(node.ports.http)/ready"
-            #expect(try curl("http://" + place).contains("ready"))
-            let trusting = "--cacert \(files.authority) https://\(place)"
+            let address = "localhost:\(node.ports.http)/ready"
+            #expect(try curl("http://" + address).contains("ready"))
+            let trusting = "--cacert \(files.authority) https://\(address)"
             #expect(try curl(trusting).contains("ready"))
-            #expect(try curl("https://" + place).contains("certificate"))
+            #expect(try curl("https://" + address).contains("certificate"))
             try files.renew()
             #expect(try curl(trusting).contains("certificate"), "the old one is still used")
             node.process?.signal(SIGHUP)
@@ -192,7 +193,7 @@ extension Live {
             #expect(try node.terminate() == .exited(0))
             try node.start()
             #expect(
-                try node.waitForEnd() == .exited(2), "it is not started again with the same key")
+                try node.waitForExit() == .exited(2), "the node does not restart with that key")
         }
     }
 }

@@ -8,30 +8,30 @@ final class TerminalPane {
     private let tmux: String
 
     init() throws {
-        let places: [String] = ["/usr/bin/tmux", "/usr/local/bin/tmux", "/bin/tmux"]
-        let found = places.first { access($0, X_OK) == 0 }
+        let candidates: [String] = ["/usr/bin/tmux", "/usr/local/bin/tmux", "/bin/tmux"]
+        let found = candidates.first { access($0, X_OK) == 0 }
         guard let found else { throw LiveFailure("tmux is not installed") }
         tmux = found
         let profile = directory.path + "/profile"
         try write(Array("PS1='\(Self.prompt) '\n".utf8), to: profile)
-        try tell(
+        try runTmux(
             "-f", "/dev/null", "new-session", "-d", "-x", "80", "-y", "24",
             "exec bash --noprofile --rcfile \(profile)")
-        guard let id = pid_t(try ask("#{pid}")) else { throw LiveFailure("tmux has no server") }
+        guard let id = pid_t(try expand("#{pid}")) else { throw LiveFailure("tmux has no server") }
         ProcessGuard.shared.add(id)
         try wait(for: Self.prompt)
     }
 
     deinit {
-        let id = try? pid_t(ask("#{pid}"))
-        _ = try? tell("kill-server")
+        let id = try? pid_t(expand("#{pid}"))
+        _ = try? runTmux("kill-server")
         if let id { ProcessGuard.shared.remove(id) }
     }
 
     // MARK: tmux
 
     @discardableResult
-    private func tell(_ words: String...) throws -> String {
+    private func runTmux(_ words: String...) throws -> String {
         let environment = [
             "PATH": "/usr/local/bin:/usr/bin:/bin", "LANG": "C.UTF-8", "HOME": directory.path,
         ]
@@ -42,24 +42,24 @@ final class TerminalPane {
     }
 
     /// Expands a tmux format string, such as `#{pid}`.
-    func ask(_ format: String) throws -> String {
-        String(try tell("display-message", "-p", format).dropLast())
+    func expand(_ format: String) throws -> String {
+        String(try runTmux("display-message", "-p", format).dropLast())
     }
 
     /// Presses keys by their tmux names, such as `Enter` and `C-c`.
     func press(_ keys: String...) throws {
-        for key in keys { try tell("send-keys", key) }
+        for key in keys { try runTmux("send-keys", key) }
     }
 
-    func type(_ text: String) throws { try tell("send-keys", "-l", "--", text) }
+    func type(_ text: String) throws { try runTmux("send-keys", "-l", "--", text) }
 
     func resize(columns: Int, rows: Int) throws {
-        try tell("resize-window", "-x", "\(columns)", "-y", "\(rows)")
+        try runTmux("resize-window", "-x", "\(columns)", "-y", "\(rows)")
     }
 
     /// The rows of the screen, without trailing spaces.
     func rows() throws -> [String] {
-        var rows = try tell("capture-pane", "-p").split(
+        var rows = try runTmux("capture-pane", "-p").split(
             separator: "\n", omittingEmptySubsequences: false
         ).map(String.init)
         if rows.last == "" { rows.removeLast() }
@@ -73,11 +73,11 @@ final class TerminalPane {
     func wait(
         for what: String, within seconds: Double = 30, until condition: ([String]) -> Bool
     ) throws -> [String] {
-        let limit = Limit(seconds: seconds)
+        let deadline = Deadline(seconds: seconds)
         while true {
             let rows = try rows()
             if condition(rows) { return rows }
-            guard !limit.hasPassed else {
+            guard !deadline.hasPassed else {
                 throw LiveFailure("no \(what):\n" + rows.joined(separator: "\n"))
             }
             usleep(30_000)
@@ -110,7 +110,7 @@ final class TerminalPane {
 
     /// The shell's foreground process.
     func child() throws -> pid_t {
-        let shell = try ask("#{pane_pid}")
+        let shell = try expand("#{pane_pid}")
         var child: pid_t?
         try eventually("the shell has a child") {
             let text = String(

@@ -14,7 +14,7 @@ extension Live {
             let line = "\(try program("parley")) chat \(arguments) <\(files[0]) 2>\(files[2])"
             let process = try ChildProcess(
                 "/bin/sh", ["-c", line], environment: variables, output: files[1])
-            let end = try process.waitForEnd()
+            let end = try process.waitForExit()
             let text = files[1...].map { String(decoding: contents(of: $0), as: UTF8.self) }
             return (end, text[0].split(separator: "\n").map(String.init), text[1])
         }
@@ -39,7 +39,7 @@ extension Live {
             #expect(third.end == .exited(0))
             #expect(third.lines.contains("1 in the room:") && third.lines.contains("  ben"))
             #expect(third.lines.filter { $0.hasPrefix("[") } == first.lines)
-            #expect(third.notes.contains("* unknown command; there are /members, /rooms and /quit"))
+            #expect(third.notes.contains("* unknown command; use /members, /rooms or /quit"))
         }
 
         @Test("exits with 1 for a refused line, a missing room or an unreachable node")
@@ -54,11 +54,11 @@ extension Live {
             #expect(refused.notes.contains("* not sent: xxx"))
             let absent = try chat("--node \(node) --user ann --room coffee --no-create")
             #expect(absent.end == .exited(1))
-            #expect(absent.notes.contains("--create makes it"))
+            #expect(absent.notes.contains("--create creates it"))
             cluster.killAll()
             let lost = try chat("--node \(node) --user ann --room tea --timeout 1", input: "x\n")
             #expect(lost.end == .exited(1))
-            #expect(lost.notes.contains("* no node serves for 1 s"))
+            #expect(lost.notes.contains("* no node was available for 1 s"))
         }
 
         @Test("exits when its output is closed, even while the room is idle")
@@ -86,12 +86,12 @@ extension Live {
         func arguments() throws {
             let cases = [
                 ("--user ann", "--room is missing"), ("--room tea", "--user is missing"),
-                ("--node x:y --user ann --room tea", "x:y is no address"),
-                ("--node , --user ann --room tea", "--node names no node"),
+                ("--node x:y --user ann --room tea", "x:y is not an address"),
+                ("--node , --user ann --room tea", "--node lists no nodes"),
                 ("--user '' --room tea", "--user is empty"),
-                ("--timeout 0", "--timeout 0: give a time such as 60s"),
-                ("--room", "--room takes a value"),
-                ("--nonsense", "there is no option '--nonsense' here"),
+                ("--timeout 0", "--timeout 0: expected a duration such as 60s"),
+                ("--room", "--room requires a value"),
+                ("--nonsense", "unknown option '--nonsense'"),
             ]
             for (arguments, word) in cases {
                 let run = try chat(arguments)

@@ -13,10 +13,10 @@ extension Live {
         }
 
         /// Waits for the exit code and checks that the terminal is restored.
-        private func expectEnd(_ pane: TerminalPane, code: Int, settings: String) throws {
+        private func expectExit(_ pane: TerminalPane, code: Int, settings: String) throws {
             try pane.wait(for: "code \(code)")
             try pane.wait(for: TerminalPane.prompt)
-            #expect(try pane.ask("#{alternate_on} #{cursor_flag} #{keypad_flag}") == "0 1 0")
+            #expect(try pane.expand("#{alternate_on} #{cursor_flag} #{keypad_flag}") == "0 1 0")
             #expect(try pane.settings() == settings)
         }
 
@@ -31,7 +31,7 @@ extension Live {
             try pane.wait(for: " Parley: connect")
             try pane.type("ann")
             try pane.press("Enter")
-            try pane.wait(for: "There are no rooms; c makes one.")
+            try pane.wait(for: "There are no rooms; press c to create one.")
             try pane.press("c")
             try pane.type("tea")
             try pane.press("Enter")
@@ -40,18 +40,18 @@ extension Live {
 
             // A second user, and multibyte text in both directions.
             let list = try cluster.nodes[1].connect()
-            let rooms = try list.ask("discover_rooms", for: "global_rooms_list")
+            let rooms = try list.request("discover_rooms", for: "global_rooms_list")
             list.close()
             let room = (rooms.data["rooms"] as? [[String: Any]])?.first?["room_id"] as? String
-            let ben = Member("ben", try #require(room), nodes: Array(cluster.nodes[1...]))
-            try Member.run([ben], within: 30) { ben.isJoined }
+            let ben = RoomClient("ben", try #require(room), nodes: Array(cluster.nodes[1...]))
+            try RoomClient.run([ben], within: 30) { ben.isJoined }
             try pane.wait(for: "* ben joined")
             try pane.wait(for: "│ ben")
             try pane.type("hällo 日本語")
             try pane.press("Enter")
-            try Member.run([ben], within: 30) { ben.heard.last?.content == "hällo 日本語" }
+            try RoomClient.run([ben], within: 30) { ben.received.last?.content == "hällo 日本語" }
             ben.queue = ["grüße 😀 back"]
-            try Member.run([ben], within: 30) { ben.isDone }
+            try RoomClient.run([ben], within: 30) { ben.isDone }
             try pane.wait(for: "ben: grüße 😀 back")
             try pane.wait(for: "ann: hällo 日本語")
 
@@ -60,9 +60,9 @@ extension Live {
             try pane.type("while away")
             try pane.press("Enter")
             ben.queue = ["meanwhile"]
-            try Member.run([ben], within: 60) {
-                ben.isDone && ben.heard.contains { $0.content == "while away" }
-                    && ben.heard.contains { $0.content == "meanwhile" }
+            try RoomClient.run([ben], within: 60) {
+                ben.isDone && ben.received.contains { $0.content == "while away" }
+                    && ben.received.contains { $0.content == "meanwhile" }
             }
             try pane.wait(for: "* 127.0.0.1:\(home): connection lost")
             try pane.wait(for: "* back in tea on 127.0.0.1:\(cluster.nodes[1].ports.webSocket)")
@@ -71,10 +71,10 @@ extension Live {
                 $0.contains { $0.contains("ann: while away") }
                     && !$0.contains { $0.contains("  ... ") }
             }
-            let said = rows.compactMap { row in
-                ben.heard.first { row.contains(": \($0.content) ") }?.content
+            let displayed = rows.compactMap { row in
+                ben.received.first { row.contains(": \($0.content) ") }?.content
             }
-            #expect(said == ben.heard.map(\.content))
+            #expect(displayed == ben.received.map(\.content))
             #expect(ben.faults == [])
             ben.leave()
             try pane.wait(for: "* ben left")
@@ -89,18 +89,18 @@ extension Live {
             try pane.wait(for: " Delete tea? y deletes it")
             try pane.press("y")
             try pane.wait(for: " the room is deleted")
-            try pane.wait(for: "There are no rooms; c makes one.")
+            try pane.wait(for: "There are no rooms; press c to create one.")
             try pane.press("q")
-            try expectEnd(pane, code: 0, settings: settings)
+            try expectExit(pane, code: 0, settings: settings)
         }
 
         @Test("adapts to the terminal's size, and scrolls")
         func sizes() throws {
             let cluster = try Cluster(1)
             let room = try cluster.nodes[0].createRoom("tea")
-            let speaker = Member("speaker", room, nodes: cluster.nodes)
+            let speaker = RoomClient("speaker", room, nodes: cluster.nodes)
             speaker.queue = (1...40).map { "message \($0)" }
-            try Member.run([speaker], within: 30) { speaker.isDone }
+            try RoomClient.run([speaker], within: 30) { speaker.isDone }
             let pane = try TerminalPane()
             let node = nodes(cluster.nodes)
             try pane.run(try command("--node \(node) --user ann --room tea", before: "LC_ALL=C"))
@@ -145,7 +145,7 @@ extension Live {
         }
 
         @Test("restores the terminal on Ctrl-C, on signals and on a crash")
-        func ends() throws {
+        func exits() throws {
             let cluster = try Cluster(1)
             let pane = try TerminalPane()
             try pane.run("ulimit -c 0")
@@ -159,7 +159,7 @@ extension Live {
                 } else {
                     kill(try pane.child(), number)
                 }
-                try expectEnd(pane, code: Int(128 + number), settings: settings)
+                try expectExit(pane, code: Int(128 + number), settings: settings)
             }
         }
 
@@ -174,13 +174,13 @@ extension Live {
             try pane.press("Tab", "C-u")
             try pane.type("nowhere:x")
             try pane.press("Enter")
-            try pane.wait(for: "nowhere:x is no address such as 127.0.0.1:8081")
+            try pane.wait(for: "nowhere:x is not an address such as 127.0.0.1:8081")
             try pane.press("Escape")
-            try expectEnd(pane, code: 0, settings: settings)
+            try expectExit(pane, code: 0, settings: settings)
             for name in ["dumb", "no-such-terminal"] {
                 try pane.run(try command("--user ann", before: "TERM=\(name)"))
-                try pane.wait(for: "this terminal cannot show a screen; use --plain")
-                try expectEnd(pane, code: 1, settings: settings)
+                try pane.wait(for: "this terminal does not support full screen; use --plain")
+                try expectExit(pane, code: 1, settings: settings)
             }
         }
     }

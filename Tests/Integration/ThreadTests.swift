@@ -17,7 +17,7 @@ extension Live {
         }
 
         @Test("the default thread count leaves one core for the node and is at most eight")
-        func usual() {
+        func defaultCount() {
             #expect([1, 2, 3, 4, 9, 64].map(NodeSettings.threads) == [1, 1, 2, 3, 8, 8])
         }
 
@@ -26,13 +26,13 @@ extension Live {
             let cluster = try node(threads: threads)
             let node = cluster.nodes[0]
             let room = try node.createRoom()
-            let members = (1...9).map { Member("member\($0)", room, nodes: [node], window: 16) }
-            for member in members { member.queue = (1...200).map { "message \($0)" } }
-            try Member.run(members, within: 60) {
-                members.allSatisfy { $0.isDone && $0.lastHeard == 1_800 }
+            let clients = (1...9).map { RoomClient("member\($0)", room, nodes: [node], window: 16) }
+            for client in clients { client.queue = (1...200).map { "message \($0)" } }
+            try RoomClient.run(clients, within: 60) {
+                clients.allSatisfy { $0.isDone && $0.lastSequence == 1_800 }
             }
-            #expect(members.flatMap(\.faults) == [])
-            for member in members { #expect(member.heard == members[0].heard) }
+            #expect(clients.flatMap(\.faults) == [])
+            for client in clients { #expect(client.received == clients[0].received) }
             let metrics = try HTTPAnswer.get(node.ports.http, "/metrics").json
             #expect(metrics["connections_total"] as? Int == 10)
             #expect(metrics["client_requests_total"] as? Int == 1 + 9 + 1_800)
@@ -53,15 +53,15 @@ extension Live {
                 }
             }
             for (user, socket) in senders {
-                var (sent, heard) = (0, 0)
-                while heard < 200 {
+                var (sent, received) = (0, 0)
+                while received < 200 {
                     let message = try socket.take(["message_sent", "new_message"], within: 20)
-                    #expect(message.number("sequence_number") == heard + 1)
+                    #expect(message.number("sequence_number") == received + 1)
                     if message.type == "message_sent" {
-                        sent = heard + 1
+                        sent = received + 1
                     } else {
-                        heard += 1
-                        #expect((message.text("username") == user) == (sent == heard))
+                        received += 1
+                        #expect((message.text("username") == user) == (sent == received))
                     }
                 }
             }
@@ -69,12 +69,12 @@ extension Live {
 
         @Test(
             "large unread responses do not pile up between the threads", arguments: [1, 4])
-        func unreadAnswers(threads: Int) throws {
+        func unreadResponses(threads: Int) throws {
             let cluster = try node(threads: threads)
             let node = cluster.nodes[0]
             let value = "{\"data\": \"\(String(repeating: "x", count: 500_000))\"}"
             try eventually("the value is written") {
-                try ask("POST", node, "/cache/large", value).status == 200
+                try sendRequest("POST", node, "/cache/large", value).status == 200
             }
             // The responses add up to 1 GB.
             var text: [UInt8] = []
@@ -82,12 +82,12 @@ extension Live {
             let request = WebSocketFrame.encoded(.text, text, mask: WebSocketMask(0x0102_0304))
             let greedy = try node.connect(receiveBuffer: 4_096)
             greedy.send(Array(repeatElement(request, count: 2_000).joined()))
-            try eventually("it is gone", within: 90) {
+            try eventually("the client is dropped", within: 90) {
                 (try? HTTPAnswer.get(node.ports.http, "/metrics"))?.json["connections"] as? Int == 1
             }
             greedy.socket.close()
             #expect((node.process?.memory("VmHWM") ?? .max) < 250 << 20)
-            #expect(try ask("GET", node, "/cache/large").status == 200)
+            #expect(try sendRequest("GET", node, "/cache/large").status == 200)
         }
 
         @Test("requests sent before a half-close are all answered", arguments: [1, 4])
@@ -140,7 +140,7 @@ extension Live {
             let port = NodeProcess.Ports().http
             let settings = try NodeSettings(
                 arguments: [], environment: ["BIND": "127.0.0.1", "PORT": "\(port)"])
-            let starting = StartingNode(settings)
+            let starting = StartupServer(settings)
             try eventually("it answers") { (try? HTTPAnswer.get(port, "/health"))?.status == 200 }
             for path in ["/ready", "/cache/page"] {
                 let answer = try HTTPAnswer.get(port, path)

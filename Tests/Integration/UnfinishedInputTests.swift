@@ -57,13 +57,13 @@ extension Live {
                 #expect(refusal?.head.contains("Connection: close") == true)
                 modest.send(Self.request.dropFirst(Self.size / 2) + [0x61])
                 guard case .bytes(let bytes) = modest.receive(within: 10) else {
-                    throw LiveFailure("no answer to a whole request")
+                    throw LiveFailure("no response to a complete request")
                 }
                 #expect(HTTPAnswer(bytes)?.status == served)
                 for (number, socket) in sockets.enumerated() {
                     if number % 2 == 0 { socket.reset() } else { socket.close() }
                 }
-                try eventually("there is room again") {
+                try eventually("the node has capacity again") {
                     let socket = try RawSocket(port: port)
                     socket.send(Self.request + [0x61])
                     guard case .bytes(let bytes) = socket.receive(within: 10) else { return false }
@@ -92,7 +92,7 @@ extension Live {
             for socket in sockets { socket.pump() }
             let codes = Set(sockets.compactMap(\.closeCode))
             #expect(codes == [1013])
-            #expect(sockets.filter { !$0.isOver }.count >= 60)
+            #expect(sockets.filter { !$0.isClosed }.count >= 60)
             // A message that arrives in one piece is always accepted.
             try node.expectService(in: room)
             for socket in sockets { socket.close() }
@@ -115,7 +115,7 @@ extension Live {
             let key = "dGhlIHNhbXBsZSBub25jZQ=="
             socket.send(WebSocketHandshake.request(host: "x", target: "/", key: key))
             guard case .bytes(let answer) = socket.receive(within: 10) else {
-                throw LiveFailure("no answer to a handshake")
+                throw LiveFailure("no response to the handshake")
             }
             #expect(HTTPAnswer(answer)?.status == 101)
             var parser = WebSocketParser(role: .client, maximumMessageBytes: 16 << 20)

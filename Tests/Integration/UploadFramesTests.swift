@@ -28,7 +28,7 @@ struct UploadFramesTests {
 
     @Test(
         "an image round-trips in any segmentation", arguments: [1, 7, 16, 1_000])
-    func image(cut: Int) throws {
+    func image(chunkSize: Int) throws {
         let image = (0...255).map { UInt8($0) } + [0, 10, 200]
         let frames = UploadFrames(key)
         let bytes =
@@ -36,9 +36,9 @@ struct UploadFramesTests {
             + UploadFrames.sealed(request(image, separator: ", "), with: key)
             + UploadFrames.sealed(request([], separator: ","), with: key)
             + UploadFrames.sealed(Array("{\"Hello\":{\"from\":0}}".utf8), with: key)
-        let messages = try read(frames, bytes, by: cut)
+        let messages = try read(frames, bytes, by: chunkSize)
         #expect(messages.count == 4)
-        guard case .whoLeads = messages[0], case .image(let first) = messages[1],
+        guard case .leaderQuery = messages[0], case .image(let first) = messages[1],
             case .image(let second) = messages[2], case .other = messages[3]
         else {
             Issue.record("\(messages)")
@@ -47,18 +47,18 @@ struct UploadFramesTests {
         #expect(first.bytes == image && first.id == "3f2a" && first.address == "10.0.0.9:7101")
         #expect(first.user == "a \"image_bytes\":[1")
         #expect(second.bytes.isEmpty)
-        #expect(!frames.isUnfinished && frames.heldBytes == 0)
+        #expect(!frames.hasPartialFrame && frames.heldBytes == 0)
     }
 
     @Test("a wrong key, a modified byte, values over 255 and impossible lengths are refused")
     func refused() throws {
         let other = EncryptionKey(bytes: [UInt8](repeating: 8, count: 32))
-        let sound = UploadFrames.sealed(request([1, 2, 3], separator: ","), with: key)
-        var changed = sound
+        let valid = UploadFrames.sealed(request([1, 2, 3], separator: ","), with: key)
+        var changed = valid
         changed[40] ^= 1
-        for (frame, opener) in [(sound, other), (changed, key)] {
+        for (frame, decryptionKey) in [(valid, other), (changed, key)] {
             #expect(throws: UploadFrameError.self) {
-                try read(UploadFrames(opener), frame, by: 1_000)
+                try read(UploadFrames(decryptionKey), frame, by: 1_000)
             }
         }
         let large = UploadFrames.sealed(

@@ -76,31 +76,31 @@ struct PlantedTests {
     }
 
     @Test("no two planted bugs change the same text")
-    func editsAreApart() throws {
-        var places: [String: [(range: Range<String.Index>, bug: String)]] = [:]
+    func editsDoNotOverlap() throws {
+        var edited: [String: [(range: Range<String.Index>, bug: String)]] = [:]
         for bug in try Self.bugs() {
             for edit in bug.edits {
                 let source = try Self.read(edit.file)
                 guard let range = source.range(of: edit.find) else { continue }
-                for place in places[edit.file] ?? [] {
-                    #expect(!place.range.overlaps(range), "\(place.bug) and \(bug.name) collide")
+                for other in edited[edit.file] ?? [] {
+                    #expect(!other.range.overlaps(range), "\(other.bug) and \(bug.name) collide")
                 }
-                places[edit.file, default: []].append((range, bug.name))
+                edited[edit.file, default: []].append((range, bug.name))
             }
         }
     }
 
     @Test("a planted bug's number matches its file name and the number that enables it")
-    func numbersAreTheirOwn() throws {
+    func numbersMatch() throws {
         for bug in try Self.bugs() {
             #expect(Int(bug.name.prefix { $0 != "-" }) == bug.number, "\(bug.name)")
-            let asks = bug.edits.contains { $0.put.contains("Planted.is(\(bug.number))") }
-            #expect(asks, "\(bug.name) never asks for its number")
+            let checksNumber = bug.edits.contains { $0.put.contains("Planted.is(\(bug.number))") }
+            #expect(checksNumber, "\(bug.name) never checks its number")
         }
     }
 
     @Test("every required bug is planted exactly once")
-    func requiredBugsAreThere() throws {
+    func requiredBugsExist() throws {
         let required =
             Array(1...37) + Array(39...56) + Array(60...63) + [70] + Array(80...95)
             + Array(110...123) + Array(130...134) + Array(140...147) + Array(200...226)
@@ -109,7 +109,7 @@ struct PlantedTests {
     }
 
     @Test("the sources do not refer to planted bugs")
-    func sourcesReadClean() throws {
+    func sourcesAreClean() throws {
         for folder in ["Sources/Protocols", "Sources/SimNet", "Sources/LiveNet"] {
             let path = Self.root.appendingPathComponent(folder).path
             let names = FileManager.default.enumerator(atPath: path)

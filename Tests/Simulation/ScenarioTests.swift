@@ -18,7 +18,7 @@ extension ScenarioRun {
             guard !line.text.hasPrefix(Self.commits) || !next.hasPrefix(Self.commits) else {
                 continue
             }
-            let time = Strike.time(line.at)
+            let time = PlannedFault.time(line.at)
             let margin = line.isTimed ? time : String(repeating: " ", count: time.utf8.count)
             result.append("\(margin) \(line.text)")
         }
@@ -68,28 +68,30 @@ extension ScenarioRun {
     }
 
     @Test("a scenario meets its expectations and matches its stored story", arguments: names)
-    func storyIsKept(name: String) throws {
+    func storyMatches(name: String) throws {
         var run = ScenarioRun(try Self.scenario(name), codecs: chatCodecs)
         _ = run.run()
-        for line in run.disappointments { Issue.record("\(name): \(line)") }
-        let told = run.outline.joined(separator: "\n") + "\n"
+        for line in run.unmetExpectations { Issue.record("\(name): \(line)") }
+        let actual = run.outline.joined(separator: "\n") + "\n"
         let file = Self.file(name, "story")
         if ProcessInfo.processInfo.environment["REWRITE"] == "1" {
-            try told.write(to: file, atomically: true, encoding: .utf8)
+            try actual.write(to: file, atomically: true, encoding: .utf8)
         }
-        let kept = try? String(contentsOf: file, encoding: .utf8)
-        let isKept = told == kept
-        #expect(isKept, "\(name) tells another story:\n\(Self.difference(kept ?? "", told))")
+        let stored = try? String(contentsOf: file, encoding: .utf8)
+        let isEqual = actual == stored
+        #expect(
+            isEqual,
+            "\(name) differs from its stored story:\n\(Self.difference(stored ?? "", actual))")
     }
 
     /// The first line that differs, with its number.
-    private static func difference(_ kept: String, _ told: String) -> String {
-        let kept = kept.split(separator: "\n")
-        let told = told.split(separator: "\n")
-        let place = zip(kept, told).prefix { $0 == $1 }.count
+    private static func difference(_ stored: String, _ actual: String) -> String {
+        let stored = stored.split(separator: "\n")
+        let actual = actual.split(separator: "\n")
+        let index = zip(stored, actual).prefix { $0 == $1 }.count
         let end = "(the end)"
-        return "line \(place + 1)\n  kept: \(place < kept.count ? String(kept[place]) : end)"
-            + "\n  told: \(place < told.count ? String(told[place]) : end)"
+        return "line \(index + 1)\n  stored: \(index < stored.count ? String(stored[index]) : end)"
+            + "\n  actual: \(index < actual.count ? String(actual[index]) : end)"
     }
 
     @Test("a scenario and its printed form produce the same run", arguments: names)
@@ -147,9 +149,12 @@ extension ScenarioRun {
                 "expect client1 says attic done",
                 "expected client1 says attic done, and the answers were: none"
             ),
-            ("2.000 drop timeoutNow any->any", "no message met '2.000 drop timeoutNow any->any'"),
+            (
+                "2.000 drop timeoutNow any->any",
+                "no message matched '2.000 drop timeoutNow any->any'"
+            ),
         ])
-    func disappointments(line: String, said: String) throws {
+    func unmetExpectations(line: String, expected: String) throws {
         let text = """
             for 15s
             0.000 candidates node1
@@ -167,14 +172,14 @@ extension ScenarioRun {
             """
         var plain = ScenarioRun(try Scenario.parse(text))
         _ = plain.run()
-        #expect(plain.disappointments == [])
+        #expect(plain.unmetExpectations == [])
         var run = ScenarioRun(try Scenario.parse(text + "\n" + line))
         _ = run.run()
-        #expect(run.disappointments == [said])
+        #expect(run.unmetExpectations == [expected])
     }
 
     @Test("a scripted client executes its orders in sequence")
-    func ordersAreObeyed() throws {
+    func ordersAreExecuted() throws {
         let text = """
             for 20s
             2.000 client0 at node1
@@ -198,12 +203,12 @@ extension ScenarioRun {
             """
         var run = ScenarioRun(try Scenario.parse(text))
         _ = run.run()
-        #expect(run.disappointments == [])
+        #expect(run.unmetExpectations == [])
     }
 
     @Test(
         "a seed's scenario reproduces its run", arguments: 0..<40 as Range<UInt64>)
-    func seedsCanBeWritten(seed: UInt64) throws {
+    func seedsBecomeScenarios(seed: UInt64) throws {
         var world = World(seed: seed, duration: .seconds(20), codecs: chatCodecs)
         let scenario = Scenario(seed: seed, duration: .seconds(20))
         var run = ScenarioRun(try Scenario.parse(scenario.text), codecs: chatCodecs)

@@ -4,7 +4,7 @@ import Testing
 
 /// The scenario syntax: printing and parsing round-trip, and errors name their line.
 @Suite struct ScenarioTextTests {
-    private static let strikes = [
+    private static let faults = [
         "partition nobody | rest", "partition node1 node3 | rest noticed for 1.5s",
         "one-way to node2", "one-way from node2 noticed for 300ms",
         "cut node1->node2", "cut node2<->node3 noticed for 40us", "clog node1->node2 for 2s",
@@ -27,9 +27,9 @@ import Testing
         "jump node1 by -20s", "jump node1 by 300ms", "wipe node1", "wipe node1 for 1s", "reseed 7",
     ]
 
-    @Test("every planned fault round-trips", arguments: strikes)
-    func strikesRoundTrip(strike: String) throws {
-        for line in ["2.100 \(strike)", "12.345678 \(strike) #17"] {
+    @Test("every planned fault round-trips", arguments: faults)
+    func faultsRoundTrip(fault: String) throws {
+        for line in ["2.100 \(fault)", "12.345678 \(fault) #17"] {
             let scenario = try Scenario.parse(line)
             #expect(scenario.lines.contains(line), "\(scenario.text)")
             #expect(try Scenario.parse(scenario.text) == scenario)
@@ -62,7 +62,7 @@ import Testing
             ("1.000 slow node1 by 2ms 3s", "1.000 slow node1 by 2ms for 3s"),
             ("1.000 stumble node1", "1.000 stumble node1 for 100ms"),
         ])
-    func otherWays(written: String, printed: String) throws {
+    func alternativeSpellings(written: String, printed: String) throws {
         #expect(try Scenario.parse(written).lines.contains(printed))
     }
 
@@ -113,26 +113,26 @@ import Testing
         "an error names its line and suggests a fix",
         arguments: [
             ("nodes 0", "line 1: nodes 0: write a number from 1 to 15"),
-            ("nodes", "line 1: the line ends: a number is missing"),
+            ("nodes", "line 1: unexpected end of line: expected a number"),
             ("\n\nseed x", "line 3: a seed is a whole number"),
             (
                 "1.000 crash node4",
-                "line 1: node4 is none of 3: 'nodes' stands above"
+                "line 1: node4 does not exist: there are 3 nodes; set 'nodes' first"
             ),
-            ("1.000 crash", "line 1: crash whom? write crash node1"),
+            ("1.000 crash", "line 1: name the nodes: write crash node1"),
             (
                 "1.000 pause node1 for 3",
-                "line 1: '3' is no time: write one such as 2.5s, 300ms or 40us"
+                "line 1: '3' is not a time: write one such as 2.5s, 300ms or 40us"
             ),
             (
                 "1.0000000001 heal",
-                "line 1: '1.0000000001' is no time: write seconds such as 12.300"
+                "line 1: '1.0000000001' is not a time: write seconds such as 12.300"
             ),
-            ("1.000 heal now", "line 1: 'now' is too much on this line"),
+            ("1.000 heal now", "line 1: unexpected 'now' at the end of the line"),
             ("1.000 cut node1->node1", "line 1: a link joins two different nodes"),
             (
                 "1.000 drop append node1",
-                "line 1: 'node1' is no link: write node1->node2, any->node2 or node1<->node2"
+                "line 1: 'node1' is not a link: write node1->node2, any->node2 or node1<->node2"
             ),
             (
                 "1.000 drop append node1<->node2",
@@ -147,16 +147,16 @@ import Testing
             ),
             (
                 "1.000 client0 sing r0",
-                "line 1: 'sing' is no order: write at node1, write r0 A, read r0, join"
+                "line 1: 'sing' is not an order: write at node1, write r0 A, read r0, join"
                     + " lobby, say lobby hello or leave lobby"
             ),
             (
                 "1.000 client0 write r0 unknown",
-                "line 1: 'unknown' is a word of expectations: take another"
+                "line 1: 'unknown' is reserved for expectations: use another word"
             ),
             (
                 "1.000 client0 read r0\n2.000 client0 join lobby",
-                "line 2: client0 chats or reads and writes, not both: take two"
+                "line 2: client0 can use chat or registers, not both: use two clients"
             ),
             (
                 "scripted 1\n1.000 client1 read r0",
@@ -166,10 +166,10 @@ import Testing
                 "expect client0 reads r0 A",
                 "client0 has no orders, so nothing can be expected of it"
             ),
-            ("expect leader node4 by 2s", "node4 is none of 3"),
-            ("core node1 node4", "node4 is none of 3"),
-            ("outside node4 down", "node4 is none of 3"),
-            ("expect mark luck", "line 1: 'luck' is no mark; Kernel/Marks.swift lists them"),
+            ("expect leader node4 by 2s", "node4 does not exist: there are 3 nodes"),
+            ("core node1 node4", "node4 does not exist: there are 3 nodes"),
+            ("outside node4 down", "node4 does not exist: there are 3 nodes"),
+            ("expect mark luck", "line 1: 'luck' is not a mark; Kernel/Marks.swift lists them"),
             (
                 "expect luck",
                 "line 1: expect luck: write held, stuck, violation CHECKER, leader node1 by"
@@ -210,7 +210,7 @@ import Testing
     @Test("mutated input is either rejected or round-trips")
     func garbage() throws {
         let words =
-            Self.strikes.flatMap { $0.split(separator: " ").map(String.init) }
+            Self.faults.flatMap { $0.split(separator: " ").map(String.init) }
             + OptionField.all.map(\.name)
             + [
                 "nodes", "seed", "for", "core", "outside", "expect", "clients", "scripted", "1.000",
@@ -224,15 +224,15 @@ import Testing
             var text = ""
             for _ in 0..<prng.int(in: 1..<4) {
                 var line = prng.chance(1, in: 2) ? "1.000 " : ""
-                line += Self.strikes[prng.int(in: 0..<Self.strikes.count)]
+                line += Self.faults[prng.int(in: 0..<Self.faults.count)]
                 var parts = line.split(separator: " ").map(String.init)
                 for _ in 0..<prng.int(in: 0..<3) {
                     let word = words[prng.int(in: 0..<words.count)]
-                    let place = prng.int(in: 0..<parts.count)
+                    let index = prng.int(in: 0..<parts.count)
                     if prng.chance(1, in: 2) {
-                        parts[place] = word
+                        parts[index] = word
                     } else {
-                        parts.insert(word, at: place)
+                        parts.insert(word, at: index)
                     }
                 }
                 text += parts.joined(separator: " ") + "\n"

@@ -75,7 +75,7 @@ func run(
     func everythingIsExercised() {
         let statistics = run(seeds: 10_000..<10_300, codecs: chatCodecs).statistics
         for fault in Fault.allCases {
-            #expect(statistics.faults[Int(fault.rawValue)] > 0, "\(fault) never struck")
+            #expect(statistics.faults[Int(fault.rawValue)] > 0, "\(fault) never occurred")
         }
         for checker in statistics.checkers {
             #expect(checker.count > 0, "\(checker.name) never compared anything")

@@ -10,7 +10,7 @@ import Testing
         var configuration = try #require(
             ExploreConfiguration.named.first { $0.name == "raft-election-3" })
         configuration.forgetsVotes = true
-        configuration.without = without
+        configuration.disabledCheckers = without
         configuration.livenessSample = 0
         var search = Explorer(configuration)
         return search.run()
@@ -27,20 +27,20 @@ import Testing
         #expect(read.text == steps.text)
         let run = StepsRun(read)
         #expect(run.violation == result.violation)
-        #expect(run.disappointment == nil)
-        #expect(run.passedOver == 0)
+        #expect(run.unmetExpectation == nil)
+        #expect(run.skippedCount == 0)
         #expect(read.count == result.length)
     }
 
     @Test("without the flaw, the same steps pass and impossible steps are skipped")
-    func mendedWorldHolds() throws {
+    func fixedWorldHolds() throws {
         var steps = try #require(try forgetful(without: [.termAndVote, .durableClaims]).steps)
         #expect(steps.expectation == .violation("election-safety"))
         steps.world.forgetsVotes = false
         let run = StepsRun(steps)
         #expect(run.violation == nil)
-        #expect(run.disappointment == "expected violation election-safety, and it held")
-        #expect(run.passedOver > 0)
+        #expect(run.unmetExpectation == "expected violation election-safety, and it held")
+        #expect(run.skippedCount > 0)
     }
 
     // MARK: Stored runs
@@ -49,12 +49,12 @@ import Testing
     @Test(
         "the counterexamples for planted bugs pass without the bugs",
         arguments: ["copied-vote", "figure-8", "stale-append"])
-    func keptRunsHold(name: String) throws {
+    func storedRunsHold(name: String) throws {
         let steps = try Steps.parse(StepsTests.text(of: name))
         #expect(steps.expectation == .held)
         let run = StepsRun(steps)
         #expect(run.violation == nil)
-        #expect(run.passedOver == 0)
+        #expect(run.skippedCount == 0)
         #expect(run.story.count == steps.count)
     }
 
@@ -62,11 +62,11 @@ import Testing
     func forgottenVote() throws {
         let steps = try Steps.parse(StepsTests.text(of: "forgotten-vote"))
         let run = StepsRun(steps)
-        #expect(run.disappointment == nil)
-        #expect(run.passedOver == 0)
-        var mended = steps
-        mended.world.forgetsVotes = false
-        let again = StepsRun(mended)
+        #expect(run.unmetExpectation == nil)
+        #expect(run.skippedCount == 0)
+        var fixed = steps
+        fixed.world.forgetsVotes = false
+        let again = StepsRun(fixed)
         #expect(again.violation == nil)
     }
 
@@ -117,13 +117,16 @@ import Testing
     @Test(
         "an error names its line and suggests a fix",
         arguments: [
-            ("nodes 3", "line 1: the first word is 'steps'"),
-            ("steps", "line 1: the line ends: the search in whose world it happens is missing"),
-            ("steps raft-election-3\nheal now", "line 2: 'now' is too much on this line"),
-            ("steps raft-election-3\ntimeout node4", "line 2: node4 is none of 3"),
+            ("nodes 3", "line 1: the first word must be 'steps'"),
+            ("steps", "line 1: unexpected end of line: expected the name of a search"),
+            ("steps raft-election-3\nheal now", "line 2: unexpected 'now' at the end of the line"),
+            (
+                "steps raft-election-3\ntimeout node4",
+                "line 2: node4 does not exist: there are 3 nodes"
+            ),
             (
                 "steps raft-election-3\ndeliver node1<->node2 append",
-                "line 2: write from whom to whom, such as node1->node2"
+                "line 2: write sender and recipient, such as node1->node2"
             ),
             (
                 "steps raft-election-3\ndeliver node1->node2 append #0",
@@ -131,22 +134,22 @@ import Testing
             ),
             (
                 "steps raft-election-3\npropose node1",
-                "line 2: the line ends: a number is missing"
+                "line 2: unexpected end of line: expected a number"
             ),
             (
                 "steps raft-election-3\nexpect nothing",
-                "line 2: 'violation' is wanted, and 'nothing' found: write expect held, or "
+                "line 2: 'violation' was expected, but found 'nothing': write expect held, or "
                     + "expect violation CHECKER"
             ),
             ("", "there are no steps"),
         ])
-    func nonsenseIsRefused(text: String, expected: String) {
+    func errors(text: String, expected: String) {
         let error = #expect(throws: ScenarioError.self) { try Steps.parse(text) }
         #expect(error?.description == expected)
     }
 
     @Test("impossible steps are skipped, each with a reason")
-    func obstaclesAreTold() throws {
+    func skipsAreExplained() throws {
         let steps = try Steps.parse(
             """
             steps raft-snapshot-3
@@ -162,14 +165,14 @@ import Testing
         let run = StepsRun(steps)
         #expect(
             run.story == [
-                "persist node1  -- passed over: no write is under way",
-                "save-snapshot node1  -- passed over: no snapshot is under way",
-                "take-snapshot node1  -- passed over: there is nothing to snapshot",
-                "heartbeat node1  -- passed over: it does not lead",
-                "propose node1 0  -- passed over: it does not lead",
-                "deliver node1->node2 append  -- passed over: no such message",
-                "crash node1 writes 1  -- passed over: not so much is being written",
+                "persist node1  -- skipped: no write is pending",
+                "save-snapshot node1  -- skipped: no snapshot is pending",
+                "take-snapshot node1  -- skipped: there is nothing to snapshot",
+                "heartbeat node1  -- skipped: it is not the leader",
+                "propose node1 0  -- skipped: it is not the leader",
+                "deliver node1->node2 append  -- skipped: no such message",
+                "crash node1 writes 1  -- skipped: fewer writes are pending",
             ])
-        #expect(run.disappointment == nil)
+        #expect(run.unmetExpectation == nil)
     }
 }

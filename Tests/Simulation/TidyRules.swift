@@ -16,10 +16,10 @@ enum TidyRules {
     static func imports(_ source: TidySource, allowed: [String]) -> [TidyFinding] {
         source.code.indices.compactMap { line in
             let words = source.words(line).map(\.text)
-            guard let place = words.firstIndex(of: "import"), place + 1 < words.count,
-                words[..<place].allSatisfy({ importModifiers.contains($0) })
+            guard let location = words.firstIndex(of: "import"), location + 1 < words.count,
+                words[..<location].allSatisfy({ importModifiers.contains($0) })
             else { return nil }
-            let name = words[place + 1]
+            let name = words[location + 1]
             guard !allowed.contains(name) else { return nil }
             return TidyFinding(path: source.path, line: line + 1, text: "imports \(name)")
         }
@@ -77,26 +77,26 @@ enum TidyRules {
         var result: [TidyFinding] = []
         for line in source.code.indices {
             let words = source.words(line)
-            for (place, word) in words.enumerated() where names.contains(word.text) {
-                let next = place + 1 < words.count ? words[place + 1] : nil
+            for (location, word) in words.enumerated() where names.contains(word.text) {
+                let next = location + 1 < words.count ? words[location + 1] : nil
                 let isMember =
                     word.after == "." && next.map { iterators.contains($0.text) } ?? false
-                let isLoop = isLoopSource(words, place)
+                let isLoop = isLoopSource(words, location)
                 guard isMember || isLoop else { continue }
                 result.append(
                     TidyFinding(
-                        path: source.path, line: line + 1, text: "goes through \(word.text)"))
+                        path: source.path, line: line + 1, text: "iterates over \(word.text)"))
             }
         }
         return result
     }
 
     /// True for `name` in `for … in name {` and `for … in self.name where …`.
-    private static func isLoopSource(_ words: [TidyWord], _ place: Int) -> Bool {
-        let word = words[place]
-        let next = place + 1 < words.count ? words[place + 1].text : nil
+    private static func isLoopSource(_ words: [TidyWord], _ location: Int) -> Bool {
+        let word = words[location]
+        let next = location + 1 < words.count ? words[location + 1].text : nil
         guard word.after == "{" || word.after == nil || next == "where" else { return false }
-        var start = place
+        var start = location
         while start > 0, words[start].before == "." { start -= 1 }
         return start > 0 && words[start - 1].text == "in"
             && words[..<start].contains { $0.text == "for" }
@@ -106,13 +106,13 @@ enum TidyRules {
     private static func hashedNames(in line: Substring) -> [String] {
         let text = Array(line.utf8)
         var result: [String] = []
-        for place in text.indices where text[place] == 0x3A || text[place] == 0x3D {
-            var start = place
+        for location in text.indices where text[location] == 0x3A || text[location] == 0x3D {
+            var start = location
             while start > 0, text[start - 1] == 0x20 { start -= 1 }
             let end = start
             while start > 0, TidyWord.isNamePart(text[start - 1]) { start -= 1 }
             guard start < end else { continue }
-            let type = line.utf8.dropFirst(place + 1).drop { $0 == 0x20 }
+            let type = line.utf8.dropFirst(location + 1).drop { $0 == 0x20 }
             if isHashedType(Array(type)) {
                 result.append(String(decoding: text[start..<end], as: UTF8.self))
             }
@@ -129,13 +129,13 @@ enum TidyRules {
             return false
         }
         var depth = 0
-        for (place, byte) in text.enumerated().dropFirst() {
+        for (location, byte) in text.enumerated().dropFirst() {
             switch byte {
             case UInt8(ascii: "["), UInt8(ascii: "("), UInt8(ascii: "<"): depth += 1
             case UInt8(ascii: "]") where depth == 0: return false
             case UInt8(ascii: "]"), UInt8(ascii: ")"), UInt8(ascii: ">"): depth -= 1
             case UInt8(ascii: ":") where depth == 0:
-                guard let value = text[(place + 1)...].first(where: { $0 != 0x20 }) else {
+                guard let value = text[(location + 1)...].first(where: { $0 != 0x20 }) else {
                     return false
                 }
                 return beginsType(value)
@@ -155,11 +155,11 @@ enum TidyRules {
     // MARK: All sources
 
     /// The hard limit on lines per file. The target is 500.
-    static let longestFile = 650
+    static let maxLines = 650
 
     static func length(_ source: TidySource) -> [TidyFinding] {
         let count = source.lines.count - (source.lines.last?.isEmpty == true ? 1 : 0)
-        guard count > longestFile else { return [] }
+        guard count > maxLines else { return [] }
         return [TidyFinding(path: source.path, line: 0, text: "has \(count) lines")]
     }
 
@@ -171,12 +171,13 @@ enum TidyRules {
         source.lines.indices.flatMap { line -> [TidyFinding] in
             guard reminders.contains(where: { source.lines[line].contains($0) }) else { return [] }
             let words = TidyWord.all(in: source.lines[line])
-            return words.indices.compactMap { place -> TidyFinding? in
-                guard reminders.contains(words[place].text) else { return nil }
-                let isExplained = words[place].after == ":" && words.count - place > 3
+            return words.indices.compactMap { location -> TidyFinding? in
+                guard reminders.contains(words[location].text) else { return nil }
+                let isExplained = words[location].after == ":" && words.count - location > 3
                 guard !isExplained else { return nil }
                 return TidyFinding(
-                    path: source.path, line: line + 1, text: "\(words[place].text) without a reason"
+                    path: source.path, line: line + 1,
+                    text: "\(words[location].text) without a reason"
                 )
             }
         }
@@ -238,19 +239,19 @@ enum TidyRules {
         var name: String
         /// Prefixes of the string literals that make up the line. The last one must appear in the
         /// logging call itself.
-        var pieces: [String]
+        var prefixes: [String]
     }
 
     /// The log lines that no source writes.
-    static func missing(_ table: [LogLine], in sources: [TidySource]) -> [String] {
+    static func missingLogLines(_ table: [LogLine], in sources: [TidySource]) -> [String] {
         table.filter { line in !sources.contains { writes(line, $0) } }.map(\.name)
     }
 
     private static func writes(_ line: LogLine, _ source: TidySource) -> Bool {
-        line.pieces.enumerated().allSatisfy { place, piece in
-            source.texts.contains {
-                $0.text.hasPrefix(piece)
-                    && (place < line.pieces.count - 1 || isLogged(at: $0.line, source))
+        line.prefixes.enumerated().allSatisfy { location, prefix in
+            source.literals.contains {
+                $0.text.hasPrefix(prefix)
+                    && (location < line.prefixes.count - 1 || isLogged(at: $0.line, source))
             }
         }
     }
@@ -265,12 +266,12 @@ enum TidyRules {
     // MARK: Test data
 
     /// The edits of a planted bug that no longer apply, because the file or the text is missing.
-    static func misfits(
+    static func staleEdits(
         _ bug: String, path: String, sources: (String) -> String?
     ) -> [TidyFinding] {
         var result: [TidyFinding] = []
         var file: String?
-        var place: [Substring]?
+        var location: [Substring]?
         func add(_ line: Int, _ text: String) {
             result.append(TidyFinding(path: path, line: line + 1, text: text))
         }
@@ -281,12 +282,12 @@ enum TidyRules {
                 file = sources(name)
                 if file == nil { add(number, "there is no \(name)") }
             } else if line == "<<<<" {
-                place = []
-            } else if line == "====", let text = place?.joined(separator: "\n") {
-                place = nil
-                if let file, !file.contains(text) { add(number, "the file has no such place") }
+                location = []
+            } else if line == "====", let text = location?.joined(separator: "\n") {
+                location = nil
+                if let file, !file.contains(text) { add(number, "the text is not in the file") }
             } else {
-                place?.append(line)
+                location?.append(line)
             }
         }
         if file == nil, result.isEmpty { add(-1, "changes no file") }

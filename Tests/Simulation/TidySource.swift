@@ -4,7 +4,7 @@ import Glibc
 /// string literals.
 struct TidySource {
     /// A segment of a string literal between interpolations.
-    struct Text: Equatable {
+    struct Literal: Equatable {
         /// The 1-based line on which it starts.
         var line: Int
         var text: String
@@ -16,7 +16,7 @@ struct TidySource {
     /// The same lines with comments and string literals replaced by spaces.
     let code: [Substring]
     /// The string literals, in order.
-    let texts: [Text]
+    let literals: [Literal]
 
     init(path: String, _ content: String) {
         self.path = path
@@ -25,7 +25,7 @@ struct TidySource {
         lines = content.split(separator: "\n", omittingEmptySubsequences: false)
         code = String(decoding: scanner.code, as: UTF8.self)
             .split(separator: "\n", omittingEmptySubsequences: false)
-        texts = scanner.texts
+        literals = scanner.literals
     }
 
     func words(_ line: Int) -> [TidyWord] { TidyWord.all(in: code[line]) }
@@ -43,17 +43,17 @@ struct TidyWord: Equatable {
     static func all(in line: Substring) -> [TidyWord] {
         let bytes = Array(line.utf8)
         var result: [TidyWord] = []
-        var at = 0
-        while at < bytes.count {
-            guard isNamePart(bytes[at]) else {
-                at += 1
+        var offset = 0
+        while offset < bytes.count {
+            guard isNamePart(bytes[offset]) else {
+                offset += 1
                 continue
             }
-            let start = at
-            while at < bytes.count, isNamePart(bytes[at]) { at += 1 }
+            let start = offset
+            while offset < bytes.count, isNamePart(bytes[offset]) { offset += 1 }
             var left = start
             while left > 0, bytes[left - 1] == 0x20 { left -= 1 }
-            var right = at
+            var right = offset
             while right < bytes.count, bytes[right] == 0x20 { right += 1 }
             var owner: String?
             if left > 1, bytes[left - 1] == UInt8(ascii: ".") {
@@ -67,7 +67,7 @@ struct TidyWord: Equatable {
             }
             result.append(
                 TidyWord(
-                    text: String(decoding: bytes[start..<at], as: UTF8.self),
+                    text: String(decoding: bytes[start..<offset], as: UTF8.self),
                     before: left > 0 ? Character(Unicode.Scalar(bytes[left - 1])) : nil,
                     after: right < bytes.count ? Character(Unicode.Scalar(bytes[right])) : nil,
                     owner: owner))
@@ -88,10 +88,10 @@ struct TidyWord: Equatable {
 /// Separates code from comments and string literals, also inside interpolations.
 struct TidyScanner {
     private let bytes: [UInt8]
-    private var at = 0
+    private var offset = 0
     private var line = 1
     private(set) var code: [UInt8]
-    private(set) var texts: [TidySource.Text] = []
+    private(set) var literals: [TidySource.Literal] = []
 
     init(_ bytes: [UInt8]) {
         self.bytes = bytes
@@ -101,16 +101,16 @@ struct TidyScanner {
     /// Reads code up to the end, or up to the parenthesis that ends an interpolation.
     mutating func scanCode(inParentheses: Bool) {
         var depth = 0
-        while at < bytes.count {
+        while offset < bytes.count {
             if starts("//") {
-                while at < bytes.count, bytes[at] != 0x0A { blank() }
+                while offset < bytes.count, bytes[offset] != 0x0A { blank() }
             } else if starts("/*") {
                 scanComment()
-            } else if bytes[at] == 0x22 || bytes[at] == 0x23, scanText() {
+            } else if bytes[offset] == 0x22 || bytes[offset] == 0x23, scanLiteral() {
                 continue
             } else {
-                if bytes[at] == UInt8(ascii: "(") { depth += 1 }
-                if bytes[at] == UInt8(ascii: ")") {
+                if bytes[offset] == UInt8(ascii: "(") { depth += 1 }
+                if bytes[offset] == UInt8(ascii: ")") {
                     if inParentheses, depth == 0 { return }
                     depth -= 1
                 }
@@ -130,22 +130,22 @@ struct TidyScanner {
                 blank()
             }
             blank()
-        } while at < bytes.count && depth > 0
+        } while offset < bytes.count && depth > 0
     }
 
     /// Scans a string literal. Returns false if none starts here.
-    private mutating func scanText() -> Bool {
+    private mutating func scanLiteral() -> Bool {
         var hashes = 0
-        while at + hashes < bytes.count, bytes[at + hashes] == 0x23 { hashes += 1 }
-        guard at + hashes < bytes.count, bytes[at + hashes] == 0x22 else { return false }
+        while offset + hashes < bytes.count, bytes[offset + hashes] == 0x23 { hashes += 1 }
+        guard offset + hashes < bytes.count, bytes[offset + hashes] == 0x22 else { return false }
         let pounds = String(repeating: "#", count: hashes)
         let quotes = starts(pounds + "\"\"\"") ? "\"\"\"" : "\""
         blank(hashes + quotes.utf8.count)
         var text: [UInt8] = []
         var start = line
-        while at < bytes.count, !starts(quotes + pounds) {
+        while offset < bytes.count, !starts(quotes + pounds) {
             guard starts("\\" + pounds) else {
-                text.append(bytes[at])
+                text.append(bytes[offset])
                 blank()
                 continue
             }
@@ -154,33 +154,33 @@ struct TidyScanner {
                 blank()
                 continue
             }
-            texts.append(.init(line: start, text: String(decoding: text, as: UTF8.self)))
+            literals.append(.init(line: start, text: String(decoding: text, as: UTF8.self)))
             text = []
             blank()
             scanCode(inParentheses: true)
             blank()
             start = line
         }
-        texts.append(.init(line: start, text: String(decoding: text, as: UTF8.self)))
+        literals.append(.init(line: start, text: String(decoding: text, as: UTF8.self)))
         blank(quotes.utf8.count + hashes)
         return true
     }
 
     private func starts(_ text: String) -> Bool {
-        let end = at + text.utf8.count
-        return end <= bytes.count && bytes[at..<end].elementsEqual(text.utf8)
+        let end = offset + text.utf8.count
+        return end <= bytes.count && bytes[offset..<end].elementsEqual(text.utf8)
     }
 
     private mutating func blank(_ count: Int = 1) {
-        for _ in 0..<count where at < bytes.count {
-            if bytes[at] != 0x0A { code[at] = 0x20 }
+        for _ in 0..<count where offset < bytes.count {
+            if bytes[offset] != 0x0A { code[offset] = 0x20 }
             advance()
         }
     }
 
     private mutating func advance() {
-        if bytes[at] == 0x0A { line += 1 }
-        at += 1
+        if bytes[offset] == 0x0A { line += 1 }
+        offset += 1
     }
 }
 

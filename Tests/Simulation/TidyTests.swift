@@ -14,9 +14,9 @@ import Testing
     }
 
     private func lines(
-        _ rule: (TidySource) -> [TidyFinding], of piece: String
+        _ rule: (TidySource) -> [TidyFinding], of sample: String
     ) -> [String] {
-        rule(TidySource(path: "piece", piece)).map { "\($0.line) \($0.text)" }
+        rule(TidySource(path: "piece", sample)).map { "\($0.line) \($0.text)" }
     }
 
     // MARK: The pure modules
@@ -31,14 +31,14 @@ import Testing
 
     @Test("a forbidden import is reported, except in a comment or a string")
     func importsAreFound() {
-        let piece = """
+        let sample = """
             import Protocols
             // import Glibc
             @preconcurrency import Foundation
             let text = "import Dispatch"
             """
         #expect(
-            lines({ TidyRules.imports($0, allowed: ["Protocols"]) }, of: piece)
+            lines({ TidyRules.imports($0, allowed: ["Protocols"]) }, of: sample)
                 == ["3 imports Foundation"])
     }
 
@@ -59,20 +59,20 @@ import Testing
             ("var h = Hasher()", "Hasher"), ("let x: Double = 1", "Double"),
             (#"let s = "\(list.randomElement())""#, "randomElement"), ("final class C {}", "class"),
         ])
-    func impurityIsFound(piece: String, word: String) {
-        #expect(lines(TidyRules.purity, of: piece).first == "1 uses \(word)")
+    func impurityIsFound(sample: String, word: String) {
+        #expect(lines(TidyRules.purity, of: sample).first == "1 uses \(word)")
     }
 
     @Test("words that only resemble banned names are allowed")
     func lookalikesPass() {
-        let piece = """
+        let sample = """
             let a = context.now
             let b = world[0].now + random
             /// The print of a Date is drawn at random().
             let fingerprint = "print(Date())" /* shuffled /* Hasher */ async */
             let c = #"\\(Double)"#
             """
-        #expect(lines(TidyRules.purity, of: piece) == [])
+        #expect(lines(TidyRules.purity, of: sample) == [])
     }
 
     @Test("pure modules never iterate over a Dictionary or a Set")
@@ -84,7 +84,7 @@ import Testing
 
     @Test("iterating over a Dictionary or a Set is reported, but a lookup is not")
     func iterationIsFound() {
-        let piece = """
+        let sample = """
             private var table: [NodeID: Int] = [:]
             var seen: Set<UInt64> = []
             var sorted: SortedMap<NodeID, Bool> = [:]
@@ -99,8 +99,8 @@ import Testing
             }
             """
         #expect(
-            lines(TidyRules.iteration, of: piece) == [
-                "5 goes through table", "6 goes through seen", "7 goes through names",
+            lines(TidyRules.iteration, of: sample) == [
+                "5 iterates over table", "6 iterates over seen", "7 iterates over names",
             ])
     }
 
@@ -113,7 +113,7 @@ import Testing
 
     @Test("a file that exceeds the length limit is reported")
     func lengthIsFound() {
-        let longest = String(repeating: "\n", count: TidyRules.longestFile)
+        let longest = String(repeating: "\n", count: TidyRules.maxLines)
         #expect(lines(TidyRules.length, of: longest) == [])
         #expect(lines(TidyRules.length, of: longest + "\n") == ["0 has 651 lines"])
     }
@@ -130,13 +130,13 @@ import Testing
     @Test("a reminder without a reason is reported")
     func missingReasonIsFound() {
         let word = "TO" + "DO"
-        let piece = """
+        let sample = """
             // \(word)
             // \(word): later
             // \(word): when members can be changed at run time
             """
         #expect(
-            lines(TidyRules.reasons, of: piece) == [
+            lines(TidyRules.reasons, of: sample) == [
                 "1 \(word) without a reason", "2 \(word) without a reason",
             ])
     }
@@ -148,7 +148,7 @@ import Testing
 
     @Test("a public type without documentation is reported")
     func missingDocumentationIsFound() {
-        let piece = """
+        let sample = """
             public struct A {
                 /// Documented.
                 @frozen
@@ -162,7 +162,7 @@ import Testing
             public extension A {}
             """
         #expect(
-            lines(TidyRules.documentation, of: piece) == [
+            lines(TidyRules.documentation, of: sample) == [
                 "1 A is not documented", "6 C is not documented", "10 G is not documented",
             ])
     }
@@ -171,21 +171,21 @@ import Testing
 
     /// Log lines that the user guides quote.
     private static let logLines: [TidyRules.LogLine] = [
-        .init(name: "LEADER", pieces: ["LEADER"]),
-        .init(name: "WebSocket server started", pieces: ["WebSocket", " server started"]),
-        .init(name: "Node server ready", pieces: ["Node server ready"]),
-        .init(name: "connected", pieces: ["connected"]),
-        .init(name: "room_id", pieces: ["room_id"]),
+        .init(name: "LEADER", prefixes: ["LEADER"]),
+        .init(name: "WebSocket server started", prefixes: ["WebSocket", " server started"]),
+        .init(name: "Node server ready", prefixes: ["Node server ready"]),
+        .init(name: "connected", prefixes: ["connected"]),
+        .init(name: "room_id", prefixes: ["room_id"]),
     ]
 
     @Test("the sources write the log lines that the guides quote")
     func logLines() {
-        #expect(TidyRules.missing(Self.logLines, in: sources("Sources/LiveNet")) == [])
+        #expect(TidyRules.missingLogLines(Self.logLines, in: sources("Sources/LiveNet")) == [])
     }
 
     @Test("a log line that no source writes is reported")
     func missingLogLineIsFound() {
-        let piece = """
+        let sample = """
             let key = "connected"
             func f(name: String) {
                 open("WebSocket")
@@ -202,9 +202,9 @@ import Testing
                     ["room_id": .text(room)])
             }
             """
-        let source = TidySource(path: "piece", piece)
+        let source = TidySource(path: "piece", sample)
         #expect(
-            TidyRules.missing(Self.logLines, in: [source]) == [
+            TidyRules.missingLogLines(Self.logLines, in: [source]) == [
                 "LEADER", "Node server ready", "connected",
             ])
     }
@@ -216,7 +216,7 @@ import Testing
             !$0.hasSuffix(".swift") && !$0.hasPrefix("Tests/Planted/")
         }
         let texts =
-            swift.flatMap { $0.texts.map(\.text) }
+            swift.flatMap { $0.literals.map(\.text) }
             + TidyPackage.files(below: "scripts").map { TidyPackage.content(of: $0) }
         #expect(TidyRules.unused(files, mentionedIn: texts) == [])
     }
@@ -242,7 +242,7 @@ import Testing
             }
         }
         let scenarios = TidyPackage.files(below: "Tests").filter { $0.hasSuffix(".scenario") }
-        let texts = sources("Tests").flatMap { $0.texts.map(\.text) }
+        let texts = sources("Tests").flatMap { $0.literals.map(\.text) }
         for text in texts + scenarios.map({ TidyPackage.content(of: $0) }) {
             let words = text.split { $0 == " " || $0.isNewline }
             for (word, next) in zip(words, words.dropFirst()) where word == "mark" {
@@ -253,10 +253,10 @@ import Testing
     }
 
     @Test("every planted bug still applies to the sources")
-    func plantedBugsFit() {
+    func plantedBugsApply() {
         let bugs = TidyPackage.files(below: "Tests/Planted").filter { $0.hasSuffix(".bug") }
         let found = bugs.flatMap { bug in
-            TidyRules.misfits(TidyPackage.content(of: bug), path: bug) {
+            TidyRules.staleEdits(TidyPackage.content(of: bug), path: bug) {
                 let content = TidyPackage.content(of: $0)
                 return content.isEmpty ? nil : content
             }
@@ -265,7 +265,7 @@ import Testing
     }
 
     @Test("a planted bug that no longer applies is reported")
-    func misfitIsFound() {
+    func staleEditIsFound() {
         let bug = """
             number: 1
             file: A.swift
@@ -281,13 +281,13 @@ import Testing
             >>>>
             file: B.swift
             """
-        let found = TidyRules.misfits(bug, path: "bug") { $0 == "A.swift" ? "let a = 1\n" : nil }
+        let found = TidyRules.staleEdits(bug, path: "bug") { $0 == "A.swift" ? "let a = 1\n" : nil }
         #expect(
             found.map(\.description) == [
-                "bug:10: the file has no such place", "bug:13: there is no B.swift",
+                "bug:10: the text is not in the file", "bug:13: there is no B.swift",
             ])
         #expect(
-            TidyRules.misfits("number: 1", path: "bug") { _ in nil }.map(\.description)
+            TidyRules.staleEdits("number: 1", path: "bug") { _ in nil }.map(\.description)
                 == ["bug: changes no file"])
     }
 }

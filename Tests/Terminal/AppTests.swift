@@ -24,7 +24,7 @@ struct ConnectScreenTests {
         #expect(run.rows[5] == " connecting to c:3")
         #expect(run.step(.link(.opened)) == [.link(.send(.discoverRooms))])
         #expect(run.rows[0].hasSuffix(" loading"))
-        run.hear(.globalRoomsList([]))
+        run.receive(.globalRoomsList([]))
         #expect(run.rows[0].hasSuffix(" ben"))
     }
 
@@ -40,18 +40,18 @@ struct ConnectScreenTests {
         run.type("nowhere:99999")
         run.press(.down)
         #expect(run.press(.enter) == [])
-        #expect(run.rows[5] == " nowhere:99999 is no address such as 127.0.0.1:8081")
+        #expect(run.rows[5] == " nowhere:99999 is not an address such as 127.0.0.1:8081")
         #expect(run.app.render().cursor?.row == 2)
     }
 
     @Test("failure to connect to any node is shown, and can be retried")
     func failure() {
         var run = AppRun()
-        run.step(.link(.ended(why: "cannot connect: refused")))
+        run.step(.link(.ended(reason: "cannot connect: refused")))
         #expect(run.rows[5] == " a:1: cannot connect: refused; trying b:2")
         #expect(run.app.render().cursor == nil)
-        #expect(run.step(.link(.tick(lastHeard: nil))) == [.link(.connect(nodeB))])
-        run.step(.link(.ended(why: "cannot connect: refused")))
+        #expect(run.step(.link(.tick(lastReceivedAt: nil))) == [.link(.connect(nodeB))])
+        run.step(.link(.ended(reason: "cannot connect: refused")))
         #expect(run.rows[5] == " b:2: cannot connect: refused")
         #expect(run.app.render().cursor?.row == 3)
         #expect(run.press(.enter) == [.link(.connect(nodeA))])
@@ -60,7 +60,7 @@ struct ConnectScreenTests {
     @Test("Escape cancels connecting, and otherwise quits")
     func escape() {
         var run = AppRun()
-        #expect(run.press(.escape) == [.link(.abandon(why: "given up"))])
+        #expect(run.press(.escape) == [.link(.abandon(reason: "given up"))])
         #expect(run.rows[5] == " given up")
         #expect(run.press(.escape) == [.quit(0)])
     }
@@ -93,11 +93,11 @@ struct RoomsScreenTests {
         run.open([tea])
         #expect(run.press(.text("r")) == [.link(.send(.discoverRooms))])
         #expect(run.rows[0].hasSuffix(" loading"))
-        run.hear(.globalRoomsList([room(2, "coffee"), tea]))
+        run.receive(.globalRoomsList([room(2, "coffee"), tea]))
         #expect(run.rows[3].hasPrefix("> tea"))
         run.press(.text("r"))
-        run.hear(.globalRoomsList([]))
-        #expect(run.rows[2] == "  There are no rooms; c makes one.")
+        run.receive(.globalRoomsList([]))
+        #expect(run.rows[2] == "  There are no rooms; press c to create one.")
     }
 
     @Test("arrows, Home, End, PgUp and PgDn move the selection and scroll a long list")
@@ -130,7 +130,7 @@ struct RoomsScreenTests {
         run.open([])
         #expect(run.press(.enter) == [])
         run.press(.text("r"))
-        run.hear(.globalRoomsList([room(2, "coffee"), tea]))
+        run.receive(.globalRoomsList([room(2, "coffee"), tea]))
         #expect(
             run.press(.down, .enter)
                 == [.link(.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100)))])
@@ -148,7 +148,7 @@ struct RoomsScreenTests {
         run.type("q r")
         #expect(run.press(.enter) == [.link(.send(.findRooms(RoomQuery(name: "q r"))))])
         #expect(
-            run.hear(.globalRoomsList([tea])) == [
+            run.receive(.globalRoomsList([tea])) == [
                 .link(.send(.createRoom(name: "q r", creator: "ann", description: "")))
             ])
     }
@@ -169,7 +169,7 @@ struct RoomsScreenTests {
         run.open([])
         #expect(run.press(.text("d"), .text("y")) == [])
         run.press(.text("r"))
-        run.hear(.globalRoomsList([tea]))
+        run.receive(.globalRoomsList([tea]))
         #expect(run.press(.text("d")) == [])
         #expect(run.status == " Delete tea? y deletes it")
         #expect(run.press(.text("n")) == [])
@@ -178,16 +178,16 @@ struct RoomsScreenTests {
             run.press(.text("d"), .text("y"))
                 == [.link(.send(.deleteRoom(room: tea.id, user: "ann")))])
         let id = UniqueID(high: 3, low: 1)
-        run.hear(.deletionBegun(room: tea.id, transaction: id, initiator: nil))
+        run.receive(.deletionBegun(room: tea.id, transaction: id, initiator: nil))
         #expect(run.status == " the room is being deleted")
-        run.hear(
+        run.receive(
             .deletionFailed(room: tea.id, transaction: id, .deletionFailed, reason: "no vote"))
         #expect(run.status == " not deleted: no vote")
         #expect(
-            run.hear(.deletionDone(room: tea.id, transaction: id))
+            run.receive(.deletionDone(room: tea.id, transaction: id))
                 == [.link(.send(.discoverRooms))])
         #expect(run.status == " the room is deleted")
-        run.step(.link(.ended(why: "lost")))
+        run.step(.link(.ended(reason: "lost")))
         #expect(run.press(.text("d"), .text("y")) == [])
         #expect(run.status.hasPrefix(" not deleted: The cluster cannot decide just now"))
     }
@@ -209,7 +209,7 @@ struct RoomsScreenTests {
         run.open([tea])
         run.press(.enter)
         #expect(
-            run.hear(.joinFailed(room: tea.id, .roomNotFound)) == [.link(.send(.discoverRooms))])
+            run.receive(.joinFailed(room: tea.id, .roomNotFound)) == [.link(.send(.discoverRooms))])
         #expect(
             run.status == " tea: Room not found; list the rooms and choose another")
     }
@@ -220,7 +220,7 @@ struct RoomsScreenTests {
         #expect(run.step(.link(.opened)) == [.link(.send(findTea))])
         #expect(run.rows[0].hasPrefix(" tea "))
         #expect(
-            run.hear(.globalRoomsList([tea]))
+            run.receive(.globalRoomsList([tea]))
                 == [.link(.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100)))])
     }
 }
@@ -231,7 +231,7 @@ struct ChatScreenTests {
     func screen() {
         var run = AppRun()
         run.openTea()
-        run.hear(.newMessage(room: tea.id, message(1, "ben", "hello")))
+        run.receive(.newMessage(room: tea.id, message(1, "ben", "hello")))
         run.type("hi")
         #expect(run.rows[0] == " tea" + String(repeating: " ", count: 66) + "2 members")
         let bar = String(repeating: " ", count: 17)
@@ -258,7 +258,7 @@ struct ChatScreenTests {
     }
 
     @Test("Enter sends the line, which is shown as pending until it is acknowledged")
-    func says() {
+    func sendsLine() {
         var run = AppRun()
         run.openTea()
         run.type("日本")
@@ -272,8 +272,8 @@ struct ChatScreenTests {
         #expect(run.rows[23] == ">")
         #expect(run.status.hasSuffix(" 1 not acknowledged"))
         #expect(run.rows[2].hasPrefix("  ... 日本"))
-        run.hear(.newMessage(room: tea.id, message(1, "ann", "日本")))
-        run.hear(sent(tea, 1, "ff-1"))
+        run.receive(.newMessage(room: tea.id, message(1, "ann", "日本")))
+        run.receive(sent(tea, 1, "ff-1"))
         #expect(run.status == " connected to a:1")
         #expect(run.rows[2].hasPrefix("13:34 ann: 日本"))
         #expect(!run.rows[3].hasPrefix("  ..."))
@@ -285,14 +285,14 @@ struct ChatScreenTests {
         var run = AppRun(columns: 59)
         run.openTea()
         let at = WallTime(milliseconds: 0)
-        run.hear(.memberJoined(room: tea.id, user: "eve", memberCount: 3, at: at))
-        run.hear(
+        run.receive(.memberJoined(room: tea.id, user: "eve", memberCount: 3, at: at))
+        run.receive(
             .memberLeft(room: tea.id, user: "eve", memberCount: 2, reason: .disconnected, at: at))
-        run.step(.link(.ended(why: "closed with 1012")))
+        run.step(.link(.ended(reason: "closed with 1012")))
         #expect(run.status == " not connected; trying b:2")
-        run.step(.link(.tick(lastHeard: nil)))
+        run.step(.link(.tick(lastReceivedAt: nil)))
         run.step(.link(.opened))
-        run.hear(.joined(joined(tea, ["ann", "ben"])))
+        run.receive(.joined(joined(tea, ["ann", "ben"])))
         #expect(
             run.rows[2...5] == [
                 "    * eve joined", "    * eve left (disconnected)",
@@ -302,13 +302,13 @@ struct ChatScreenTests {
     }
 
     @Test("text from other users cannot inject terminal control sequences")
-    func harmless() {
+    func controlSequences() {
         var run = AppRun(columns: 59)
         run.open([room(1, "\u{1B}[31mtea")])
         #expect(run.rows[2].hasPrefix("> \u{FFFD}[31mtea"))
         run.press(.enter)
-        run.hear(.joined(joined(room(1, "\u{1B}c"), ["\u{7}ann"])))
-        run.hear(.newMessage(room: tea.id, message(1, "b\u{8}en", "\u{1B}[2Jx\ny")))
+        run.receive(.joined(joined(room(1, "\u{1B}c"), ["\u{7}ann"])))
+        run.receive(.newMessage(room: tea.id, message(1, "b\u{8}en", "\u{1B}[2Jx\ny")))
         #expect(run.rows[2...3] == ["13:34 b\u{FFFD}en: \u{FFFD}[2Jx", "      y"])
         for row in run.app.render().rows {
             for span in row {
@@ -323,12 +323,12 @@ struct ChatScreenTests {
     func scrolls() {
         var run = AppRun(columns: 40, rows: 8)
         run.openTea()
-        for number in 1...20 { run.hear(.newMessage(room: tea.id, message(UInt64(number)))) }
+        for number in 1...20 { run.receive(.newMessage(room: tea.id, message(UInt64(number)))) }
         #expect(run.rows[5] == "13:34 ben: message 20")
         run.press(.pageUp)
         #expect(run.rows[5] == "13:34 ben: message 16")
         #expect(run.status.hasSuffix(" PgDn for more"))
-        run.hear(.newMessage(room: tea.id, message(21)))
+        run.receive(.newMessage(room: tea.id, message(21)))
         #expect(run.rows[5] == "13:34 ben: message 16")
         run.press(.up)
         #expect(run.rows[5] == "13:34 ben: message 15")
@@ -348,10 +348,10 @@ struct ChatScreenTests {
         #expect(
             run.press(.escape) == [.link(.send(.leaveRoom(room: tea.id, user: "ann")))])
         #expect(run.rows[0].hasPrefix(" Parley: 1 room"))
-        #expect(run.hear(.left(room: tea.id, user: "ann")) == [.link(.send(.discoverRooms))])
-        run.hear(.globalRoomsList([tea]))
+        #expect(run.receive(.left(room: tea.id, user: "ann")) == [.link(.send(.discoverRooms))])
+        run.receive(.globalRoomsList([tea]))
         run.press(.enter)
-        run.hear(.joined(joined(tea, ["ann"])))
+        run.receive(.joined(joined(tea, ["ann"])))
         #expect(run.rows[2].hasPrefix("      "), "the log of the last visit is gone")
     }
 
@@ -365,7 +365,7 @@ struct ChatScreenTests {
         #expect(run.press(.escape) == [])
         #expect(
             run.rows[2].hasPrefix(
-                "    * not acknowledged: 1; the same again leaves and drops"))
+                "    * not acknowledged: 1; repeat to leave and drop"))
         #expect(run.press(.escape) == [.link(.send(.leaveRoom(room: tea.id, user: "ann")))])
         second.press(.escape)
         second.type("y")
@@ -393,7 +393,7 @@ struct ChatScreenTests {
                         .sendMessage(
                             room: tea.id, user: "ann", content: "/x", clientMessageID: "ff-1")))
             ])
-        run.hear(sent(tea, 1, "ff-1"))
+        run.receive(sent(tea, 1, "ff-1"))
         var other = run
         #expect(enter("/leave") == [.link(.send(.leaveRoom(room: tea.id, user: "ann")))])
         other.type("/quit")
@@ -407,10 +407,10 @@ struct ChatScreenTests {
         run.type("/delete")
         #expect(
             run.press(.enter) == [.link(.send(.deleteRoom(room: tea.id, user: "ann")))])
-        run.hear(.deletionBegun(room: tea.id, transaction: nil, initiator: "ann"))
+        run.receive(.deletionBegun(room: tea.id, transaction: nil, initiator: "ann"))
         #expect(run.rows[2] == "    * ann is deleting the room")
         #expect(
-            run.hear(.roomDeleted(room: tea.id, name: "tea")) == [.link(.send(.discoverRooms))])
+            run.receive(.roomDeleted(room: tea.id, name: "tea")) == [.link(.send(.discoverRooms))])
         #expect(run.status == " tea was deleted")
         #expect(run.rows[0].hasPrefix(" Parley:"))
     }
@@ -442,9 +442,9 @@ struct ChatScreenTests {
         run.open([tea, room(2, "日本語日本語日本語日本語日本語")])
         check()
         run.press(.enter)
-        run.hear(.joined(joined(tea, ["日本語日本語日本語", "ann"])))
+        run.receive(.joined(joined(tea, ["日本語日本語日本語", "ann"])))
         for number in 1...30 {
-            run.hear(
+            run.receive(
                 .newMessage(
                     room: tea.id, message(UInt64(number), "ann", "日本語 and words \(number)")))
         }

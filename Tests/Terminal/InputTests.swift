@@ -9,11 +9,11 @@ struct InputTests {
         var reader = InputLines(limit: limit)
         var lines: [InputLines.Line] = []
         for start in stride(from: 0, to: bytes.count, by: parts) {
-            lines += reader.take(Array(bytes[start..<min(start + parts, bytes.count)]))
+            lines += reader.append(Array(bytes[start..<min(start + parts, bytes.count)]))
         }
         lines += reader.end()
         #expect(lines.map(\.number) == Array(1..<lines.count + 1))
-        return lines.map { $0.text ?? "! \($0.fault ?? "")" }
+        return lines.map { $0.text ?? "! \($0.error ?? "")" }
     }
 
     @Test("lines are the same for any encoding and line ending", arguments: [1, 2, 3, 7, 100])
@@ -42,7 +42,8 @@ struct InputTests {
             lines(bytes, parts: 4) == [
                 "a", "! line 2 is not UTF-8: save the text as UTF-8", "b",
                 "! line 4 is longer than 100 bytes",
-                "! line 5 has a zero byte: this is no text, or UTF-16 without its mark", "d",
+                "! line 5 has a NUL byte: this is binary data, or UTF-16 without a byte order mark",
+                "d",
             ])
         #expect(
             lines([0xFF, 0xFE, 0x41, 0, 0x42], parts: 2).last?.contains("the middle of a character")
@@ -54,10 +55,10 @@ struct InputTests {
         #expect(
             NodeAddresses.list(" http://a:1/, b:2;c:3\n[::1]:4 ,")
                 == ["http://a:1/", "b:2", "c:3", "[::1]:4"])
-        let places = ["a:1", "a:1/", "http://a:1/", "HTTP://a:1", "ws://a:1/"].map {
+        let authorities = ["a:1", "a:1/", "http://a:1/", "HTTP://a:1", "ws://a:1/"].map {
             NodeAddresses.http($0)?.authority
         }
-        #expect(places == Array(repeating: "a:1", count: 5))
+        #expect(authorities == Array(repeating: "a:1", count: 5))
         #expect(NodeAddresses.http("https://a/")?.authority == "a:443")
         #expect(NodeAddresses.http("http://[::1]/")?.authority == "[::1]:80")
         #expect(NodeAddresses.http("wss://a:1")?.isEncrypted == true)
@@ -104,7 +105,7 @@ struct InputTests {
         run.joinTea()
         #expect(run.step(.list) == [.send(.discoverRooms)])
         #expect(run.step(.finish) == [])
-        #expect(run.hear(.globalRoomsList([tea])) == [.tell(.rooms([tea])), .close])
+        #expect(run.receive(.globalRoomsList([tea])) == [.notify(.rooms([tea])), .close])
     }
 
     @Test("a message that is too long is not truncated, and stays in the input line")

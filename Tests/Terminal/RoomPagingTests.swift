@@ -24,13 +24,13 @@ struct RoomPagingTests {
     func pages() {
         var run = connected()
         #expect(run.step(.list) == [.send(.discoverRooms)])
-        #expect(run.hear(page([tea], next: "1")) == [.send(.findRooms(RoomQuery(after: "1")))])
-        _ = run.step(.ended(why: "lost"))
+        #expect(run.receive(page([tea], next: "1")) == [.send(.findRooms(RoomQuery(after: "1")))])
+        _ = run.step(.ended(reason: "lost"))
         _ = run.tick()
-        #expect(run.step(.opened) == [.tell(.connected(nodeB)), .send(.discoverRooms)])
-        _ = run.hear(page([tea], next: "1"))
-        #expect(run.hear(page([], next: "2")) == [.send(.findRooms(RoomQuery(after: "2")))])
-        #expect(run.hear(.globalRoomsList([coffee])) == [.tell(.rooms([tea, coffee]))])
+        #expect(run.step(.opened) == [.notify(.connected(nodeB)), .send(.discoverRooms)])
+        _ = run.receive(page([tea], next: "1"))
+        #expect(run.receive(page([], next: "2")) == [.send(.findRooms(RoomQuery(after: "2")))])
+        #expect(run.receive(.globalRoomsList([coffee])) == [.notify(.rooms([tea, coffee]))])
     }
 
     @Test("does not mistake the answer to a lookup for the list")
@@ -38,8 +38,8 @@ struct RoomPagingTests {
         var run = connected()
         #expect(run.step(.enter(name: "tea", creates: false)) == [.send(findTea)])
         #expect(run.step(.list) == [])
-        #expect(run.hear(.globalRoomsList([tea])) == [.send(join), .send(.discoverRooms)])
-        #expect(run.hear(.globalRoomsList([tea, coffee])) == [.tell(.rooms([tea, coffee]))])
+        #expect(run.receive(.globalRoomsList([tea])) == [.send(join), .send(.discoverRooms)])
+        #expect(run.receive(.globalRoomsList([tea, coffee])) == [.notify(.rooms([tea, coffee]))])
     }
 
     @Test("does not mistake the answer to an earlier lookup for a missing room")
@@ -48,7 +48,7 @@ struct RoomPagingTests {
         _ = run.step(.enter(name: "coffee", creates: false))
         _ = run.step(.leaveRoom)
         #expect(run.step(.enter(name: "tea", creates: false)) == [])
-        #expect(run.hear(.globalRoomsList([coffee])) == [.send(findTea)])
-        #expect(run.hear(.globalRoomsList([tea])) == [.send(join)])
+        #expect(run.receive(.globalRoomsList([coffee])) == [.send(findTea)])
+        #expect(run.receive(.globalRoomsList([tea])) == [.send(join)])
     }
 }

@@ -8,18 +8,21 @@ struct SessionTests {
     func joins() {
         var run = SessionRun()
         #expect(run.step(.connect) == [.connect(nodeA)])
-        #expect(run.step(.opened) == [.tell(.connected(nodeA))])
+        #expect(run.step(.opened) == [.notify(.connected(nodeA))])
         #expect(
             run.step(.join(tea)) == [
                 .send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))
             ])
         let reply = joined(tea, ["ann", "ben"], from: 8)
-        #expect(run.hear(.joined(reply)) == [.tell(.joined(reply, node: nodeA, isBack: false))])
+        #expect(
+            run.receive(.joined(reply)) == [.notify(.joined(reply, node: nodeA, isRejoin: false))])
         #expect(run.session.members.keys == ["ann", "ben"])
-        #expect(run.hear(.newMessage(room: tea.id, message(8))) == [.tell(.message(message(8)))])
-        #expect(run.hear(.newMessage(room: tea.id, message(8))) == [])
-        #expect(run.hear(.newMessage(room: tea.id, message(9))) == [.tell(.message(message(9)))])
-        #expect(run.hear(.newMessage(room: room(2, "x").id, message(10))) == [])
+        #expect(
+            run.receive(.newMessage(room: tea.id, message(8))) == [.notify(.message(message(8)))])
+        #expect(run.receive(.newMessage(room: tea.id, message(8))) == [])
+        #expect(
+            run.receive(.newMessage(room: tea.id, message(9))) == [.notify(.message(message(9)))])
+        #expect(run.receive(.newMessage(room: room(2, "x").id, message(10))) == [])
         #expect(run.session.isInRoom)
     }
 
@@ -30,14 +33,16 @@ struct SessionTests {
         var run = SessionRun()
         run.joinTea()
         for number in 1...9 as ClosedRange<UInt64> {
-            _ = run.hear(.newMessage(room: tea.id, message(number)))
+            _ = run.receive(.newMessage(room: tea.id, message(number)))
         }
-        _ = run.step(.ended(why: "gone"))
+        _ = run.step(.ended(reason: "gone"))
         _ = run.tick()
         _ = run.step(.opened)
-        _ = run.hear(.joined(joined(tea, ["ann"], from: first)))
+        _ = run.receive(.joined(joined(tea, ["ann"], from: first)))
         #expect(
-            run.hear(.newMessage(room: tea.id, message(first))) == [.tell(.message(message(first)))]
+            run.receive(.newMessage(room: tea.id, message(first))) == [
+                .notify(.message(message(first)))
+            ]
         )
     }
 
@@ -45,8 +50,11 @@ struct SessionTests {
     func noAccess() {
         var run = SessionRun()
         run.joinTea()
-        #expect(run.step(.noAccess(why: "no token")) == [.tell(.gaveUp(why: "no token")), .close])
-        #expect(run.step(.ended(why: "closed")) == [])
+        #expect(
+            run.step(.noAccess(reason: "no token")) == [
+                .notify(.gaveUp(reason: "no token")), .close,
+            ])
+        #expect(run.step(.ended(reason: "closed")) == [])
     }
 
     @Test("finds a room by its name")
@@ -54,9 +62,9 @@ struct SessionTests {
         var run = SessionRun()
         _ = run.step(.enter(name: "tea", creates: false))
         _ = run.step(.connect)
-        #expect(run.step(.opened) == [.tell(.connected(nodeA)), .send(findTea)])
+        #expect(run.step(.opened) == [.notify(.connected(nodeA)), .send(findTea)])
         #expect(
-            run.hear(.globalRoomsList([room(2, "x"), tea]))
+            run.receive(.globalRoomsList([room(2, "x"), tea]))
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
@@ -67,12 +75,12 @@ struct SessionTests {
         _ = run.step(.connect)
         _ = run.step(.opened)
         let create = ChatRequest.createRoom(name: "tea", creator: "ann", description: "")
-        #expect(run.hear(.globalRoomsList([])) == [.send(create)])
-        #expect(run.hear(.createFailed(.nameTaken)) == [])
+        #expect(run.receive(.globalRoomsList([])) == [.send(create)])
+        #expect(run.receive(.createFailed(.nameTaken)) == [])
         #expect(run.tick() == [.send(findTea)])
-        #expect(run.hear(.globalRoomsList([])) == [.send(create)])
+        #expect(run.receive(.globalRoomsList([])) == [.send(create)])
         #expect(
-            run.hear(.roomCreated(tea, createdAt: WallTime(milliseconds: 0), members: []))
+            run.receive(.roomCreated(tea, createdAt: WallTime(milliseconds: 0), members: []))
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
@@ -82,9 +90,9 @@ struct SessionTests {
         _ = run.step(.enter(name: "tea", creates: true))
         _ = run.step(.connect)
         _ = run.step(.opened)
-        _ = run.hear(.globalRoomsList([]))
+        _ = run.receive(.globalRoomsList([]))
         #expect(
-            run.hear(.createFailed(.nameTaken, room: tea.id))
+            run.receive(.createFailed(.nameTaken, room: tea.id))
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
@@ -95,8 +103,8 @@ struct SessionTests {
         _ = run.step(.connect)
         _ = run.step(.opened)
         #expect(
-            run.hear(.globalRoomsList([])) == [.tell(.refused(room: "tea", .roomNotFound))])
-        #expect(run.step(.say("lost")) == [])
+            run.receive(.globalRoomsList([])) == [.notify(.refused(room: "tea", .roomNotFound))])
+        #expect(run.step(.sendLine("lost")) == [])
         #expect(run.session.lines == [])
     }
 
@@ -106,14 +114,14 @@ struct SessionTests {
         _ = run.step(.enter(name: "tea", creates: true))
         _ = run.step(.connect)
         _ = run.step(.opened)
-        _ = run.hear(.globalRoomsList([tea]))
-        _ = run.hear(.joined(joined(tea, ["ann"])))
-        _ = run.step(.say("hello"))
+        _ = run.receive(.globalRoomsList([tea]))
+        _ = run.receive(.joined(joined(tea, ["ann"])))
+        _ = run.step(.sendLine("hello"))
         #expect(
-            run.hear(
+            run.receive(
                 .messageFailed(
                     room: tea.id, clientMessageID: run.session.lines[0].id, .roomNotFound))
-                == [.tell(.refused(room: "tea", .roomNotFound))])
+                == [.notify(.refused(room: "tea", .roomNotFound))])
     }
 
     @Test("lines are sent one at a time, each after the previous one is acknowledged")
@@ -123,11 +131,11 @@ struct SessionTests {
         func send(_ text: String, _ id: String) -> ChatSession.Effect {
             .send(.sendMessage(room: tea.id, user: "ann", content: text, clientMessageID: id))
         }
-        #expect(run.step(.say("one")) == [send("one", "ff-1")])
-        #expect(run.step(.say("two")) == [])
-        #expect(run.hear(sent(tea, 1, "other")) == [])
-        #expect(run.hear(sent(tea, 1, "ff-1")) == [send("two", "ff-2")])
-        #expect(run.hear(sent(tea, 2, "ff-2")) == [])
+        #expect(run.step(.sendLine("one")) == [send("one", "ff-1")])
+        #expect(run.step(.sendLine("two")) == [])
+        #expect(run.receive(sent(tea, 1, "other")) == [])
+        #expect(run.receive(sent(tea, 1, "ff-1")) == [send("two", "ff-2")])
+        #expect(run.receive(sent(tea, 2, "ff-2")) == [])
         #expect(run.session.lines == [])
     }
 
@@ -135,35 +143,36 @@ struct SessionTests {
     func failsOver() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.hear(.newMessage(room: tea.id, message(1)))
-        _ = run.step(.say("one"))
+        _ = run.receive(.newMessage(room: tea.id, message(1)))
+        _ = run.step(.sendLine("one"))
         #expect(
-            run.step(.ended(why: "closed with 1012"))
-                == [.tell(.lost(nodeA, why: "closed with 1012", next: nodeB, wait: .zero))])
+            run.step(.ended(reason: "closed with 1012"))
+                == [.notify(.lost(nodeA, reason: "closed with 1012", next: nodeB, wait: .zero))])
         #expect(!run.session.isOpen)
         #expect(run.tick() == [.connect(nodeB)])
         #expect(
             run.step(.opened) == [
-                .tell(.connected(nodeB)),
+                .notify(.connected(nodeB)),
                 .send(.joinRoom(room: tea.id, user: "ann", since: 1)),
             ])
         let reply = joined(tea, ["ann"], from: 2)
         #expect(
-            run.hear(.joined(reply)) == [
-                .tell(.joined(reply, node: nodeB, isBack: true)),
+            run.receive(.joined(reply)) == [
+                .notify(.joined(reply, node: nodeB, isRejoin: true)),
                 .send(
                     .sendMessage(
                         room: tea.id, user: "ann", content: "one", clientMessageID: "ff-1")),
             ])
-        #expect(run.hear(.newMessage(room: tea.id, message(1))) == [])
-        #expect(run.hear(.newMessage(room: tea.id, message(2))) == [.tell(.message(message(2)))])
+        #expect(run.receive(.newMessage(room: tea.id, message(1))) == [])
+        #expect(
+            run.receive(.newMessage(room: tea.id, message(2))) == [.notify(.message(message(2)))])
     }
 
     @Test("reconnecting to an empty room requests all messages, not the last hundred")
     func sinceZero() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.step(.ended(why: "lost"))
+        _ = run.step(.ended(reason: "lost"))
         _ = run.tick()
         #expect(
             run.step(.opened).last == .send(.joinRoom(room: tea.id, user: "ann", since: 0)))
@@ -173,20 +182,21 @@ struct SessionTests {
     func missed() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.hear(.newMessage(room: tea.id, message(1)))
+        _ = run.receive(.newMessage(room: tea.id, message(1)))
         #expect(
-            run.hear(.newMessage(room: tea.id, message(4))) == [
-                .tell(.missed(2...3)), .tell(.message(message(4))),
+            run.receive(.newMessage(room: tea.id, message(4))) == [
+                .notify(.missed(2...3)), .notify(.message(message(4))),
             ])
-        _ = run.step(.ended(why: "lost"))
+        _ = run.step(.ended(reason: "lost"))
         _ = run.tick()
         _ = run.step(.opened)
         let reply = joined(tea, ["ann"], from: 90, complete: false)
         #expect(
-            run.hear(.joined(reply)) == [
-                .tell(.joined(reply, node: nodeB, isBack: true)), .tell(.missed(5...89)),
+            run.receive(.joined(reply)) == [
+                .notify(.joined(reply, node: nodeB, isRejoin: true)), .notify(.missed(5...89)),
             ])
-        #expect(run.hear(.newMessage(room: tea.id, message(90))) == [.tell(.message(message(90)))])
+        #expect(
+            run.receive(.newMessage(room: tea.id, message(90))) == [.notify(.message(message(90)))])
     }
 
     @Test("tries all nodes without delay, then backs off with jitter up to two seconds")
@@ -195,8 +205,9 @@ struct SessionTests {
         run.joinTea()
         var waits: [Interval] = []
         for _ in 0..<12 {
-            guard case .tell(.lost(_, _, _, let wait))? = run.step(.ended(why: "no")).first else {
-                Issue.record("no news of a loss")
+            guard case .notify(.lost(_, _, _, let wait))? = run.step(.ended(reason: "no")).first
+            else {
+                Issue.record("the lost connection was not reported")
                 return
             }
             waits.append(wait)
@@ -204,18 +215,18 @@ struct SessionTests {
         }
         #expect(waits[..<2] == [.zero, .zero])
         for (round, wait) in waits[2...].enumerated() {
-            let longest = min(ChatSession.longestWait, .milliseconds(200 << Int64(min(round, 4))))
-            #expect(wait >= longest / 2 && wait < longest)
+            let maxDelay = min(ChatSession.maxBackoff, .milliseconds(200 << Int64(min(round, 4))))
+            #expect(wait >= maxDelay / 2 && wait < maxDelay)
         }
         #expect(Set(waits[7...].map(\.nanoseconds)).count == 5, "the waits have no jitter")
         // A successful connection resets the backoff.
         _ = run.step(.opened)
-        _ = run.hear(.joined(joined(tea, ["ann"])))
+        _ = run.receive(.joined(joined(tea, ["ann"])))
         let last = run.session.node
         let next = last == nodeA ? nodeB : nodeA
         #expect(
-            run.step(.ended(why: "no"))
-                == [.tell(.lost(last, why: "no", next: next, wait: .zero))])
+            run.step(.ended(reason: "no"))
+                == [.notify(.lost(last, reason: "no", next: next, wait: .zero))])
     }
 
     @Test("at the start every node is tried once, and then the session stops")
@@ -223,24 +234,24 @@ struct SessionTests {
         var run = SessionRun([nodeA, nodeB])
         _ = run.step(.connect)
         #expect(
-            run.step(.ended(why: "no"))
-                == [.tell(.lost(nodeA, why: "no", next: nodeB, wait: .zero))])
+            run.step(.ended(reason: "no"))
+                == [.notify(.lost(nodeA, reason: "no", next: nodeB, wait: .zero))])
         #expect(run.tick() == [.connect(nodeB)])
-        #expect(run.step(.ended(why: "never")) == [.tell(.gaveUp(why: "b:2: never"))])
+        #expect(run.step(.ended(reason: "never")) == [.notify(.gaveUp(reason: "b:2: never"))])
         #expect(run.session.deadline == nil)
     }
 
     @Test("with a time limit, gives up when no room could be entered in time")
     func timeLimit() {
-        var run = SessionRun(patience: .time(.seconds(10)))
+        var run = SessionRun(retryPolicy: .time(.seconds(10)))
         _ = run.step(.enter(name: "tea", creates: true))
         _ = run.step(.connect)
         _ = run.step(.opened)
         run.now = run.now + .seconds(10)
         #expect(
-            run.step(.tick(lastHeard: run.now))
-                == [.tell(.gaveUp(why: "no node serves for 10 s")), .close])
-        #expect(run.step(.ended(why: "closed")) == [])
+            run.step(.tick(lastReceivedAt: run.now))
+                == [.notify(.gaveUp(reason: "no node was available for 10 s")), .close])
+        #expect(run.step(.ended(reason: "closed")) == [])
     }
 
     @Test(
@@ -249,11 +260,11 @@ struct SessionTests {
     func transient(error: RequestError) {
         var run = SessionRun()
         run.joinTea()
-        _ = run.step(.say("one"))
+        _ = run.step(.sendLine("one"))
         let id = run.session.lines[0].id
         #expect(
-            run.hear(.messageFailed(room: tea.id, clientMessageID: id, error))
-                == [.tell(.waiting(error))])
+            run.receive(.messageFailed(room: tea.id, clientMessageID: id, error))
+                == [.notify(.waiting(error))])
         #expect(
             run.tick() == [
                 .send(
@@ -261,7 +272,7 @@ struct SessionTests {
             ])
         _ = run.step(.leaveRoom)
         _ = run.step(.join(tea))
-        #expect(run.hear(.joinFailed(room: tea.id, error)) == [.tell(.waiting(error))])
+        #expect(run.receive(.joinFailed(room: tea.id, error)) == [.notify(.waiting(error))])
         #expect(run.tick() == [.send(.joinRoom(room: tea.id, user: "ann", since: nil, limit: 100))])
     }
 
@@ -272,18 +283,18 @@ struct SessionTests {
         for nodes in [[nodeA, nodeB], [nodeA]] {
             var run = SessionRun(nodes)
             run.joinTea()
-            _ = run.step(.say("one"))
+            _ = run.step(.sendLine("one"))
             run.now = run.now + .seconds(5)
-            let answer = run.hear(
+            let answer = run.receive(
                 .messageFailed(room: tea.id, clientMessageID: "ff-1", error))
-            let why = "the node reaches no leader"
-            #expect(answer == [.abandon(why: why)])
-            _ = run.step(.ended(why: why))
+            let reason = "the node cannot reach a leader"
+            #expect(answer == [.abandon(reason: reason)])
+            _ = run.step(.ended(reason: reason))
             // The same address is tried again, because several nodes may be behind it.
             #expect(run.tick() == [.connect(nodes[nodes.count - 1])])
             _ = run.step(.opened)
             run.now = run.now + .seconds(5)
-            #expect(run.hear(.joinFailed(room: tea.id, error)) == [.abandon(why: why)])
+            #expect(run.receive(.joinFailed(room: tea.id, error)) == [.abandon(reason: reason)])
         }
     }
 
@@ -291,11 +302,11 @@ struct SessionTests {
     func refusedLine() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.step(.say("bad"))
-        _ = run.step(.say("good"))
+        _ = run.step(.sendLine("bad"))
+        _ = run.step(.sendLine("good"))
         #expect(
-            run.hear(.messageFailed(room: tea.id, clientMessageID: "ff-1", .invalidContent)) == [
-                .tell(.notSent("bad", .invalidContent)),
+            run.receive(.messageFailed(room: tea.id, clientMessageID: "ff-1", .invalidContent)) == [
+                .notify(.notSent("bad", .invalidContent)),
                 .send(
                     .sendMessage(
                         room: tea.id, user: "ann", content: "good", clientMessageID: "ff-2")),
@@ -306,9 +317,9 @@ struct SessionTests {
     func rejoins() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.step(.say("one"))
+        _ = run.step(.sendLine("one"))
         #expect(
-            run.hear(.messageFailed(room: tea.id, clientMessageID: "ff-1", .notMember))
+            run.receive(.messageFailed(room: tea.id, clientMessageID: "ff-1", .notMember))
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: 0))])
     }
 
@@ -318,19 +329,19 @@ struct SessionTests {
         run.joinTea()
         let at = WallTime(milliseconds: 0)
         #expect(
-            run.hear(.memberJoined(room: tea.id, user: "ben", memberCount: 2, at: at))
-                == [.tell(.memberJoined("ben"))])
-        #expect(run.hear(.memberJoined(room: tea.id, user: "ann", memberCount: 2, at: at)) == [])
+            run.receive(.memberJoined(room: tea.id, user: "ben", memberCount: 2, at: at))
+                == [.notify(.memberJoined("ben"))])
+        #expect(run.receive(.memberJoined(room: tea.id, user: "ann", memberCount: 2, at: at)) == [])
         #expect(
-            run.hear(
+            run.receive(
                 .memberLeft(
                     room: tea.id, user: "ann", memberCount: 1, reason: .nodeUnreachable, at: at))
                 == [])
         #expect(run.session.members.keys == ["ann", "ben"])
         #expect(
-            run.hear(
+            run.receive(
                 .memberLeft(room: tea.id, user: "ben", memberCount: 1, reason: .inactive, at: at))
-                == [.tell(.memberLeft("ben", .inactive))])
+                == [.notify(.memberLeft("ben", .inactive))])
         #expect(run.session.members.keys == ["ann"])
     }
 
@@ -338,29 +349,31 @@ struct SessionTests {
     func comesBackFromIdleness() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.hear(.newMessage(room: tea.id, message(1)))
+        _ = run.receive(.newMessage(room: tea.id, message(1)))
         let at = WallTime(milliseconds: 0)
         #expect(
-            run.hear(
+            run.receive(
                 .memberLeft(room: tea.id, user: "ann", memberCount: 1, reason: .inactive, at: at))
                 == [.send(.joinRoom(room: tea.id, user: "ann", since: 1))])
         let reply = joined(tea, ["ann", "ben"], from: 2)
-        #expect(run.hear(.joined(reply)) == [.tell(.joined(reply, node: nodeA, isBack: true))])
-        #expect(run.hear(.newMessage(room: tea.id, message(2))) == [.tell(.message(message(2)))])
+        #expect(
+            run.receive(.joined(reply)) == [.notify(.joined(reply, node: nodeA, isRejoin: true))])
+        #expect(
+            run.receive(.newMessage(room: tea.id, message(2))) == [.notify(.message(message(2)))])
     }
 
     @Test("leaving notifies the node and drops unacknowledged lines")
     func leaves() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.step(.say("one"))
+        _ = run.step(.sendLine("one"))
         #expect(run.step(.leaveRoom) == [.send(.leaveRoom(room: tea.id, user: "ann"))])
         #expect(run.session.lines == [])
-        #expect(run.hear(.newMessage(room: tea.id, message(1))) == [])
-        #expect(run.hear(.left(room: tea.id, user: "ann")) == [.tell(.left)])
-        _ = run.step(.ended(why: "lost"))
+        #expect(run.receive(.newMessage(room: tea.id, message(1))) == [])
+        #expect(run.receive(.left(room: tea.id, user: "ann")) == [.notify(.left)])
+        _ = run.step(.ended(reason: "lost"))
         #expect(run.step(.join(tea)) == [])
-        #expect(run.step(.leaveRoom) == [.tell(.left)])
+        #expect(run.step(.leaveRoom) == [.notify(.left)])
     }
 
     @Test("a pending list request is repeated on the next connection")
@@ -369,13 +382,13 @@ struct SessionTests {
         _ = run.step(.connect)
         _ = run.step(.opened)
         #expect(run.step(.list) == [.send(.discoverRooms)])
-        #expect(run.step(.received(.failed(.unavailable))) == [.tell(.waiting(.unavailable))])
+        #expect(run.step(.received(.failed(.unavailable))) == [.notify(.waiting(.unavailable))])
         #expect(run.tick() == [.send(.discoverRooms)])
-        _ = run.step(.ended(why: "lost"))
+        _ = run.step(.ended(reason: "lost"))
         _ = run.tick()
-        #expect(run.step(.opened) == [.tell(.connected(nodeB)), .send(.discoverRooms)])
-        #expect(run.hear(.globalRoomsList([tea])) == [.tell(.rooms([tea]))])
-        #expect(run.hear(.globalRoomsList([tea])) == [])
+        #expect(run.step(.opened) == [.notify(.connected(nodeB)), .send(.discoverRooms)])
+        #expect(run.receive(.globalRoomsList([tea])) == [.notify(.rooms([tea]))])
+        #expect(run.receive(.globalRoomsList([tea])) == [])
     }
 
     @Test("a silent or unresponsive node is abandoned")
@@ -383,68 +396,72 @@ struct SessionTests {
         var run = SessionRun()
         run.joinTea()
         run.now = run.now + .seconds(40)
-        #expect(run.step(.tick(lastHeard: run.now)) == [])
-        #expect(run.tick() == [.abandon(why: "silent for 50 s")])
+        #expect(run.step(.tick(lastReceivedAt: run.now)) == [])
+        #expect(run.tick() == [.abandon(reason: "silent for 50 s")])
         #expect(run.now == .zero + .seconds(90))
         run = SessionRun()
         run.joinTea()
-        _ = run.step(.say("one"))
-        #expect(run.tick() == [.abandon(why: "no answer for 12 s")])
+        _ = run.step(.sendLine("one"))
+        #expect(run.tick() == [.abandon(reason: "no answer for 12 s")])
     }
 
     @Test("finishing waits until every line is acknowledged and echoed")
     func finishes() {
-        var run = SessionRun(patience: .time(.seconds(10)))
+        var run = SessionRun(retryPolicy: .time(.seconds(10)))
         run.joinTea()
-        _ = run.step(.say("one"))
+        _ = run.step(.sendLine("one"))
         #expect(run.step(.finish) == [])
-        #expect(run.step(.say("too late")) == [])
-        #expect(run.hear(sent(tea, 1, "ff-1")) == [])
+        #expect(run.step(.sendLine("too late")) == [])
+        #expect(run.receive(sent(tea, 1, "ff-1")) == [])
         #expect(
-            run.hear(.newMessage(room: tea.id, message(1, "ann", "one")))
-                == [.tell(.message(message(1, "ann", "one"))), .close])
-        #expect(run.step(.ended(why: "closed with 1000")) == [.tell(.over)])
+            run.receive(.newMessage(room: tea.id, message(1, "ann", "one")))
+                == [.notify(.message(message(1, "ann", "one"))), .close])
+        #expect(run.step(.ended(reason: "closed with 1000")) == [.notify(.finished)])
     }
 
     @Test("finishing does not wait forever for the echo of an acknowledged line")
     func finishesWithoutEcho() {
         var run = SessionRun()
         run.joinTea()
-        _ = run.step(.say("one"))
-        _ = run.hear(sent(tea, 1, "ff-1"))
+        _ = run.step(.sendLine("one"))
+        _ = run.receive(sent(tea, 1, "ff-1"))
         _ = run.step(.finish)
         #expect(run.tick() == [.close])
     }
 
     @Test("finishing with undeliverable lines gives up and reports their count")
-    func finishesInVain() {
-        var run = SessionRun(patience: .time(.seconds(10)))
+    func finishesUndelivered() {
+        var run = SessionRun(retryPolicy: .time(.seconds(10)))
         run.joinTea()
-        _ = run.step(.say("one"))
-        _ = run.step(.ended(why: "lost"))
+        _ = run.step(.sendLine("one"))
+        _ = run.step(.ended(reason: "lost"))
         _ = run.step(.finish)
         run.now = run.now + .seconds(10)
         #expect(
-            run.step(.tick(lastHeard: nil)).first
-                == .tell(.gaveUp(why: "no node serves for 10 s; 1 lines were not acknowledged")))
+            run.step(.tick(lastReceivedAt: nil)).first
+                == .notify(
+                    .gaveUp(reason: "no node was available for 10 s; 1 lines were not acknowledged")
+                ))
     }
 
     @Test("finishing gives up when a connected node accepts no line within the time limit")
     func finishesWithoutLeader() {
-        var run = SessionRun([nodeA], patience: .time(.seconds(10)))
+        var run = SessionRun([nodeA], retryPolicy: .time(.seconds(10)))
         run.joinTea()
-        _ = run.step(.say("one"))
-        _ = run.step(.say("two"))
+        _ = run.step(.sendLine("one"))
+        _ = run.step(.sendLine("two"))
         _ = run.step(.finish)
         run.now = run.now + .seconds(9)
-        _ = run.hear(sent(tea, 1, "ff-1"))
+        _ = run.receive(sent(tea, 1, "ff-1"))
         run.now = run.now + .seconds(9)
-        _ = run.hear(.messageFailed(room: tea.id, clientMessageID: "ff-2", .unavailable))
-        #expect(run.step(.tick(lastHeard: run.now)) == [])
+        _ = run.receive(.messageFailed(room: tea.id, clientMessageID: "ff-2", .unavailable))
+        #expect(run.step(.tick(lastReceivedAt: run.now)) == [])
         run.now = run.now + .seconds(1)
         #expect(
-            run.step(.tick(lastHeard: run.now)) == [
-                .tell(.gaveUp(why: "no node serves for 10 s; 1 lines were not acknowledged")),
+            run.step(.tick(lastReceivedAt: run.now)) == [
+                .notify(
+                    .gaveUp(reason: "no node was available for 10 s; 1 lines were not acknowledged")
+                ),
                 .close,
             ])
     }
@@ -452,6 +469,6 @@ struct SessionTests {
     @Test("finishing before any connection is immediate")
     func finishesAtOnce() {
         var run = SessionRun()
-        #expect(run.step(.finish) == [.tell(.over)])
+        #expect(run.step(.finish) == [.notify(.finished)])
     }
 }

@@ -40,9 +40,9 @@ struct SessionRun {
 
     init(
         _ nodes: [WebSocketURL] = [nodeA, nodeB, nodeC],
-        patience: ChatSession.Patience = .oneRound
+        retryPolicy: ChatSession.RetryPolicy = .oneRound
     ) {
-        session = ChatSession(nodes: nodes, user: "ann", patience: patience, seed: 255)
+        session = ChatSession(nodes: nodes, user: "ann", retryPolicy: retryPolicy, seed: 255)
     }
 
     mutating func step(_ input: ChatSession.Input) -> [ChatSession.Effect] {
@@ -51,7 +51,7 @@ struct SessionRun {
         return out
     }
 
-    mutating func hear(_ reply: ChatReply) -> [ChatSession.Effect] {
+    mutating func receive(_ reply: ChatReply) -> [ChatSession.Effect] {
         step(.received(.chat(reply)))
     }
 
@@ -59,7 +59,7 @@ struct SessionRun {
     mutating func tick() -> [ChatSession.Effect] {
         guard let deadline = session.deadline else { return [] }
         now = max(now, deadline)
-        return step(.tick(lastHeard: nil))
+        return step(.tick(lastReceivedAt: nil))
     }
 
     /// Connects to the first node and joins tea, whose history is empty.
@@ -67,7 +67,7 @@ struct SessionRun {
         _ = step(.connect)
         _ = step(.opened)
         _ = step(.join(tea))
-        _ = hear(.joined(joined(tea, members)))
+        _ = receive(.joined(joined(tea, members)))
     }
 }
 
@@ -82,7 +82,7 @@ struct AppRun {
     ) {
         var settings = ChatApp.Settings(nodes: "a:1,b:2", user: user, seed: 254)
         settings.room = room
-        settings.connectsAtOnce = connects
+        settings.connectsImmediately = connects
         settings.utcOffset = 60
         app = ChatApp(settings, size: ScreenSize(rows: rows, columns: columns))
         step(.start)
@@ -96,7 +96,7 @@ struct AppRun {
     }
 
     @discardableResult
-    mutating func hear(_ reply: ChatReply) -> [ChatApp.Effect] {
+    mutating func receive(_ reply: ChatReply) -> [ChatApp.Effect] {
         step(.link(.received(.chat(reply))))
     }
 
@@ -116,13 +116,13 @@ struct AppRun {
     /// Opens the connection and shows these rooms.
     mutating func open(_ rooms: [RoomSummary]) {
         step(.link(.opened))
-        hear(.globalRoomsList(rooms))
+        receive(.globalRoomsList(rooms))
     }
 
     /// Opens the connection and joins the room tea.
     mutating func openTea(_ members: [String] = ["ann", "ben"]) {
         open([tea])
         press(.enter)
-        hear(.joined(joined(tea, members)))
+        receive(.joined(joined(tea, members)))
     }
 }

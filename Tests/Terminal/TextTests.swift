@@ -71,8 +71,8 @@ struct LineEditorTests {
     private func edited(_ text: String, _ keys: Key...) -> String {
         var line = LineEditor(text, limit: 10)
         for key in keys {
-            let isTaken = line.take(key)
-            #expect(isTaken)
+            let isHandled = line.handle(key)
+            #expect(isHandled)
         }
         return line.before + "|" + line.after
     }
@@ -106,8 +106,8 @@ struct LineEditorTests {
     func others() {
         var line = LineEditor("x", limit: 10)
         for key in [Key.enter, .escape, .up, .down, .pageUp, .pageDown, .tab, .control("x")] {
-            let isTaken = line.take(key)
-            #expect(!isTaken)
+            let isHandled = line.handle(key)
+            #expect(!isHandled)
         }
         #expect(line.text == "x")
     }
@@ -116,7 +116,7 @@ struct LineEditorTests {
     func window() {
         var line = LineEditor("abcdefgh", limit: 10)
         #expect(line.window(columns: 5) == ("efgh", 4))
-        _ = line.take(.home)
+        _ = line.handle(.home)
         #expect(line.window(columns: 5) == ("abcde", 0))
         line.set("日本語")
         #expect(line.window(columns: 5) == ("本語", 4))

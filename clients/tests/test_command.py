@@ -70,7 +70,7 @@ def test_a_foreign_response_is_an_outage(cluster: Cluster, gateway: Gateway, nam
     assert "no node could" in parley(gateway.url, "cache", "set", name, "8", "--timeout=1s", code=3)
     assert parley(gateway.url, "status", code=1) == ""
     gateway.intercept = first([page(200, "{}", "text/plain")], name)
-    assert "nobody knows" in parley(gateway.url, "cache", "set", name, "8", code=3)
+    assert "outcome is unknown" in parley(gateway.url, "cache", "set", name, "8", code=3)
     gateway.intercept = lambda _: page(404)
     assert "no node could" in parley(gateway.url, "cache", "get", name, "--timeout", "1s", code=3)
 
@@ -206,7 +206,7 @@ def test_errors_name_the_real_cause(cluster: Cluster, name: str) -> None:
     for given, cause in [
         (json.dumps([{"a": 1}, {"a": 2}]), "line 1 begins a JSON array"),
         (json.dumps([{"a": 1}], indent=2), "line 1 begins a JSON array"),
-        (json.dumps({"a": 1}, indent=2), "line 1 is not one whole object"),
+        (json.dumps({"a": 1}, indent=2), "line 1 is not a complete object"),
         (json.dumps({"a": "cut \ud83d"}), "surrogate"),
     ]:
         assert cause in parley(cluster.nodes, "queue", "send", name, given=given, code=1)

@@ -445,7 +445,7 @@ def test_close_ends_whatever_waits(proxy: Proxy, unlucky: Parley, parley: Parley
 def test_a_room_has_each_message_once_and_in_order(
     proxy: Proxy, unlucky: Parley, parley: Parley, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(_rooms, "_MOST_UNREAD", 4)
+    monkeypatch.setattr(_rooms, "_MAX_UNREAD", 4)
     with unlucky.room("py room", "ann") as room:
         proxy.lose(b"message_sent")
         assert [room.send(f"m{n}") for n in range(1, 21)] == list(range(1, 21))

@@ -5,16 +5,16 @@ import Glibc
 /// frame.
 package enum Algorithms {
     /// AES with a 256-bit key in Galois/counter mode (NIST SP 800-38D).
-    nonisolated(unsafe) static let aes256gcm: OpaquePointer = found(
+    nonisolated(unsafe) static let aes256gcm: OpaquePointer = require(
         EVP_CIPHER_fetch(nil, "AES-256-GCM", nil), "AES-256-GCM")
     /// SHA-256 (FIPS 180-4).
-    package nonisolated(unsafe) static let sha256: OpaquePointer = found(
+    package nonisolated(unsafe) static let sha256: OpaquePointer = require(
         EVP_MD_fetch(nil, "SHA2-256", nil), "SHA2-256")
     /// HKDF (RFC 5869).
-    nonisolated(unsafe) static let hkdf: OpaquePointer = found(
+    nonisolated(unsafe) static let hkdf: OpaquePointer = require(
         EVP_KDF_fetch(nil, "HKDF", nil), "HKDF")
 
-    private static func found(_ algorithm: OpaquePointer?, _ name: String) -> OpaquePointer {
+    private static func require(_ algorithm: OpaquePointer?, _ name: String) -> OpaquePointer {
         guard let algorithm else { preconditionFailure("libcrypto has no \(name)") }
         return algorithm
     }
@@ -26,23 +26,23 @@ package final class MessageCipher {
 
     private let context: OpaquePointer
     let seals: Bool
-    private var isGood = true
+    private var isOK = true
 
     package init(key: [UInt8], seals: Bool) {
         precondition(key.count == 32)
-        guard let context = EVP_CIPHER_CTX_new() else { preconditionFailure("no memory") }
+        guard let context = EVP_CIPHER_CTX_new() else { preconditionFailure("out of memory") }
         self.context = context
         self.seals = seals
         let status = EVP_CipherInit_ex2(
             context, Algorithms.aes256gcm, key, nil, seals ? 1 : 0, nil)
-        precondition(status == 1, "libcrypto does not take an AES-256 key")
+        precondition(status == 1, "libcrypto rejected the AES-256 key")
     }
 
     deinit { EVP_CIPHER_CTX_free(context) }
 
     /// Begins a message. Never use a nonce (12 bytes) for two messages under the same key.
     package func begin(nonce: UnsafePointer<UInt8>) {
-        isGood = EVP_CipherInit_ex2(context, nil, nil, nonce, -1, nil) == 1
+        isOK = EVP_CipherInit_ex2(context, nil, nil, nonce, -1, nil) == 1
     }
 
     /// Encrypts or decrypts the next bytes, possibly in place. If `out` is nil, they are associated
@@ -52,21 +52,21 @@ package final class MessageCipher {
     ) {
         guard count > 0 else { return }
         var written: Int32 = 0
-        isGood = isGood && EVP_CipherUpdate(context, out, &written, bytes, Int32(count)) == 1
+        isOK = isOK && EVP_CipherUpdate(context, out, &written, bytes, Int32(count)) == 1
     }
 
     /// Ends a message. When sealing, writes the tag. When opening, verifies the tag and returns
     /// false if authentication fails.
     package func end(tag: UnsafeMutableRawPointer) -> Bool {
-        func pass(_ control: Int32) -> Bool {
+        func controlTag(_ control: Int32) -> Bool {
             EVP_CIPHER_CTX_ctrl(context, control, Int32(Self.tagLength), tag) == 1
         }
         var none: UInt8 = 0
         var written: Int32 = 0
         let isValid =
-            isGood && (seals || pass(EVP_CTRL_AEAD_SET_TAG))
+            isOK && (seals || controlTag(EVP_CTRL_AEAD_SET_TAG))
             && EVP_CipherFinal_ex(context, &none, &written) == 1
-            && (!seals || pass(EVP_CTRL_AEAD_GET_TAG))
+            && (!seals || controlTag(EVP_CTRL_AEAD_GET_TAG))
         // The error queue is shared with the TLS sessions of this thread.
         if !isValid { ERR_clear_error() }
         return isValid
@@ -127,7 +127,7 @@ extension WallTime {
 }
 
 /// Encodes bytes as lowercase hexadecimal.
-public func hexText(_ bytes: [UInt8]) -> String {
+public func hexString(_ bytes: [UInt8]) -> String {
     String(unsafeUninitializedCapacity: bytes.count * 2) { text in
         for (position, byte) in bytes.enumerated() {
             text[2 * position] = hexDigit(byte >> 4)

@@ -7,11 +7,11 @@ public enum EncryptionKeyError: Error, Equatable, Sendable, CustomStringConverti
     case notHexadecimal(position: Int)
 
     public var description: String {
-        let right = "it must be 64 hexadecimal digits, such as `openssl rand -hex 32` prints"
+        let hint = "it must be 64 hexadecimal digits, such as `openssl rand -hex 32` prints"
         return switch self {
-        case .length(let count): "\(count) characters; \(right)"
+        case .length(let count): "\(count) characters; \(hint)"
         case .notHexadecimal(let position):
-            "something else than a hexadecimal digit at character \(position); \(right)"
+            "not a hexadecimal digit at character \(position); \(hint)"
         }
     }
 }

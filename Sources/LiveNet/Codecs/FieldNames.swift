@@ -10,9 +10,9 @@ package enum FieldNames {
         /// A known name, in its documented spelling.
         case known(String)
         /// An unknown name that may be a condition, a time or a version, and must not be ignored.
-        case vital
+        case significant
         /// An unknown name that can be ignored.
-        case other
+        case ignorable
     }
 
     /// Groups of synonyms, in lower case without separators. A synonym is accepted only by routes
@@ -35,26 +35,26 @@ package enum FieldNames {
     ]
 
     /// Words that suggest a condition, an expiry or a delay. They are significant on every route.
-    private static let always: Set = [
+    private static let alwaysSignificantWords: Set = [
         "if", "unless", "only", "when", "condition", "expect", "expected", "cas", "nx", "xx",
         "fence", "idempotency", "dryrun", "ttl", "exp", "expire", "expires", "expiry", "expiration",
         "expireat", "expiresat", "lifetime", "lease", "delay", "until", "deadline",
     ]
 
     /// Words that suggest a version. They are significant on routes that accept `if_match`.
-    private static let versions: Set = ["version", "revision", "etag"]
+    private static let versionWords: Set = ["version", "revision", "etag"]
 
     /// Words that suggest a duration. They are significant on routes that accept one of
     /// `timedParameters`.
-    private static let times: Set = [
+    private static let durationWords: Set = [
         "timeout", "wait", "after", "before", "duration", "seconds", "secs", "millis", "ms",
         "minutes", "hours", "days",
     ]
-    private static let timed: Set = ["ttl", "wait", "delay", "visibility"]
+    private static let timedParameters: Set = ["ttl", "wait", "delay", "visibility"]
 
     /// Names that start with one of these words, such as `client_version`, describe the sender and
     /// can be ignored.
-    private static let senders: Set = [
+    private static let senderPrefixes: Set = [
         "api", "app", "application", "browser", "client", "device", "library", "os", "page",
         "platform", "protocol", "schema", "sdk", "user",
     ]
@@ -63,26 +63,27 @@ package enum FieldNames {
     package static func meaning(of name: String, among known: [String]) -> Meaning {
         if known.contains(name) { return .known(name) }
         let words = words(of: name)
-        let plain = words.joined()
-        if let same = known.first(where: { self.words(of: $0).joined() == plain }) {
-            return .known(same)
+        let normalized = words.joined()
+        if let match = known.first(where: { self.words(of: $0).joined() == normalized }) {
+            return .known(match)
         }
-        if let row = synonyms.first(where: { $0.contains(plain) }),
-            let same = known.first(where: { row.contains(self.words(of: $0).joined()) })
+        if let group = synonyms.first(where: { $0.contains(normalized) }),
+            let match = known.first(where: { group.contains(self.words(of: $0).joined()) })
         {
-            return .known(same)
+            return .known(match)
         }
-        guard let first = words.first, words.count == 1 || !senders.contains(first) else {
-            return .other
+        guard let first = words.first, words.count == 1 || !senderPrefixes.contains(first) else {
+            return .ignorable
         }
-        var vital = always
-        if known.contains("if_match") { vital.formUnion(versions) }
-        if !timed.isDisjoint(with: known) { vital.formUnion(times) }
-        return vital.contains(plain) || !vital.isDisjoint(with: words) ? .vital : .other
+        var significant = alwaysSignificantWords
+        if known.contains("if_match") { significant.formUnion(versionWords) }
+        if !timedParameters.isDisjoint(with: known) { significant.formUnion(durationWords) }
+        return significant.contains(normalized) || !significant.isDisjoint(with: words)
+            ? .significant : .ignorable
     }
 
     /// Truncates a list of names for a response: at most 20, of at most 64 characters each.
-    package static func shown(_ names: [String]) -> [String] {
+    package static func truncated(_ names: [String]) -> [String] {
         names.prefix(20).map { String($0.prefix(64)) }
     }
 
@@ -91,16 +92,16 @@ package enum FieldNames {
     private static func words(of name: String) -> [String] {
         var words: [String] = []
         var word: [UInt8] = []
-        var wasSmall = false
+        var wasLowercase = false
         for byte in Array(name.utf8) {
-            let isCapital = (0x41...0x5A).contains(byte)
+            let isUppercase = (0x41...0x5A).contains(byte)
             let isSeparator = byte == 0x5F || byte == 0x2D || byte == 0x20
-            if isSeparator || isCapital && wasSmall {
+            if isSeparator || isUppercase && wasLowercase {
                 if !word.isEmpty { words.append(String(decoding: word, as: UTF8.self)) }
                 word = []
             }
-            if !isSeparator { word.append(isCapital ? byte | 0x20 : byte) }
-            wasSmall = (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
+            if !isSeparator { word.append(isUppercase ? byte | 0x20 : byte) }
+            wasLowercase = (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
         }
         if !word.isEmpty { words.append(String(decoding: word, as: UTF8.self)) }
         return words

@@ -62,9 +62,9 @@ public final class JSONReader {
         source = []
         var status = cjson_parse(parser, bytes, bytes.count)
         if status == CJSON_BAD_NUMBER || status == CJSON_MALFORMED,
-            let bounded = Self.bounded(bytes)
+            let clamped = Self.clamped(bytes)
         {
-            status = cjson_parse(parser, bounded, bounded.count)
+            status = cjson_parse(parser, clamped, clamped.count)
         }
         switch status {
         case CJSON_OK: source = bytes
@@ -79,18 +79,18 @@ public final class JSONReader {
 
     /// The same document with oversized numbers clamped to what the parser can hold; nil if it has
     /// none, or is malformed.
-    private static func bounded(_ bytes: [UInt8]) -> [UInt8]? {
+    private static func clamped(_ bytes: [UInt8]) -> [UInt8]? {
         var scanner = JSONScanner(bytes)
-        guard (try? scanner.wholeValue()) != nil, !scanner.hugeNumbers.isEmpty else { return nil }
-        var bounded = bytes
+        guard (try? scanner.document()) != nil, !scanner.hugeNumbers.isEmpty else { return nil }
+        var clamped = bytes
         for number in scanner.hugeNumbers {
             // The replacement is never longer: the shortest of these numbers is 1e309.
             let sign = bytes[number.lowerBound] == UInt8(ascii: "-") ? "-" : ""
             let digits = Array("\(sign)1e308".utf8)
             let space = [UInt8](repeating: 0x20, count: number.count - digits.count)
-            bounded.replaceSubrange(number, with: digits + space)
+            clamped.replaceSubrange(number, with: digits + space)
         }
-        return bounded
+        return clamped
     }
 
     // MARK: One value
@@ -126,11 +126,11 @@ public final class JSONReader {
 
     private func raw(_ path: [StaticString]) -> [UInt8]? {
         guard root != .missing else { return nil }
-        for place in visits.indices {
-            let outer = place == 0 ? 0 : visits[place - 1].place
-            visits[place].catchUp(in: source, from: outer)
+        for level in visits.indices {
+            let outer = level == 0 ? 0 : visits[level - 1].offset
+            visits[level].seek(in: source, from: outer)
         }
-        var scanner = JSONScanner(source, at: visits.last?.place ?? 0)
+        var scanner = JSONScanner(source, at: visits.last?.offset ?? 0)
         var value: Range<Int>?
         for key in path {
             value = scanner.enter(key)
@@ -207,21 +207,21 @@ public final class JSONReader {
         /// The index of the current element.
         var index = -1
         /// The index of the element that starts at `offset`.
-        private var found = -1
-        private(set) var place = 0
+        private var offsetIndex = -1
+        private(set) var offset = 0
 
         init(path: [StaticString]) { self.path = path }
 
-        mutating func catchUp(in source: [UInt8], from outer: Int) {
-            guard found < index else { return }
-            var scanner = JSONScanner(source, at: found < 0 ? outer : place)
-            if found < 0 { for key in path { _ = scanner.enter(key) } }
-            while found < index {
-                if found >= 0 { _ = try? scanner.nextValue() }
-                _ = try? scanner.nextElement(isFirst: found < 0)
-                found += 1
+        mutating func seek(in source: [UInt8], from outer: Int) {
+            guard offsetIndex < index else { return }
+            var scanner = JSONScanner(source, at: offsetIndex < 0 ? outer : offset)
+            if offsetIndex < 0 { for key in path { _ = scanner.enter(key) } }
+            while offsetIndex < index {
+                if offsetIndex >= 0 { _ = try? scanner.nextValue() }
+                _ = try? scanner.nextElement(isFirst: offsetIndex < 0)
+                offsetIndex += 1
             }
-            place = scanner.place
+            offset = scanner.offset
         }
     }
 
@@ -249,12 +249,12 @@ public final class JSONReader {
         _ key: StaticString, _ inner: StaticString? = nil, _ body: () -> Value?
     ) -> [Value]? {
         var values: [Value] = []
-        var isGood = true
+        var isValid = true
         let isArray = forEach(key, inner) {
-            if let value = body() { values.append(value) } else { isGood = false }
-            return isGood
+            if let value = body() { values.append(value) } else { isValid = false }
+            return isValid
         }
-        return isArray && isGood ? values : nil
+        return isArray && isValid ? values : nil
     }
 
     // MARK: Paths

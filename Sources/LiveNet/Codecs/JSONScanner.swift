@@ -5,7 +5,7 @@
 /// `1.10` stays `1.10`, and a 30-digit number keeps all its digits.
 package struct JSONScanner {
     /// A syntax error, worded for the author of the document.
-    package struct Fault: Error, Equatable { package let text: String }
+    package struct SyntaxError: Error, Equatable { package let text: String }
 
     package struct Member {
         package let name: String
@@ -14,63 +14,63 @@ package struct JSONScanner {
 
     package let text: [UInt8]
     /// The offset of the next byte.
-    private(set) var place: Int
+    private(set) var offset: Int
     /// The ranges of the numbers that are too large for the parser, in order.
     private(set) var hugeNumbers: [Range<Int>] = []
 
     /// The reader rejects documents that are nested deeper.
-    private static let deepest = 64
+    private static let maxDepth = 64
 
-    package init(_ text: [UInt8], at place: Int = 0) {
+    package init(_ text: [UInt8], at offset: Int = 0) {
         self.text = text
-        self.place = place
+        self.offset = offset
     }
 
     // MARK: Values
 
     /// Scans the input as a single value and returns its range. Throws if anything follows it.
-    package mutating func wholeValue() throws(Fault) -> Range<Int> {
+    package mutating func document() throws(SyntaxError) -> Range<Int> {
         let value = try nextValue()
         skipSpace()
-        guard place == text.count else {
-            throw Fault(text: "there is more behind the value: \(word(at: place))")
+        guard offset == text.count else {
+            throw SyntaxError(text: "there is more behind the value: \(excerpt(at: offset))")
         }
         return value
     }
 
     /// Skips the next value and returns its range.
-    package mutating func nextValue(depth: Int = 0) throws(Fault) -> Range<Int> {
+    package mutating func nextValue(depth: Int = 0) throws(SyntaxError) -> Range<Int> {
         skipSpace()
-        let start = place
-        guard depth < Self.deepest else { throw Fault(text: "it is nested too deeply") }
+        let start = offset
+        guard depth < Self.maxDepth else { throw SyntaxError(text: "it is nested too deeply") }
         switch next {
         case UInt8(ascii: "\""): try skipString()
         case UInt8(ascii: "{"):
-            while try nextPart(isFirst: place == start, before: UInt8(ascii: "}")) {
+            while try nextItem(isFirst: offset == start, before: UInt8(ascii: "}")) {
                 try skipName()
                 _ = try nextValue(depth: depth + 1)
             }
         case UInt8(ascii: "["):
-            while try nextElement(isFirst: place == start) {
+            while try nextElement(isFirst: offset == start) {
                 _ = try nextValue(depth: depth + 1)
             }
-        default: try skipWord()
+        default: try skipLiteral()
         }
-        return start..<place
+        return start..<offset
     }
 
     /// Moves to the next element of an array, or from the opening bracket to the first one. Returns false at the end.
-    package mutating func nextElement(isFirst: Bool) throws(Fault) -> Bool {
-        try nextPart(isFirst: isFirst, before: UInt8(ascii: "]"))
+    package mutating func nextElement(isFirst: Bool) throws(SyntaxError) -> Bool {
+        try nextItem(isFirst: isFirst, before: UInt8(ascii: "]"))
     }
 
     /// The members of the next value, in order; nil if it is not an object.
-    package mutating func members() throws(Fault) -> [Member]? {
+    package mutating func members() throws(SyntaxError) -> [Member]? {
         skipSpace()
         guard next == UInt8(ascii: "{") else { return nil }
-        let start = place
+        let start = offset
         var members: [Member] = []
-        while try nextPart(isFirst: place == start, before: UInt8(ascii: "}")) {
+        while try nextItem(isFirst: offset == start, before: UInt8(ascii: "}")) {
             let name = try skipName()
             members.append(Member(name: Self.string(text[name]), value: try nextValue(depth: 1)))
         }
@@ -83,7 +83,7 @@ package struct JSONScanner {
         let name = "\(key)"
         let members = (try? members()) ?? nil
         guard let value = members?.first(where: { $0.name == name })?.value else { return nil }
-        place = value.lowerBound
+        offset = value.lowerBound
         return value
     }
 
@@ -93,135 +93,136 @@ package struct JSONScanner {
         result.reserveCapacity(value.count)
         // Copy each run between spaces in one piece.
         var start = value.lowerBound
-        var place = start
+        var offset = start
         var isInString = false
-        while place < value.upperBound {
-            let byte = text[place]
+        while offset < value.upperBound {
+            let byte = text[offset]
             if byte == UInt8(ascii: "\"") {
                 isInString.toggle()
             } else if isInString {
-                if byte == UInt8(ascii: "\\") { place += 1 }
+                if byte == UInt8(ascii: "\\") { offset += 1 }
             } else if Self.isSpace(byte) {
-                result += text[start..<place]
-                start = place + 1
+                result += text[start..<offset]
+                start = offset + 1
             }
-            place += 1
+            offset += 1
         }
         return result + text[start..<value.upperBound]
     }
 
     /// True if only white space remains.
-    package var isAtEnd: Bool { text[place...].allSatisfy(Self.isSpace) }
+    package var isAtEnd: Bool { text[offset...].allSatisfy(Self.isSpace) }
 
     // MARK: Parts
 
-    private var next: UInt8? { place < text.count ? text[place] : nil }
+    private var next: UInt8? { offset < text.count ? text[offset] : nil }
 
     private static func isSpace(_ byte: UInt8) -> Bool {
         byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09
     }
 
     private mutating func skipSpace() {
-        while place < text.count, Self.isSpace(text[place]) { place += 1 }
+        while offset < text.count, Self.isSpace(text[offset]) { offset += 1 }
     }
 
     /// Moves to the next member or element, or from the opening bracket to the first one. Returns false
     /// after the closing bracket.
-    private mutating func nextPart(isFirst: Bool, before bracket: UInt8) throws(Fault) -> Bool {
-        if isFirst { place += 1 }
+    private mutating func nextItem(isFirst: Bool, before bracket: UInt8) throws(SyntaxError) -> Bool
+    {
+        if isFirst { offset += 1 }
         skipSpace()
         if next == bracket {
-            place += 1
+            offset += 1
             return false
         }
         guard !isFirst else { return true }
         guard next == UInt8(ascii: ",") else {
-            throw Fault(
+            throw SyntaxError(
                 text: next == nil
                     ? "it ends before its last bracket"
-                    : "a comma or a bracket is missing before \(word(at: place))")
+                    : "a comma or a bracket is missing before \(excerpt(at: offset))")
         }
-        place += 1
+        offset += 1
         skipSpace()
         guard next != bracket else {
-            throw Fault(text: "there is a comma before a closing bracket")
+            throw SyntaxError(text: "there is a comma before a closing bracket")
         }
         return true
     }
 
     /// Skips a name and its colon, and returns the range of the name.
     @discardableResult
-    private mutating func skipName() throws(Fault) -> Range<Int> {
-        let start = place
+    private mutating func skipName() throws(SyntaxError) -> Range<Int> {
+        let start = offset
         guard next == UInt8(ascii: "\"") else {
-            throw Fault(
+            throw SyntaxError(
                 text: next == nil
                     ? "it ends before its last bracket"
-                    : "a name needs double quotes: \(word(at: place))")
+                    : "a name needs double quotes: \(excerpt(at: offset))")
         }
         try skipString()
-        let name = start..<place
+        let name = start..<offset
         skipSpace()
         guard next == UInt8(ascii: ":") else {
-            throw Fault(text: "there is no colon behind \(word(at: start))")
+            throw SyntaxError(text: "there is no colon behind \(excerpt(at: start))")
         }
-        place += 1
+        offset += 1
         return name
     }
 
-    private mutating func skipString() throws(Fault) {
-        let start = place
-        place += 1
-        while place < text.count, text[place] != UInt8(ascii: "\"") {
-            guard text[place] >= 0x20 else {
-                throw Fault(
+    private mutating func skipString() throws(SyntaxError) {
+        let start = offset
+        offset += 1
+        while offset < text.count, text[offset] != UInt8(ascii: "\"") {
+            guard text[offset] >= 0x20 else {
+                throw SyntaxError(
                     text: "a line end or another control character in a string is written \\n "
-                        + "or \\u000a: \(word(at: start))")
+                        + "or \\u000a: \(excerpt(at: start))")
             }
-            if text[place] == UInt8(ascii: "\\") {
-                place += 1
+            if text[offset] == UInt8(ascii: "\\") {
+                offset += 1
                 guard let escaped = next, "\"\\/bfnrtu".utf8.contains(escaped) else {
-                    throw Fault(
-                        text: "a backslash in a string is written twice: \(word(at: start))")
+                    throw SyntaxError(
+                        text: "a backslash in a string is written twice: \(excerpt(at: start))")
                 }
             }
-            place += 1
+            offset += 1
         }
-        guard place < text.count else {
-            throw Fault(text: "a string does not end: \(word(at: start))")
+        guard offset < text.count else {
+            throw SyntaxError(text: "a string does not end: \(excerpt(at: start))")
         }
-        place += 1
+        offset += 1
     }
 
     /// Skips a number, true, false or null.
-    private mutating func skipWord() throws(Fault) {
-        let start = place
-        while place < text.count, !Self.endsWord(text[place]) { place += 1 }
-        let bytes = text[start..<place]
+    private mutating func skipLiteral() throws(SyntaxError) {
+        let start = offset
+        while offset < text.count, !Self.isDelimiter(text[offset]) { offset += 1 }
+        let bytes = text[start..<offset]
         guard let first = bytes.first else {
-            throw Fault(
+            throw SyntaxError(
                 text: next == nil ? "it ends where a value should be" : "a value is missing")
         }
         let isNumber = first >= 0x30 && first <= 0x39 || "-+.".utf8.contains(first)
-        if isNumber, let why = Self.fault(ofNumber: bytes) {
-            throw Fault(text: "\(word(at: start)) is no number in JSON: \(why)")
+        if isNumber, let reason = Self.problem(ofNumber: bytes) {
+            throw SyntaxError(text: "\(excerpt(at: start)) is no number in JSON: \(reason)")
         }
         if isNumber {
-            if Self.isHuge(bytes) { hugeNumbers.append(start..<place) }
+            if Self.isHuge(bytes) { hugeNumbers.append(start..<offset) }
         } else if first == UInt8(ascii: "'") {
-            throw Fault(text: "a string needs double quotes: \(word(at: start))")
+            throw SyntaxError(text: "a string needs double quotes: \(excerpt(at: start))")
         } else if !["true", "false", "null"].contains(where: { bytes.elementsEqual($0.utf8) }) {
-            throw Fault(
-                text: "\(word(at: start)) is no value in JSON; a text needs double quotes")
+            throw SyntaxError(
+                text: "\(excerpt(at: start)) is no value in JSON; a text needs double quotes")
         }
     }
 
-    private static func endsWord(_ byte: UInt8) -> Bool {
+    private static func isDelimiter(_ byte: UInt8) -> Bool {
         isSpace(byte) || ",:{}[]\"".utf8.contains(byte)
     }
 
     /// Why this is not a number (RFC 8259, 6); nil if it is one.
-    private static func fault(ofNumber bytes: ArraySlice<UInt8>) -> String? {
+    private static func problem(ofNumber bytes: ArraySlice<UInt8>) -> String? {
         var rest = bytes
         func digits() -> Int {
             let count = rest.prefix { $0 >= 0x30 && $0 <= 0x39 }.count
@@ -231,9 +232,9 @@ package struct JSONScanner {
         if rest.first == UInt8(ascii: "+") { return "it has a plus sign" }
         if rest.first == UInt8(ascii: "-") { rest = rest.dropFirst() }
         let startsWithZero = rest.first == 0x30
-        let whole = digits()
-        if whole == 0 { return "a digit must come first" }
-        if startsWithZero, whole > 1 {
+        let integerDigits = digits()
+        if integerDigits == 0 { return "a digit must come first" }
+        if startsWithZero, integerDigits > 1 {
             return "it begins with 0; if the 0 matters, put it in double quotes"
         }
         if rest.first == UInt8(ascii: ".") {
@@ -255,23 +256,23 @@ package struct JSONScanner {
     private static func isHuge(_ bytes: ArraySlice<UInt8>) -> Bool {
         // 18 digits always fit, and the shortest overflowing number has five characters: 1e309.
         guard bytes.count > 4 else { return false }
-        let isWhole = bytes.allSatisfy { $0 == UInt8(ascii: "-") || $0 >= 0x30 && $0 <= 0x39 }
-        if isWhole, bytes.count <= 18 { return false }
+        let isInteger = bytes.allSatisfy { $0 == UInt8(ascii: "-") || $0 >= 0x30 && $0 <= 0x39 }
+        if isInteger, bytes.count <= 18 { return false }
         let text = String(decoding: bytes, as: UTF8.self)
-        if isWhole { return Int64(text) == nil && UInt64(text) == nil }
+        if isInteger { return Int64(text) == nil && UInt64(text) == nil }
         return Double(text)?.isFinite != true
     }
 
     /// The token at an offset, truncated, for an error message.
-    private func word(at place: Int) -> String {
-        var end = place + 1
-        let isString = place < text.count && text[place] == UInt8(ascii: "\"")
-        while end < text.count, end - place < 40, text[end] >= 0x20,
+    private func excerpt(at offset: Int) -> String {
+        var end = offset + 1
+        let isString = offset < text.count && text[offset] == UInt8(ascii: "\"")
+        while end < text.count, end - offset < 40, text[end] >= 0x20,
             isString
-                ? text[end - 1] != UInt8(ascii: "\"") || end == place + 1
-                : !Self.endsWord(text[end])
+                ? text[end - 1] != UInt8(ascii: "\"") || end == offset + 1
+                : !Self.isDelimiter(text[end])
         { end += 1 }
-        return String(decoding: text[place..<min(end, text.count)], as: UTF8.self)
+        return String(decoding: text[offset..<min(end, text.count)], as: UTF8.self)
     }
 
     // MARK: Names

@@ -1,7 +1,7 @@
 /// Reads tokens, keys and certificates that were copied from a terminal, a web page, JSON or YAML.
 public enum PastedText {
     /// Why a string is not a token. The error never includes the string.
-    public struct NoToken: Error, Equatable, CustomStringConvertible {
+    public struct InvalidToken: Error, Equatable, CustomStringConvertible {
         /// The reason, phrased to follow the name of the file or variable.
         public let description: String
     }
@@ -9,9 +9,9 @@ public enum PastedText {
     private static let quotes = Set("\"'`\u{201C}\u{201D}\u{2018}\u{2019}".unicodeScalars)
 
     /// The token without quotes, indentation, line wraps, `Bearer ` or `Authorization: Bearer `.
-    public static func token(_ text: String) throws(NoToken) -> String {
-        func refusal(_ reason: String) -> NoToken {
-            NoToken(description: "holds no token: \(reason)")
+    public static func token(_ text: String) throws(InvalidToken) -> String {
+        func refusal(_ reason: String) -> InvalidToken {
+            InvalidToken(description: "holds no token: \(reason)")
         }
         var words = text.unicodeScalars.filter { !isInvisible($0) }
             .split { $0.properties.isWhitespace || quotes.contains($0) }.map { String($0) }
@@ -74,7 +74,7 @@ public enum PastedText {
 
     /// The content of a file as a string. Comments around PEM blocks may be in any encoding.
     package static func decoded(_ bytes: [UInt8]) -> String {
-        (try? SavedText.read(bytes)) ?? SavedText.plain(String(decoding: bytes, as: UTF8.self))
+        (try? TextFile.read(bytes)) ?? TextFile.normalized(String(decoding: bytes, as: UTF8.self))
     }
 
     private static func lines(of body: Substring) -> String {

@@ -19,7 +19,7 @@ final class PeerTLS {
     private static let recordsPerKey = 1 << 23
 
     /// The buffers that OpenSSL reads from and writes to during a call.
-    private struct Wire {
+    private struct Buffers {
         var incoming = UnsafeRawBufferPointer(start: nil, count: 0)
         var outgoing: UnsafeMutablePointer<[UInt8]>?
     }
@@ -27,11 +27,11 @@ final class PeerTLS {
     private let session: OpaquePointer
     /// The pre-shared key, in the form that the callbacks return.
     private let secret: OpaquePointer
-    private let wire: UnsafeMutablePointer<Wire>
+    private let buffers: UnsafeMutablePointer<Buffers>
     /// The buffer for the plaintext that `read` returns.
-    private let opened: UnsafeMutableRawBufferPointer
+    private let readBuffer: UnsafeMutableRawBufferPointer
     /// Plaintext for the next record.
-    private var gathered: [UInt8] = []
+    private var writeBuffer: [UInt8] = []
     /// How many more records the current key may seal.
     private var recordsLeft: Int
     private let recordsPerKey: Int
@@ -40,21 +40,21 @@ final class PeerTLS {
     init(isClient: Bool, key: [UInt8], recordsPerKey: Int = recordsPerKey) {
         guard let session = SSL_new(Self.context), let secret = SSL_SESSION_new(),
             let socket = BIO_new(Self.socket)
-        else { preconditionFailure("no memory") }
+        else { preconditionFailure("out of memory") }
         // The suite's number is in RFC 8446 section B.4.
         let isKeySet =
             SSL_SESSION_set1_master_key(secret, key, key.count) == 1
             && SSL_SESSION_set_cipher(secret, SSL_CIPHER_find(session, [0x13, 0x02])) == 1
             && SSL_SESSION_set_protocol_version(secret, TLS1_3_VERSION) == 1
-        precondition(isKeySet, "libssl does not take a pre-shared key")
+        precondition(isKeySet, "libssl rejected the pre-shared key")
         self.session = session
         self.secret = secret
         self.recordsPerKey = recordsPerKey
         recordsLeft = recordsPerKey
-        wire = .allocate(capacity: 1)
-        wire.initialize(to: Wire())
-        opened = .allocate(byteCount: Self.recordLength, alignment: 16)
-        BIO_set_data(socket, wire)
+        buffers = .allocate(capacity: 1)
+        buffers.initialize(to: Buffers())
+        readBuffer = .allocate(byteCount: Self.recordLength, alignment: 16)
+        BIO_set_data(socket, buffers)
         BIO_set_init(socket, 1)
         SSL_set_bio(session, socket, socket)
         SSL_set_ex_data(session, 0, UnsafeMutableRawPointer(secret))
@@ -64,15 +64,15 @@ final class PeerTLS {
     deinit {
         SSL_free(session)
         SSL_SESSION_free(secret)
-        wire.deallocate()
-        opened.deallocate()
+        buffers.deallocate()
+        readBuffer.deallocate()
     }
 
     /// Advances the handshake, consuming `bytes`. Returns true when it is complete, false if it
     /// needs more input, and nil if it failed, which means that the peer has a different key.
-    func shakeHands(_ bytes: inout UnsafeRawBufferPointer, into out: inout [UInt8]) -> Bool? {
+    func handshake(_ bytes: inout UnsafeRawBufferPointer, into out: inout [UInt8]) -> Bool? {
         let status = call(&bytes, &out) { SSL_do_handshake(session) }
-        guard status == 1 else { return isWaiting(status) ? false : nil }
+        guard status == 1 else { return wantsRead(status) ? false : nil }
         // Without this check, a server could ignore the key and present any certificate.
         return SSL_session_reused(session) == 1 ? true : nil
     }
@@ -83,37 +83,37 @@ final class PeerTLS {
         _ bytes: inout UnsafeRawBufferPointer, into out: inout [UInt8]
     ) -> UnsafeRawBufferPointer? {
         let count = call(&bytes, &out) {
-            SSL_read(session, opened.baseAddress, Int32(opened.count))
+            SSL_read(session, readBuffer.baseAddress, Int32(readBuffer.count))
         }
-        guard count > 0 || isWaiting(count) else { return nil }
-        return UnsafeRawBufferPointer(rebasing: opened[..<max(0, Int(count))])
+        guard count > 0 || wantsRead(count) else { return nil }
+        return UnsafeRawBufferPointer(rebasing: readBuffer[..<max(0, Int(count))])
     }
 
     /// True if `flush` has something to seal.
-    var hasGathered: Bool { !gathered.isEmpty }
+    var needsFlush: Bool { !writeBuffer.isEmpty }
 
     /// Buffers plaintext, and seals every record that fills up.
     func write(_ bytes: UnsafeRawBufferPointer, into out: inout [UInt8]) {
         var rest = bytes
-        while gathered.count + rest.count >= Self.recordLength {
-            let count = Self.recordLength - gathered.count
+        while writeBuffer.count + rest.count >= Self.recordLength {
+            let count = Self.recordLength - writeBuffer.count
             let part = UnsafeRawBufferPointer(rebasing: rest[..<count])
             rest = UnsafeRawBufferPointer(rebasing: rest[count...])
-            if gathered.isEmpty {
+            if writeBuffer.isEmpty {
                 seal(part, into: &out)
             } else {
-                gathered.append(contentsOf: part)
+                writeBuffer.append(contentsOf: part)
                 flush(into: &out)
             }
         }
-        gathered.append(contentsOf: rest)
+        writeBuffer.append(contentsOf: rest)
     }
 
     /// Seals the buffered plaintext.
     func flush(into out: inout [UInt8]) {
-        guard hasGathered else { return }
-        gathered.withUnsafeBytes { seal($0, into: &out) }
-        gathered.removeAll(keepingCapacity: true)
+        guard needsFlush else { return }
+        writeBuffer.withUnsafeBytes { seal($0, into: &out) }
+        writeBuffer.removeAll(keepingCapacity: true)
     }
 
     private func seal(_ record: UnsafeRawBufferPointer, into out: inout [UInt8]) {
@@ -137,16 +137,16 @@ final class PeerTLS {
         // errors.
         ERR_clear_error()
         return withUnsafeMutablePointer(to: &out) {
-            wire.pointee = Wire(incoming: bytes, outgoing: $0)
+            buffers.pointee = Buffers(incoming: bytes, outgoing: $0)
             let result = body()
-            bytes = wire.pointee.incoming
-            wire.pointee = Wire()
+            bytes = buffers.pointee.incoming
+            buffers.pointee = Buffers()
             return result
         }
     }
 
     /// True if the call failed only for lack of input. Clears the thread's error queue.
-    private func isWaiting(_ result: Int32) -> Bool {
+    private func wantsRead(_ result: Int32) -> Bool {
         defer { ERR_clear_error() }
         return SSL_get_error(session, result) == SSL_ERROR_WANT_READ
     }
@@ -158,7 +158,7 @@ extension PeerTLS {
         guard let context = SSL_CTX_new(TLS_method()), parley_tls13_only(context) == 1,
             SSL_CTX_set_ciphersuites(context, "TLS_AES_256_GCM_SHA384") == 1,
             SSL_CTX_set_num_tickets(context, 0) == 1
-        else { preconditionFailure("libssl cannot speak TLS 1.3") }
+        else { preconditionFailure("libssl does not support TLS 1.3") }
         SSL_CTX_set_psk_use_session_callback(context) { session, _, name, length, secret in
             // There is only one key, so its identity is arbitrary.
             name!.pointee = PeerTLS.name
@@ -185,11 +185,11 @@ extension PeerTLS {
     /// A BIO method that replaces the socket: it reads and writes the connection's `Buffers`.
     private nonisolated(unsafe) static let socket: OpaquePointer = {
         guard let socket = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "peer") else {
-            preconditionFailure("no memory")
+            preconditionFailure("out of memory")
         }
         BIO_meth_set_read(socket) { bio, bytes, length in
-            let wire = BIO_get_data(bio).assumingMemoryBound(to: Wire.self)
-            let incoming = wire.pointee.incoming
+            let buffers = BIO_get_data(bio).assumingMemoryBound(to: Buffers.self)
+            let incoming = buffers.pointee.incoming
             BIO_clear_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
             guard let start = incoming.baseAddress, !incoming.isEmpty else {
                 BIO_set_flags(bio, BIO_FLAGS_READ | BIO_FLAGS_SHOULD_RETRY)
@@ -197,12 +197,12 @@ extension PeerTLS {
             }
             let count = min(Int(length), incoming.count)
             UnsafeMutableRawPointer(bytes!).copyMemory(from: start, byteCount: count)
-            wire.pointee.incoming = UnsafeRawBufferPointer(rebasing: incoming[count...])
+            buffers.pointee.incoming = UnsafeRawBufferPointer(rebasing: incoming[count...])
             return Int32(count)
         }
         BIO_meth_set_write(socket) { bio, bytes, length in
-            let wire = BIO_get_data(bio).assumingMemoryBound(to: Wire.self)
-            wire.pointee.outgoing?.pointee.append(
+            let buffers = BIO_get_data(bio).assumingMemoryBound(to: Buffers.self)
+            buffers.pointee.outgoing?.pointee.append(
                 contentsOf: UnsafeRawBufferPointer(start: bytes, count: Int(length)))
             return length
         }

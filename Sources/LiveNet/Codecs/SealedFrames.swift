@@ -10,19 +10,19 @@ final class SealedFrames {
 
     private let cipher: MessageCipher
     /// The sequence number of the next frame.
-    private var number: UInt64 = 0
+    private var sequence: UInt64 = 0
     /// The number of bytes processed under this key.
-    private(set) var volume: UInt64 = 0
+    private(set) var byteCount: UInt64 = 0
 
     /// The usage limits of one key: 2^37 bytes in at most 2^32 frames. That is within the bound for
     /// AES-GCM, 2^24.5 records of 16 KB (RFC 8446 section 5.5).
-    static let maximumVolume: UInt64 = 1 << 37
+    static let maximumBytes: UInt64 = 1 << 37
     static let maximumFrames: UInt64 = 1 << 32
 
     init(key: [UInt8], seals: Bool) { cipher = MessageCipher(key: key, seals: seals) }
 
     /// True if the key has reached its limits. The channel must then be reestablished.
-    var isExhausted: Bool { number >= Self.maximumFrames || volume >= Self.maximumVolume }
+    var isExhausted: Bool { sequence >= Self.maximumFrames || byteCount >= Self.maximumBytes }
 
     /// Encrypts `plain` and appends it as the next frame.
     func seal(_ plain: UnsafeRawBufferPointer, into out: inout [UInt8]) {
@@ -69,7 +69,7 @@ final class SealedFrames {
             for position in 0..<12 {
                 nonce[position] =
                     position < 4
-                    ? 0 : UInt8(truncatingIfNeeded: number >> (8 * UInt64(11 - position)))
+                    ? 0 : UInt8(truncatingIfNeeded: sequence >> (8 * UInt64(11 - position)))
             }
             cipher.begin(nonce: nonce.baseAddress!)
         }
@@ -77,8 +77,8 @@ final class SealedFrames {
     }
 
     private func endFrame(length: Int) {
-        number += 1
-        volume += UInt64(length)
+        sequence += 1
+        byteCount += UInt64(length)
     }
 }
 

@@ -137,7 +137,7 @@ public final class SecureChannel {
     }
 
     /// True if the established channel uses TLS. Nodes of earlier versions do not support it.
-    public var speaksTLS: Bool {
+    public var usesTLS: Bool {
         if case .established(.tls) = state { true } else { false }
     }
 
@@ -158,7 +158,7 @@ public final class SecureChannel {
     ) throws(SecureChannelError) -> [SecureChannelEvent] {
         if case .failed(let error) = state { throw error }
         do {
-            return try accept(bytes, into: &out)
+            return try process(bytes, into: &out)
         } catch {
             state = .failed(error)
             partial = []
@@ -190,8 +190,8 @@ public final class SecureChannel {
     }
 
     /// True if there are buffered frames to `flush`.
-    public var hasGathered: Bool {
-        if case .established(.tls(let tls)) = state { return tls.hasGathered }
+    public var needsFlush: Bool {
+        if case .established(.tls(let tls)) = state { return tls.needsFlush }
         return false
     }
 
@@ -200,7 +200,7 @@ public final class SecureChannel {
         if case .established(.tls(let tls)) = state { tls.flush(into: &out) }
     }
 
-    private func accept(
+    private func process(
         _ bytes: UnsafeRawBufferPointer, into out: inout [UInt8]
     ) throws(SecureChannelError) -> [SecureChannelEvent] {
         var events: [SecureChannelEvent] = []
@@ -210,7 +210,7 @@ public final class SecureChannel {
             try onHello(hello, into: &out)
         }
         if case .awaitingTLS(let tls, let node, let payload) = state {
-            guard let isComplete = tls.shakeHands(&rest, into: &out) else { throw .wrongKey }
+            guard let isComplete = tls.handshake(&rest, into: &out) else { throw .wrongKey }
             guard isComplete else { return [] }
             state = .established(.tls(tls))
             events.append(.established(node: node, payload: payload))
@@ -244,24 +244,24 @@ public final class SecureChannel {
             try onFrame(UnsafeRawBufferPointer(rebasing: rest[..<length]), events: &events)
             rest = UnsafeRawBufferPointer(rebasing: rest[length...])
         }
-        take(rest.count, from: &rest)
+        buffer(rest.count, from: &rest)
     }
 
     /// Adds bytes to the buffered frame. Returns it if it is now complete, otherwise nil.
     private func completeFrame(
         _ rest: inout UnsafeRawBufferPointer
     ) throws(SecureChannelError) -> [UInt8]? {
-        take(max(0, SealedFrames.headerLength - partial.count), from: &rest)
+        buffer(max(0, SealedFrames.headerLength - partial.count), from: &rest)
         guard partial.count >= SealedFrames.headerLength else { return nil }
         // Reject an oversized frame without waiting for its body.
         let length = try frameLength(partial.withUnsafeBytes { Self.bigEndian($0) })
-        take(length - partial.count, from: &rest)
+        buffer(length - partial.count, from: &rest)
         guard partial.count == length else { return nil }
         defer { partial = [] }
         return partial
     }
 
-    private func take(_ count: Int, from rest: inout UnsafeRawBufferPointer) {
+    private func buffer(_ count: Int, from rest: inout UnsafeRawBufferPointer) {
         let taken = min(count, rest.count)
         partial.append(contentsOf: UnsafeRawBufferPointer(rebasing: rest[..<taken]))
         rest = UnsafeRawBufferPointer(rebasing: rest[taken...])
@@ -273,8 +273,8 @@ public final class SecureChannel {
         switch state {
         case .awaitingHello:
             // Another protocol's first bytes read as a huge length.
-            let most = Self.helloFixedLength + Self.maximumHelloPayload
-            guard body >= Self.helloFixedLength, body <= most else { throw .notParley }
+            let maxLength = Self.helloFixedLength + Self.maximumHelloPayload
+            guard body >= Self.helloFixedLength, body <= maxLength else { throw .notParley }
         case .awaitingTLS:
             preconditionFailure("TLS has no frames before its handshake is complete")
         case .awaitingProof:

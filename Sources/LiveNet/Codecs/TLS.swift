@@ -16,21 +16,21 @@ public struct TLSError: Error, Equatable, CustomStringConvertible {
     /// The message, with OpenSSL's reason if there is one.
     public let description: String
 
-    init(_ what: String) {
+    init(_ message: String) {
         var text = [CChar](repeating: 0, count: 256)
         let code = ERR_get_error()
         ERR_error_string_n(code, &text, text.count)
         ERR_clear_error()
         let end = text.firstIndex(of: 0) ?? 0
         let reason = String(decoding: text[..<end].map { UInt8(bitPattern: $0) }, as: UTF8.self)
-        description = code == 0 ? what : "\(what): \(reason)"
+        description = code == 0 ? message : "\(message): \(reason)"
         part = .connection
     }
 
-    fileprivate init(_ part: Part, _ what: String) {
+    fileprivate init(_ part: Part, _ message: String) {
         ERR_clear_error()
         self.part = part
-        description = what
+        description = message
     }
 }
 
@@ -44,7 +44,7 @@ public final class TLSContext {
         self.isServer = isServer
         guard let raw = SSL_CTX_new(isServer ? TLS_server_method() : TLS_client_method()),
             parley_tls13_only(raw) == 1
-        else { preconditionFailure("libssl cannot speak TLS 1.3") }
+        else { preconditionFailure("libssl does not support TLS 1.3") }
         self.raw = raw
         parley_release_buffers(raw)
     }
@@ -63,16 +63,16 @@ public final class TLSContext {
         defer { for one in certificates { X509_free(one) } }
         let key = try PEMFile(key, .key).key()
         defer { EVP_PKEY_free(key) }
-        guard let own = certificates.first(where: { X509_check_private_key($0, key) == 1 }) else {
+        guard let leaf = certificates.first(where: { X509_check_private_key($0, key) == 1 }) else {
             throw TLSError(.key, "is not the key of the certificate")
         }
         ERR_clear_error()
-        guard SSL_CTX_use_certificate(context.raw, own) == 1,
+        guard SSL_CTX_use_certificate(context.raw, leaf) == 1,
             SSL_CTX_use_PrivateKey(context.raw, key) == 1
         else {
             throw TLSError(.certificate, TLSError("cannot be used").description)
         }
-        for other in certificates where other != own {
+        for other in certificates where other != leaf {
             let pointer = UnsafeMutableRawPointer(other)
             guard SSL_CTX_ctrl(context.raw, SSL_CTRL_CHAIN_CERT, 1, pointer) == 1 else {
                 throw TLSError(
@@ -107,7 +107,7 @@ public final class TLSContext {
         SSL_CTX_set_verify(context.raw, SSL_VERIFY_PEER, nil)
         if let file {
             guard SSL_CTX_load_verify_locations(context.raw, file, nil) == 1 else {
-                throw TLSError("cannot read the authorities in \(file)")
+                throw TLSError("cannot read the CA certificates in \(file)")
             }
         } else {
             SSL_CTX_set_default_verify_paths(context.raw)
@@ -124,7 +124,7 @@ private struct PEMFile {
 
     /// Supplies no passphrase. By default OpenSSL would prompt on the terminal, and the node would
     /// hang.
-    private static let neverAsk:
+    private static let noPassphrase:
         @convention(c) (UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?)
             -> Int32 = { _, _, _, _ in -1 }
 
@@ -136,26 +136,26 @@ private struct PEMFile {
         if content.dropFirst(4).starts(with: [2, 1, 3]) {
             throw TLSError(
                 part,
-                "is a PKCS #12 file: make one in PEM with openssl pkcs12 -in FILE -nodes -out NEW.pem"
+                "is a PKCS #12 file: convert it to PEM with openssl pkcs12 -in FILE -nodes -out NEW.pem"
             )
         }
         let command = part == .key ? "pkey" : "x509"
         throw TLSError(
             part,
-            "is in DER form: make one in PEM with openssl \(command) -inform DER -in FILE -out NEW.pem"
+            "is in DER form: convert it to PEM with openssl \(command) -inform DER -in FILE -out NEW.pem"
         )
     }
 
     /// All certificates, at least one; the caller frees them.
     func certificates() throws(TLSError) -> [OpaquePointer] {
         var all: [OpaquePointer] = []
-        let isWhole = read { source in
-            while let one = PEM_read_bio_X509_AUX(source, nil, Self.neverAsk, nil) {
+        let reachedEnd = read { source in
+            while let one = PEM_read_bio_X509_AUX(source, nil, Self.noPassphrase, nil) {
                 all.append(one)
             }
             return ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE
         }
-        if isWhole, !all.isEmpty { return all }
+        if reachedEnd, !all.isEmpty { return all }
         for one in all { X509_free(one) }
         if has("BEGIN CERTIFICATE-----") || has("BEGIN TRUSTED") {
             throw TLSError(part, "is damaged: certificate \(all.count + 1) in it cannot be read")
@@ -163,7 +163,7 @@ private struct PEMFile {
         throw TLSError(
             part,
             has("CERTIFICATE REQUEST")
-                ? "is a request for a certificate: name the file that the authority has answered with"
+                ? "is a request for a certificate: use the certificate that the authority issued for it"
                 : has("PRIVATE KEY")
                     ? "holds a key and no certificate"
                         + (part == .certificate ? ": are TLS_CERT and TLS_KEY exchanged?" : "")
@@ -172,11 +172,13 @@ private struct PEMFile {
 
     /// The key; the caller frees it.
     func key() throws(TLSError) -> OpaquePointer {
-        if let key = read({ PEM_read_bio_PrivateKey($0, nil, Self.neverAsk, nil) }) { return key }
+        if let key = read({ PEM_read_bio_PrivateKey($0, nil, Self.noPassphrase, nil) }) {
+            return key
+        }
         throw TLSError(
             part,
             has("ENCRYPTED")
-                ? "has a passphrase, and a node cannot ask for it: make one without it with"
+                ? "has a passphrase, and a node cannot ask for it: remove it with"
                     + " openssl pkey -in FILE -out NEW.pem"
                 : has("PRIVATE KEY")
                     ? "is damaged: the key in it cannot be read"
@@ -212,7 +214,7 @@ public final class TLSSession {
     private var outgoing: OpaquePointer
     /// True once the peer has sent close_notify.
     public private(set) var hasEnded = false
-    private var hasSaidEnd = false
+    private var hasSentCloseNotify = false
     /// True after a fatal error. OpenSSL forbids further I/O on the session, `SSL_shutdown` included.
     public private(set) var hasFailed = false
     /// The bytes received before the handshake was complete.
@@ -243,7 +245,7 @@ public final class TLSSession {
     deinit { SSL_free(session) }
 
     /// True if this first byte of a connection starts a TLS handshake.
-    public static func begins(_ byte: UInt8) -> Bool { byte == 0x16 }
+    public static func isHandshakeStart(_ byte: UInt8) -> Bool { byte == 0x16 }
 
     /// Processes received bytes and returns the plaintext.
     public func open(_ bytes: UnsafeRawBufferPointer) throws(TLSError) -> [UInt8] {
@@ -262,7 +264,7 @@ public final class TLSSession {
             }
             switch SSL_get_error(session, count) {
             case SSL_ERROR_WANT_READ, SSL_ERROR_WANT_WRITE:
-                if bytes.count > Self.keptBytes, BIO_ctrl_pending(incoming) == 0,
+                if bytes.count > Self.maxIdleBufferBytes, BIO_ctrl_pending(incoming) == 0,
                     let new = BIO_new(BIO_s_mem())
                 {
                     SSL_set0_rbio(session, new)
@@ -287,13 +289,13 @@ public final class TLSSession {
             hasFailed = true
             ERR_clear_error()
         }
-        plain.removeAll(keepingCapacity: plain.capacity <= Self.keptBytes)
+        plain.removeAll(keepingCapacity: plain.capacity <= Self.maxIdleBufferBytes)
     }
 
     /// Sends close_notify, which tells the peer that no more data will follow.
     public func end() {
-        guard !hasSaidEnd, !hasFailed, SSL_is_init_finished(session) == 1 else { return }
-        hasSaidEnd = true
+        guard !hasSentCloseNotify, !hasFailed, SSL_is_init_finished(session) == 1 else { return }
+        hasSentCloseNotify = true
         if SSL_shutdown(session) < 0 { ERR_clear_error() }
     }
 
@@ -312,7 +314,7 @@ public final class TLSSession {
             filled = count == 0 ? 0 : Int(BIO_read(outgoing, bytes.baseAddress, Int32(count)))
         }
         // A memory BIO never shrinks by itself.
-        if count > Self.keptBytes, SSL_is_init_finished(session) == 1,
+        if count > Self.maxIdleBufferBytes, SSL_is_init_finished(session) == 1,
             let new = BIO_new(BIO_s_mem())
         {
             SSL_set0_wbio(session, new)
@@ -323,5 +325,5 @@ public final class TLSSession {
 
     /// The maximum buffer size that an idle session retains, because thousands of clients may be
     /// idle.
-    private static let keptBytes = 4 << 10
+    private static let maxIdleBufferBytes = 4 << 10
 }

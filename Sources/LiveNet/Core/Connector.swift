@@ -12,8 +12,8 @@ public enum ConnectError: Error, Equatable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .unknownHost(let code): "unknown host: \(uvReason(code))"
-        case .refused(let code): uvReason(code)
+        case .unknownHost(let code): "unknown host: \(uvErrorMessage(code))"
+        case .refused(let code): uvErrorMessage(code)
         case .timedOut: "no answer in time"
         }
     }
@@ -32,7 +32,7 @@ public final class Connector {
     private let timer: Timer
     private var completion: ((Result<Stream, ConnectError>) -> Void)?
     private let source: sockaddr_storage?
-    private let limit: Int64
+    private let timeout: Int64
     /// `host:port`.
     private let name: String
     /// The pending DNS lookup, if any.
@@ -54,7 +54,7 @@ public final class Connector {
     @discardableResult
     public init(
         loop: Loop, host: String, port: UInt16, source: String? = nil,
-        limitMilliseconds: Int64 = 5000, lookupMilliseconds: Int64? = nil,
+        timeoutMilliseconds: Int64 = 5000, lookupTimeoutMilliseconds: Int64? = nil,
         avoiding avoided: [String] = [],
         completion: @escaping (Result<Stream, ConnectError>) -> Void
     ) {
@@ -62,25 +62,25 @@ public final class Connector {
         self.completion = completion
         self.source = source.map { text in
             guard let address = SocketAddress.numeric(text) else {
-                preconditionFailure("\(text) is no numeric address")
+                preconditionFailure("\(text) is not a numeric address")
             }
             return address
         }
         self.avoided = avoided
-        limit = limitMilliseconds
+        timeout = timeoutMilliseconds
         name = "\(host):\(port)"
         timer = Timer(loop: loop)
-        allow(lookupMilliseconds ?? limit)
+        restartTimeout(lookupTimeoutMilliseconds ?? timeout)
         resolve(host, port)
     }
 
     /// True if the host has an address that is neither tried nor avoided.
-    public var hasFreshAddress: Bool {
+    public var hasUntriedAddress: Bool {
         addresses.contains { !avoided.contains(SocketAddress.text($0)) }
     }
 
     /// Restarts the timeout. The timer's closure keeps the connector alive.
-    private func allow(_ milliseconds: Int64) {
+    private func restartTimeout(_ milliseconds: Int64) {
         timer.start(milliseconds: milliseconds) { self.finish(.failure(.timedOut)) }
     }
 
@@ -94,10 +94,10 @@ public final class Connector {
         if let address = SocketAddress.numeric(host, port: port) {
             return connect(to: [address])
         }
-        if let known = loop.lateHosts.removeValue(forKey: name),
-            loop.now - known.at < .seconds(30), !known.addresses.isEmpty
+        if let cached = loop.lateLookups.removeValue(forKey: name),
+            loop.now - cached.at < .seconds(30), !cached.addresses.isEmpty
         {
-            return connect(to: known.addresses)
+            return connect(to: cached.addresses)
         }
         let request = UnsafeMutablePointer<uv_getaddrinfo_t>.allocate(capacity: 1)
         request.pointee.data = Unmanaged.passRetained(self).toOpaque()
@@ -112,7 +112,7 @@ public final class Connector {
                 let addresses = SocketAddress.list(list)
                 uv_freeaddrinfo(list)
                 if status == 0, connector.completion == nil {
-                    connector.loop.lateHosts[connector.name] = (connector.loop.now, addresses)
+                    connector.loop.lateLookups[connector.name] = (connector.loop.now, addresses)
                 }
                 connector.onResolved(status, addresses)
             }, host, String(port), &hints)
@@ -140,7 +140,7 @@ public final class Connector {
     }
 
     private func connect(to addresses: [sockaddr_storage]) {
-        allow(limit)
+        restartTimeout(timeout)
         func rank(_ address: sockaddr_storage) -> Int {
             avoided.firstIndex(of: SocketAddress.text(address)) ?? -1
         }

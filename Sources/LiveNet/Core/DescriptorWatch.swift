@@ -10,9 +10,9 @@ public final class DescriptorWatch: Handle {
         self.onReadable = onReadable
         let poll = UnsafeMutablePointer<uv_poll_t>.allocate(capacity: 1)
         super.init(loop: loop)
-        must(uv_poll_init(loop.raw, poll, descriptor), "uv_poll_init")
+        requireSuccess(uv_poll_init(loop.raw, poll, descriptor), "uv_poll_init")
         adopt(poll)
-        must(
+        requireSuccess(
             uv_poll_start(
                 poll, Int32(UV_READABLE.rawValue),
                 { handle, _, _ in DescriptorWatch.owner(of: handle).onReadable() }),

@@ -35,7 +35,7 @@ public struct Endpoint: Equatable, Sendable, CustomStringConvertible {
     }
 
     /// The address at which a local program can reach a server that listens on this endpoint.
-    public var fromHere: Endpoint {
+    public var connectable: Endpoint {
         switch host {
         case "0.0.0.0": Endpoint(host: "127.0.0.1", port: port)
         case "::": Endpoint(host: "::1", port: port)

@@ -16,7 +16,7 @@ package final class FileExecutor {
     private var deleted: [(descriptor: Int32, length: Int)] = []
 
     /// Called after each operation, on the thread that performed it.
-    package var watcher: (@Sendable (FileOperation) -> Void)?
+    package var observer: (@Sendable (FileOperation) -> Void)?
     /// The number of file and directory syncs so far.
     package private(set) var syncs: UInt64 = 0
     package private(set) var bytesWritten: UInt64 = 0
@@ -26,12 +26,12 @@ package final class FileExecutor {
     ///
     /// - Parameter isReadOnly: True if nothing will be written, which allows a read-only file
     ///   system.
-    package init(path: String, isReader: Bool = false) throws(StorageError) {
+    package init(path: String, isReadOnly: Bool = false) throws(StorageError) {
         try Self.makeDirectories(path)
         let directory = Glibc.open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard directory >= 0 else { throw .unreadable(path: path, code: errno) }
         var lock = openat(directory, DataFile.lockName, O_RDWR | O_CREAT | O_CLOEXEC, 0o640)
-        if lock < 0, errno == EROFS, isReader {
+        if lock < 0, errno == EROFS, isReadOnly {
             // A node may still be writing to the directory through another mount, so take its lock.
             // Without a lock file there is no such node.
             lock = openat(directory, DataFile.lockName, O_RDONLY | O_CLOEXEC)
@@ -46,7 +46,7 @@ package final class FileExecutor {
         }
         guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
             let code = errno
-            let process = Self.readProcess(lock)
+            let process = Self.readProcessID(lock)
             Glibc.close(lock)
             Glibc.close(directory)
             guard code == EWOULDBLOCK else { throw .unreadable(path: path, code: code) }
@@ -106,7 +106,7 @@ package final class FileExecutor {
             if renameat(directory, from, directory, to) != 0 { throw failure("rename", from) }
         case .delete(let name):
             closeFile(name)
-            if freesLater { keepSpace(of: name) }
+            if freesIncrementally { holdOpenIfLarge(of: name) }
             // Deleting a missing file is not an error.
             if unlinkat(directory, name, 0) != 0 && errno != ENOENT {
                 throw failure("delete", name)
@@ -115,7 +115,7 @@ package final class FileExecutor {
             if fsync(directory) != 0 { throw failure("sync the directory", "") }
             syncs += 1
         }
-        watcher?(operation)
+        observer?(operation)
     }
 
     /// Overwrites a file with its own content. After a failed sync Linux marks the pages clean, and
@@ -123,12 +123,12 @@ package final class FileExecutor {
     package func rewrite(_ name: String) throws(StorageFailure) {
         guard let bytes = content(of: name) else { return }
         let file = try openFile(name, 0, "open", mode: 0)
-        let isDone = bytes.withUnsafeBytes { bytes in
-            complete(bytes.count) {
+        let isComplete = bytes.withUnsafeBytes { bytes in
+            transferAll(bytes.count) {
                 pwrite(file, bytes.baseAddress! + $0, bytes.count - $0, off_t($0))
             }
         }
-        guard isDone else { throw failure("write", name) }
+        guard isComplete else { throw failure("write", name) }
         bytesWritten += UInt64(bytes.count)
         // This descriptor has no O_APPEND, so later appends must not use it.
         closeFile(name)
@@ -136,17 +136,17 @@ package final class FileExecutor {
 
     private func append(_ bytes: [UInt8], to name: String) throws(StorageFailure) {
         let file = try openFile(name, 0, "open")
-        let isDone = bytes.withUnsafeBytes { bytes in
-            complete(bytes.count) { write(file, bytes.baseAddress! + $0, bytes.count - $0) }
+        let isComplete = bytes.withUnsafeBytes { bytes in
+            transferAll(bytes.count) { write(file, bytes.baseAddress! + $0, bytes.count - $0) }
         }
-        guard isDone else { throw failure("write", name) }
+        guard isComplete else { throw failure("write", name) }
         bytesWritten += UInt64(bytes.count)
     }
 
     // MARK: Deleted files
 
     /// How many bytes of a deleted file are freed at a time.
-    private static let freedLength = 4 << 20
+    private static let bytesFreedPerStep = 4 << 20
 
     /// True while deleted files still occupy disk space.
     var hasSpaceToFree: Bool { !deleted.isEmpty }
@@ -155,7 +155,7 @@ package final class FileExecutor {
     /// gigabyte at once would stall the log for 100 ms or more.
     func freeSpace() {
         guard let file = deleted.last else { return }
-        let length = max(0, file.length - Self.freedLength)
+        let length = max(0, file.length - Self.bytesFreedPerStep)
         if length > 0, ftruncate(file.descriptor, off_t(length)) == 0 {
             deleted[deleted.count - 1].length = length
         } else {
@@ -166,15 +166,15 @@ package final class FileExecutor {
 
     /// If true, `freeSpace` releases the space of large deleted files incrementally. False during
     /// startup, which needs the space immediately.
-    var freesLater = false
+    var freesIncrementally = false
 
     /// Holds a large file open across its deletion: its space is freed only when the last
     /// descriptor is closed.
-    private func keepSpace(of name: String) {
+    private func holdOpenIfLarge(of name: String) {
         let file = openat(directory, name, O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { return }
         var status = stat()
-        if fstat(file, &status) == 0, status.st_size > Self.freedLength {
+        if fstat(file, &status) == 0, status.st_size > Self.bytesFreedPerStep {
             deleted.append((file, Int(status.st_size)))
         } else {
             Glibc.close(file)
@@ -219,12 +219,12 @@ package final class FileExecutor {
         var status = stat()
         guard fstat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
         let size = Int(status.st_size)
-        var isWhole = false
+        var isComplete = false
         let bytes = [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            isWhole = complete(size) { read(file, buffer.baseAddress! + $0, size - $0) }
-            count = isWhole ? size : 0
+            isComplete = transferAll(size) { read(file, buffer.baseAddress! + $0, size - $0) }
+            count = isComplete ? size : 0
         }
-        return isWhole ? bytes : nil
+        return isComplete ? bytes : nil
     }
 
     private func openFile(
@@ -239,8 +239,8 @@ package final class FileExecutor {
     }
 
     private func closeFile(_ name: String) {
-        guard let place = open.firstIndex(where: { $0.name == name }) else { return }
-        Glibc.close(open.remove(at: place).descriptor)
+        guard let index = open.firstIndex(where: { $0.name == name }) else { return }
+        Glibc.close(open.remove(at: index).descriptor)
     }
 
     private func failure(_ step: StaticString, _ name: String) -> StorageFailure {
@@ -251,23 +251,23 @@ package final class FileExecutor {
 
     /// Creates the directory and its parents.
     package static func makeDirectories(_ path: String) throws(StorageError) {
-        var made = ""
+        var prefix = ""
         for part in path.split(separator: "/", omittingEmptySubsequences: false) {
-            made += part
-            if !made.isEmpty && mkdir(made, 0o750) != 0 && errno != EEXIST {
+            prefix += part
+            if !prefix.isEmpty && mkdir(prefix, 0o750) != 0 && errno != EEXIST {
                 // mkdir may also fail for an existing parent, for example on a read-only file
                 // system.
                 let code = errno
                 var status = stat()
-                guard stat(made, &status) == 0 else {
+                guard stat(prefix, &status) == 0 else {
                     throw .cannotCreate(path: path, code: code)
                 }
             }
-            made += "/"
+            prefix += "/"
         }
     }
 
-    private static func readProcess(_ lock: Int32) -> Int32? {
+    private static func readProcessID(_ lock: Int32) -> Int32? {
         var text = [UInt8](repeating: 0, count: 16)
         let count = pread(lock, &text, text.count, 0)
         let digits = text.prefix(max(0, count)).prefix { $0 >= 48 && $0 <= 57 }

@@ -43,14 +43,14 @@ public struct HTTPClient {
 
         public var reason: String {
             switch self {
-            case .unavailable(let why), .unknown(let why): why
+            case .unavailable(let reason), .unknown(let reason): reason
             }
         }
 
         public var description: String {
             switch self {
             case .unavailable: "no node could do it: \(reason)"
-            case .unknown: "nobody knows whether it was done: \(reason)"
+            case .unknown: "the outcome is unknown: \(reason)"
             }
         }
     }
@@ -66,14 +66,14 @@ public struct HTTPClient {
     }
 
     /// Sends a request and returns the response, whatever its status.
-    public func ask(
+    public func request(
         _ method: String, _ path: String, _ fields: HTTPFields = [:], _ body: [UInt8] = [],
         within time: Interval
     ) throws -> HTTPResponse {
         let socket = try connect(time)
         defer { close(socket) }
         // These requests can be retried, here or at another node.
-        let isRepeatable = method != "POST" && method != "DELETE"
+        let isRetryable = method != "POST" && method != "DELETE"
         let head = Self.requestHead(
             method, prefix + path, host: endpoint,
             fields: [("User-Agent", "parley"), ("Connection", "close")] + fields.pairs,
@@ -81,14 +81,16 @@ public struct HTTPClient {
         // The limit is high because a backup holds the whole state.
         var parser = HTTP1ResponseParser(
             limits: HTTP1Limits(maximumBodyBytes: 1 << 36), isForHead: method == "HEAD")
-        func failure(_ why: String) -> Failure { isRepeatable ? .unavailable(why) : .unknown(why) }
+        func failure(_ reason: String) -> Failure {
+            isRetryable ? .unavailable(reason) : .unknown(reason)
+        }
         let session = trust.map { TLSSession($0, host: endpoint.host) }
         /// Unsent bytes, before encryption.
-        var plain = head + body
-        func speak() throws {
-            session?.seal(&plain)
-            var rest = (session?.output ?? plain)[...]
-            if session == nil { plain = [] }
+        var plaintext = head + body
+        func sendPending() throws {
+            session?.seal(&plaintext)
+            var rest = (session?.output ?? plaintext)[...]
+            if session == nil { plaintext = [] }
             while !rest.isEmpty {
                 let count = rest.withUnsafeBytes {
                     send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL))
@@ -97,7 +99,7 @@ public struct HTTPClient {
                 rest = rest.dropFirst(count)
             }
         }
-        try speak()
+        try sendPending()
         var buffer = [UInt8](repeating: 0, count: 64 << 10)
         while true {
             let count = recv(socket, &buffer, buffer.count, 0)
@@ -110,9 +112,9 @@ public struct HTTPClient {
                 do { bytes = try bytes.withUnsafeBytes { try session.open($0) } } catch {
                     // `plaintext` is only non-empty during the handshake, when the node has not
                     // received the request yet.
-                    throw plain.isEmpty ? failure("\(error)") : .unavailable("\(error)")
+                    throw plaintext.isEmpty ? failure("\(error)") : .unavailable("\(error)")
                 }
-                try speak()
+                try sendPending()
             }
             do {
                 if !bytes.isEmpty { parser.feed(bytes) }
@@ -125,7 +127,7 @@ public struct HTTPClient {
     }
 
     /// Throws if no connection can be made. Sends no request.
-    public func reach(within time: Interval) throws { close(try connect(time)) }
+    public func checkConnection(within time: Interval) throws { close(try connect(time)) }
 
     private func connect(_ time: Interval) throws -> Int32 {
         var hints = addrinfo()
@@ -135,7 +137,7 @@ public struct HTTPClient {
             throw Failure.unavailable("there is no such host")
         }
         defer { freeaddrinfo(list) }
-        var why = "there is no such host"
+        var reason = "there is no such host"
         var next = list
         while let address = next?.pointee {
             next = address.ai_next
@@ -163,10 +165,10 @@ public struct HTTPClient {
                 setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &limit, size)
                 return socket
             }
-            why = String(cString: strerror(errno))
+            reason = String(cString: strerror(errno))
             close(socket)
         }
-        throw Failure.unavailable(why)
+        throw Failure.unavailable(reason)
     }
 }
 

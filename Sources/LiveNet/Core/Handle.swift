@@ -53,9 +53,9 @@ final class SignalHandle: Handle {
         self.handler = handler
         super.init(loop: loop)
         let signal = UnsafeMutablePointer<uv_signal_t>.allocate(capacity: 1)
-        must(uv_signal_init(loop.raw, signal), "uv_signal_init")
+        requireSuccess(uv_signal_init(loop.raw, signal), "uv_signal_init")
         adopt(signal)
-        must(
+        requireSuccess(
             uv_signal_start(
                 signal, { handle, _ in SignalHandle.owner(of: handle).handler() }, number),
             "uv_signal_start")
@@ -73,7 +73,7 @@ public final class Timer: Handle {
     public override init(loop: Loop) {
         timer = .allocate(capacity: 1)
         super.init(loop: loop)
-        must(uv_timer_init(loop.raw, timer), "uv_timer_init")
+        requireSuccess(uv_timer_init(loop.raw, timer), "uv_timer_init")
         adopt(timer)
     }
 
@@ -111,11 +111,11 @@ func asHandle<Kind>(_ handle: UnsafeMutablePointer<Kind>) -> UnsafeMutablePointe
 
 /// Traps if a libuv call failed. Only for calls that cannot fail unless memory or descriptors run
 /// out at startup.
-func must(_ status: Int32, _ call: StaticString) {
-    precondition(status == 0, "\(call) fails: \(uvReason(status))")
+func requireSuccess(_ status: Int32, _ call: StaticString) {
+    precondition(status == 0, "\(call) fails: \(uvErrorMessage(status))")
 }
 
 /// libuv's message for an error code.
-func uvReason(_ code: Int32) -> String {
+func uvErrorMessage(_ code: Int32) -> String {
     uv_strerror(code).map { String(cString: $0) } ?? "error \(code)"
 }

@@ -28,13 +28,13 @@ public struct ListenError: Error, Equatable, Sendable, CustomStringConvertible {
             "port \(port) on \(host) is in use by another process; stop it "
                 + "(`ss -ltnp 'sport = :\(port)'` shows which) or choose another port"
         case .forbidden:
-            "this user may not listen on port \(port) of \(host); choose a port from 1024 on"
+            "this user may not listen on port \(port) of \(host); choose port 1024 or higher"
         case .noSuchAddress:
             "no interface of this machine has the address \(host); use 0.0.0.0 for all of them"
         case .unknownHost(let code):
-            "the address \(host) to listen on is unknown: \(uvReason(code))"
+            "the address \(host) to listen on is unknown: \(uvErrorMessage(code))"
         case .other(let code):
-            "cannot listen on \(host):\(port): \(uvReason(code))"
+            "cannot listen on \(host):\(port): \(uvErrorMessage(code))"
         }
     }
 }
@@ -51,7 +51,7 @@ public final class Listener: Handle {
         tcp = .allocate(capacity: 1)
         self.onAccept = onAccept
         super.init(loop: loop)
-        must(uv_tcp_init(loop.raw, tcp), "uv_tcp_init")
+        requireSuccess(uv_tcp_init(loop.raw, tcp), "uv_tcp_init")
         adopt(tcp)
     }
 

@@ -84,8 +84,8 @@ public struct LogFileError: Error, Equatable, Sendable, CustomStringConvertible 
     public let code: Int32
 
     public var description: String {
-        "LOG_FILE=\(path) cannot be opened for appending: \(reason(code)); "
-            + "name a file in a directory that this user may write to"
+        "LOG_FILE=\(path) cannot be opened for appending: \(errnoMessage(code)); "
+            + "choose a file in a directory that this user can write to"
     }
 }
 
@@ -105,7 +105,7 @@ public final class Log: Sendable {
     private let reserve: Int32
     private static let reservedBytes: off_t = 64 << 10
     /// The number of lines dropped because the log's reader was too slow.
-    private let unread = Atomic(0)
+    private let droppedLines = Atomic(0)
 
     /// Creates a log that writes to a descriptor, standard error by default. It never closes it.
     public init(level: LogLevel = .info, format: LogFormat = .text, descriptor: Int32 = 2) {
@@ -140,7 +140,7 @@ public final class Log: Sendable {
             _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
             close(file)
         } catch {
-            self.error("the log goes on in the old file: \(error)")
+            self.error("still logging to the old file: \(error)")
         }
     }
 
@@ -186,14 +186,14 @@ public final class Log: Sendable {
     public func write(_ level: LogLevel, _ message: String, _ fields: LogFields) {
         var reader = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
         guard poll(&reader, 1, level == .error ? 100 : 0) > 0 else {
-            unread.add(1, ordering: .relaxed)
+            droppedLines.add(1, ordering: .relaxed)
             return
         }
-        let lost = unread.exchange(0, ordering: .relaxed)
-        if lost > 0 {
+        let dropped = droppedLines.exchange(0, ordering: .relaxed)
+        if dropped > 0 {
             write(
-                .warning, "lines are missing here: nobody read the log in time",
-                ["lines": .number(Int64(lost))])
+                .warning, "log lines were dropped: the log was not read in time",
+                ["lines": .number(Int64(dropped))])
         }
         let line = Self.line(level, message, fields, at: .now, format: format)
         var offset = 0
@@ -227,9 +227,9 @@ public final class Log: Sendable {
             }
         // Terminals interpret U+0080 to U+009F as control characters, like ESC. In UTF-8 they are
         // C2 80 to C2 9F.
-        for place in line.indices.dropLast() where line[place] == 0xC2 && line[place + 1] < 0xA0 {
-            line[place] = UInt8(ascii: "?")
-            line[place + 1] = UInt8(ascii: "?")
+        for index in line.indices.dropLast() where line[index] == 0xC2 && line[index + 1] < 0xA0 {
+            line[index] = UInt8(ascii: "?")
+            line[index + 1] = UInt8(ascii: "?")
         }
         return line
     }
@@ -304,6 +304,6 @@ public func iso8601(_ time: WallTime) -> String {
 }
 
 /// The system's message for an `errno` value.
-package func reason(_ code: Int32) -> String {
+package func errnoMessage(_ code: Int32) -> String {
     strerror(code).map { String(cString: $0) } ?? "error \(code)"
 }

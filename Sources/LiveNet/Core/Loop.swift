@@ -42,7 +42,7 @@ public final class Loop {
     package private(set) lazy var deflate = MessageDeflate()
 
     private var deadline: Instant?
-    private var armed: Instant?
+    private var armedDeadline: Instant?
 
     /// Called once, on the loop's thread, when the deadline has passed. The handler may set the
     /// next deadline.
@@ -50,32 +50,36 @@ public final class Loop {
     /// Called on the loop's thread after one or more calls of `Waker.wake`.
     private var wakeHandlers: [() -> Void] = []
     private var wakers = 0
-    private var turnEndHandlers: [() -> Void] = []
-    private var mailHandlers: [() -> Void] = []
+    private var iterationEndHandlers: [() -> Void] = []
+    private var exchangeHandlers: [() -> Void] = []
     /// Set when an exchange handler has posted messages for another handler on this loop.
-    package var hasMail = false
+    package var hasPendingMessages = false
 
     /// Creates a loop and makes the process ignore SIGPIPE, so that a write to a closed connection
     /// returns an error instead of killing the process.
     public init() {
         signal(SIGPIPE, SIG_IGN)
         raw = .allocate(capacity: 1)
-        must(uv_loop_init(raw), "uv_loop_init")
+        requireSuccess(uv_loop_init(raw), "uv_loop_init")
         readBuffer = .allocate(capacity: Self.readBufferSize)
         prepare = .allocate(capacity: 1)
         check = .allocate(capacity: 1)
         timer = .allocate(capacity: 1)
         async = .allocate(capacity: 1)
-        must(uv_prepare_init(raw, prepare), "uv_prepare_init")
-        must(uv_check_init(raw, check), "uv_check_init")
-        must(uv_timer_init(raw, timer), "uv_timer_init")
-        must(uv_async_init(raw, async) { Loop.of($0!.pointee.loop).woken() }, "uv_async_init")
+        requireSuccess(uv_prepare_init(raw, prepare), "uv_prepare_init")
+        requireSuccess(uv_check_init(raw, check), "uv_check_init")
+        requireSuccess(uv_timer_init(raw, timer), "uv_timer_init")
+        requireSuccess(
+            uv_async_init(raw, async) { Loop.of($0!.pointee.loop).onWake() }, "uv_async_init")
         raw.pointee.data = Unmanaged.passUnretained(self).toOpaque()
-        for handle in innerHandles { handle.pointee.data = nil }
-        must(uv_prepare_start(prepare) { Loop.of($0!.pointee.loop).endTurn() }, "uv_prepare_start")
-        must(uv_check_start(check) { Loop.of($0!.pointee.loop).endTurn() }, "uv_check_start")
+        for handle in internalHandles { handle.pointee.data = nil }
+        requireSuccess(
+            uv_prepare_start(prepare) { Loop.of($0!.pointee.loop).endIteration() },
+            "uv_prepare_start")
+        requireSuccess(
+            uv_check_start(check) { Loop.of($0!.pointee.loop).endIteration() }, "uv_check_start")
         // These four handles alone must not keep `run` from returning.
-        for handle in innerHandles { uv_unref(handle) }
+        for handle in internalHandles { uv_unref(handle) }
     }
 
     deinit {
@@ -87,7 +91,7 @@ public final class Loop {
     /// DNS results, by `host:port`, that arrived after their connector timed out or was canceled.
     /// The next connector to that host uses them: while a name server is unresponsive, every lookup
     /// may exceed its timeout.
-    var lateHosts: [String: (at: Instant, addresses: [sockaddr_storage])] = [:]
+    var lateLookups: [String: (at: Instant, addresses: [sockaddr_storage])] = [:]
 
     /// The current monotonic time, not libuv's cached time. It keeps advancing while the machine is
     /// suspended.
@@ -140,18 +144,22 @@ public final class Loop {
     }
 
     /// Calls `handler` at the end of each iteration, before streams are flushed. It must be cheap.
-    public func onTurnEnd(_ handler: @escaping () -> Void) { turnEndHandlers.append(handler) }
+    public func onIterationEnd(_ handler: @escaping () -> Void) {
+        iterationEndHandlers.append(handler)
+    }
 
     /// Calls `handler` whenever the node and its client loops exchange their batched messages.
-    package func onMail(_ handler: @escaping () -> Void) { mailHandlers.append(handler) }
+    package func onMessageExchange(_ handler: @escaping () -> Void) {
+        exchangeHandlers.append(handler)
+    }
 
     /// Calls the exchange handlers until none has pending messages for another handler on this
     /// loop.
-    package func exchangeMail() {
+    package func exchangeMessages() {
         repeat {
-            hasMail = false
-            for handler in mailHandlers { handler() }
-        } while hasMail
+            hasPendingMessages = false
+            for handler in exchangeHandlers { handler() }
+        } while hasPendingMessages
     }
 
     /// Closes every handle, runs the loop until the last close callback, and frees it.
@@ -159,12 +167,12 @@ public final class Loop {
     /// Unsent bytes are lost, so flush and close streams first if that matters. Close storage
     /// first. Call it once, and not from a callback.
     public func shutDown() {
-        precondition(!isClosed, "a loop is shut down once")
-        precondition(wakers == 0, "storage is closed before its loop is shut down")
+        precondition(!isClosed, "the loop is already shut down")
+        precondition(wakers == 0, "storage must be closed before its loop is shut down")
         onDeadline = nil
         wakeHandlers = []
-        turnEndHandlers = []
-        mailHandlers = []
+        iterationEndHandlers = []
+        exchangeHandlers = []
         uv_walk(
             raw,
             { handle, _ in
@@ -173,10 +181,10 @@ public final class Loop {
             }, nil)
         // Owners may close more handles from their close callbacks, so the internal handles go
         // last.
-        while uv_run(raw, UV_RUN_NOWAIT) != 0 || hasOwners {
+        while uv_run(raw, UV_RUN_NOWAIT) != 0 || hasOpenHandles {
             uv_run(raw, UV_RUN_ONCE)
         }
-        for handle in innerHandles {
+        for handle in internalHandles {
             uv_close(handle) { UnsafeMutableRawPointer($0!).deallocate() }
         }
         while uv_run(raw, UV_RUN_DEFAULT) != 0 {}
@@ -187,20 +195,20 @@ public final class Loop {
 
     // MARK: - Iterations
 
-    private func endTurn() {
+    private func endIteration() {
         // A flush may report a backlog, and the stream's handler may then write again, so this
         // takes several rounds. Too many would starve the sockets; the rest waits for the next
         // iteration.
         var rounds = 0
         repeat {
-            exchangeMail()
+            exchangeMessages()
             // Run the deadline handler only in the first round, so that sockets are not starved.
             if rounds == 0, let deadline, now >= deadline {
                 self.deadline = nil
                 onDeadline?(now)
-                exchangeMail()
+                exchangeMessages()
             }
-            for handler in turnEndHandlers { handler() }
+            for handler in iterationEndHandlers { handler() }
             if dirty.isEmpty { break }
             flushDirty()
             rounds += 1
@@ -216,26 +224,26 @@ public final class Loop {
     }
 
     private func armTimer() {
-        guard deadline != armed else { return }
-        armed = deadline
+        guard deadline != armedDeadline else { return }
+        armedDeadline = deadline
         guard let deadline else {
             uv_timer_stop(timer)
             return
         }
         // Timers count milliseconds of the loop's cached time; rounding up keeps them from firing
         // before the deadline.
-        let left = deadline.nanoseconds - now.nanoseconds
-        let due = (Int64(bitPattern: uv_hrtime()) + left + 999_999) / 1_000_000
+        let remaining = deadline.nanoseconds - now.nanoseconds
+        let due = (Int64(bitPattern: uv_hrtime()) + remaining + 999_999) / 1_000_000
         let wait = max(0, due - Int64(bitPattern: uv_now(raw)))
         uv_timer_start(timer, { Loop.of($0!.pointee.loop).timerFired() }, UInt64(wait), 0)
     }
 
     private func timerFired() {
-        // This callback only ends the wait: `endTurn` compares the deadline with the clock.
-        armed = nil
+        // This callback only ends the wait: `endIteration` compares the deadline with the clock.
+        armedDeadline = nil
     }
 
-    private func woken() {
+    private func onWake() {
         for handler in wakeHandlers { handler() }
     }
 
@@ -243,7 +251,7 @@ public final class Loop {
 
     func takeBuffer() -> [UInt8] { spareBuffers.popLast() ?? [] }
 
-    func giveBack(_ buffer: inout [UInt8]) {
+    func returnBuffer(_ buffer: inout [UInt8]) {
         // A burst must not pin its memory forever.
         if buffer.capacity <= 64 * 1024 && spareBuffers.count < 64 {
             buffer.removeAll(keepingCapacity: true)
@@ -252,12 +260,12 @@ public final class Loop {
         buffer = []
     }
 
-    private var innerHandles: [UnsafeMutablePointer<uv_handle_t>] {
+    private var internalHandles: [UnsafeMutablePointer<uv_handle_t>] {
         [asHandle(prepare), asHandle(check), asHandle(timer), asHandle(async)]
     }
 
     /// True while any handle other than the internal ones is open.
-    private var hasOwners: Bool {
+    private var hasOpenHandles: Bool {
         var count = 0
         withUnsafeMutablePointer(to: &count) {
             uv_walk(

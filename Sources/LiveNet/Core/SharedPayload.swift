@@ -16,7 +16,7 @@ package final class SharedPayload {
 
     /// Registers a stream that has the payload queued. Returns the ticket for `release`.
     func claim(by stream: Stream) -> Int {
-        if holders.isEmpty { stream.pay(bytes.count) }
+        if holders.isEmpty { stream.charge(bytes.count) }
         holders.append(stream)
         return holders.count - 1
     }
@@ -26,13 +26,13 @@ package final class SharedPayload {
         let stream = holders[ticket]
         holders[ticket] = nil
         guard ticket == payer else { return }
-        stream?.pay(-bytes.count)
+        stream?.charge(-bytes.count)
         guard let next = holders[payer...].firstIndex(where: { $0 != nil }) else {
             (holders, payer) = ([], 0)
             return
         }
         payer = next
-        holders[next]?.pay(bytes.count)
+        holders[next]?.charge(bytes.count)
     }
 }
 
@@ -54,8 +54,10 @@ package struct RecentPayloads {
     package mutating func payload(_ bytes: [UInt8]) -> SharedPayload {
         entries.removeAll { $0.payload == nil }
         for entry in entries {
-            guard let known = entry.payload, known.bytes.count == bytes.count else { continue }
-            if memcmp(known.bytes, bytes, bytes.count) == 0 { return known }
+            guard let existing = entry.payload, existing.bytes.count == bytes.count else {
+                continue
+            }
+            if memcmp(existing.bytes, bytes, bytes.count) == 0 { return existing }
         }
         if entries.count == Self.capacity { entries.removeFirst() }
         let payload = SharedPayload(bytes)

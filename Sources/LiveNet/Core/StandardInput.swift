@@ -8,53 +8,53 @@ import Glibc
 /// exits.
 public final class StandardInput: @unchecked Sendable {
     // `chunk` is guarded by the monitor.
-    private static let partLength = 16 * 1024
+    private static let chunkLength = 16 * 1024
 
-    private let wanted: UnsafeMutablePointer<sem_t>
+    private let demand: UnsafeMutablePointer<sem_t>
     private let monitor = Monitor()
-    private var part: [UInt8]?
+    private var chunk: [UInt8]?
     private var waker: Waker?
 
     // Used only on the loop's thread.
-    private let onPart: ([UInt8]) -> Void
-    private var isAsked = true
+    private let onChunk: ([UInt8]) -> Void
+    private var isRequested = true
 
     /// Starts reading the first chunk.
     ///
     /// - Parameter onChunk: Called on the loop's thread with each chunk. An empty chunk means end
     ///   of input or an error.
-    public init(loop: Loop, onPart: @escaping ([UInt8]) -> Void) {
-        self.onPart = onPart
-        wanted = .allocate(capacity: 1)
-        sem_init(wanted, 0, 0)
+    public init(loop: Loop, onChunk: @escaping ([UInt8]) -> Void) {
+        self.onChunk = onChunk
+        demand = .allocate(capacity: 1)
+        sem_init(demand, 0, 0)
         waker = loop.addWaker { [unowned self] in onWake() }
         pthread_detach(startThread("input") { self.read() })
     }
 
     /// Requests the next chunk. Does nothing if a request is already pending.
     public func next() {
-        guard !isAsked else { return }
-        isAsked = true
-        sem_post(wanted)
+        guard !isRequested else { return }
+        isRequested = true
+        sem_post(demand)
     }
 
     private func onWake() {
-        guard let part = monitor.locked({ exchange(&self.part, with: nil) }) else { return }
-        isAsked = false
-        onPart(part)
+        guard let chunk = monitor.locked({ exchange(&self.chunk, with: nil) }) else { return }
+        isRequested = false
+        onChunk(chunk)
     }
 
     // MARK: - On the thread
 
     private func read() {
-        var buffer = [UInt8](repeating: 0, count: Self.partLength)
+        var buffer = [UInt8](repeating: 0, count: Self.chunkLength)
         while true {
             let count = Glibc.read(0, &buffer, buffer.count)
             if count < 0, errno == EINTR { continue }
-            monitor.locked { part = Array(buffer[..<max(0, count)]) }
+            monitor.locked { chunk = Array(buffer[..<max(0, count)]) }
             waker?.wake()
             guard count > 0 else { return }
-            sem_wait(wanted)
+            sem_wait(demand)
         }
     }
 }

@@ -18,13 +18,13 @@ public struct StorageFailure: Error, Equatable, Sendable, CustomStringConvertibl
 
     /// One line that says what failed, why, and what the operator can do.
     public var description: String {
-        let what = "\(step) in \(directory) fails: \(reason(code))"
+        let what = "\(step) in \(directory) fails: \(errnoMessage(code))"
         return switch code {
         case ENOSPC: "disk full: \(what); free space there and start the node again"
-        case EDQUOT: "disk quota used up: \(what); raise it and start the node again"
+        case EDQUOT: "disk quota exceeded: \(what); raise it and start the node again"
         case EROFS: "read-only file system: \(what)"
         case EIO: "disk error: \(what); check the disk before the node is started again"
-        case EACCES, EPERM: "permission denied: \(what); make the directory this user's own"
+        case EACCES, EPERM: "permission denied: \(what); make this user the owner of the directory"
         default: "storage error: \(what)"
         }
     }
@@ -49,16 +49,16 @@ public enum StorageError: Error, Equatable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .cannotCreate(let path, let code):
-            "the data directory \(path) cannot be made: \(reason(code))"
+            "the data directory \(path) cannot be created: \(errnoMessage(code))"
         case .unreadable(let path, let code):
-            "the data directory \(path) cannot be read: \(reason(code))"
+            "the data directory \(path) cannot be read: \(errnoMessage(code))"
         case .inUse(let path, let process):
             "the data directory \(path) is in use by "
                 + (process.map { "process \($0)" } ?? "another process")
                 + "; each node needs a directory of its own"
         case .refused(let path, let error):
             "the data directory \(path) cannot be used: \(error)"
-        case .notEmpty(let path): "\(path) is a data directory already; name another one"
+        case .notEmpty(let path): "\(path) is already a data directory; choose another one"
         case .failed(let failure):
             failure.description
         }

@@ -3,16 +3,16 @@ import Glibc
 /// The storage thread's progress since the last report. A job is a sequence of file operations.
 package struct StorageReport {
     /// The number of completed log jobs.
-    package var logLists = 0
+    package var logJobs = 0
     /// The number of completed background jobs.
-    package var otherLists = 0
+    package var backgroundJobs = 0
     /// The failure that stopped the thread's work, if any.
     package var failure: StorageFailure?
     /// Total since the directory was opened.
     package var syncs: UInt64 = 0
     /// Total since the directory was opened.
     package var bytesWritten: UInt64 = 0
-    package var lastLogList = Interval.zero
+    package var lastLogJobDuration = Interval.zero
 }
 
 /// The thread that writes and syncs, so that the loop never waits for a disk.
@@ -31,41 +31,41 @@ package final class StorageThread: @unchecked Sendable {
 
     /// A large file is synced each time this many bytes have been written. Otherwise a log sync in
     /// between would wait for the whole file, because both share the file system's journal.
-    private static let partLength = 1 << 20
+    private static let syncIntervalBytes = 1 << 20
 
     private let executor: FileExecutor
     private let monitor = Monitor()
     private var thread = pthread_t()
-    private var log: [[FileOperation]] = []
-    private var other: [any OtherSteps] = []
+    private var logQueue: [[FileOperation]] = []
+    private var backgroundQueue: [any BackgroundJob] = []
     /// The remaining operations of the current background job. Used only on the storage thread.
-    private var steps: (any OtherSteps)?
-    private var unsynced = 0
+    private var currentJob: (any BackgroundJob)?
+    private var unsyncedBytes = 0
     private var report = StorageReport()
     private var isStopping = false
     private var waker: Waker?
 
     /// A background job. Each operation is produced lazily, just before it is performed.
-    package typealias OtherSteps = IteratorProtocol<FileOperation> & Sendable
+    package typealias BackgroundJob = IteratorProtocol<FileOperation> & Sendable
 
     package init(executor: FileExecutor) { self.executor = executor }
 
     /// Starts the thread; `waker` is called when there is something to report.
     package func start(waker: Waker) {
         self.waker = waker
-        executor.freesLater = true
+        executor.freesIncrementally = true
         thread = startThread("storage") { self.run() }
     }
 
     /// Queues a log job.
     package func performLog(_ operations: [FileOperation]) {
-        monitor.locked { log.append(operations) }
+        monitor.locked { logQueue.append(operations) }
         monitor.signal()
     }
 
     /// Queues a background job.
-    package func perform(_ steps: any OtherSteps) {
-        monitor.locked { other.append(steps) }
+    package func perform(_ job: any BackgroundJob) {
+        monitor.locked { backgroundQueue.append(job) }
         monitor.signal()
     }
 
@@ -73,8 +73,8 @@ package final class StorageThread: @unchecked Sendable {
     package func takeReport() -> StorageReport {
         monitor.locked {
             let taken = report
-            report.logLists = 0
-            report.otherLists = 0
+            report.logJobs = 0
+            report.backgroundJobs = 0
             return taken
         }
     }
@@ -96,20 +96,20 @@ package final class StorageThread: @unchecked Sendable {
     private func nextWork() -> (() -> Void)? {
         while true {
             if report.failure != nil {
-                log = []
-                other = []
-                steps = nil
+                logQueue = []
+                backgroundQueue = []
+                currentJob = nil
             }
-            if !log.isEmpty {
-                let operations = log.removeFirst()
-                return { self.performLogList(operations) }
+            if !logQueue.isEmpty {
+                let operations = logQueue.removeFirst()
+                return { self.performLogJob(operations) }
             }
-            if steps != nil { return { self.performStep() } }
+            if currentJob != nil { return { self.performStep() } }
             // Between jobs all deletions are durable, because a job that deletes files ends with a
             // sync.
             if executor.hasSpaceToFree, !isStopping { return { self.executor.freeSpace() } }
-            if !other.isEmpty {
-                steps = other.removeFirst()
+            if !backgroundQueue.isEmpty {
+                currentJob = backgroundQueue.removeFirst()
             } else if isStopping {
                 return nil
             } else {
@@ -118,7 +118,7 @@ package final class StorageThread: @unchecked Sendable {
         }
     }
 
-    private func performLogList(_ operations: [FileOperation]) {
+    private func performLogJob(_ operations: [FileOperation]) {
         var start = timespec()
         clock_gettime(CLOCK_MONOTONIC, &start)
         let failure = attempt { () throws(StorageFailure) in
@@ -127,36 +127,36 @@ package final class StorageThread: @unchecked Sendable {
         var end = timespec()
         clock_gettime(CLOCK_MONOTONIC, &end)
         let seconds = Int64(end.tv_sec - start.tv_sec)
-        let took = seconds * 1_000_000_000 + Int64(end.tv_nsec - start.tv_nsec)
-        note(failure) {
-            $0.logLists += 1
-            $0.lastLogList = Interval(nanoseconds: took)
+        let elapsed = seconds * 1_000_000_000 + Int64(end.tv_nsec - start.tv_nsec)
+        updateReport(failure) {
+            $0.logJobs += 1
+            $0.lastLogJobDuration = Interval(nanoseconds: elapsed)
         }
     }
 
     /// Performs the next operation of the current background job, or reports that the job is done.
     private func performStep() {
-        guard let operation = steps?.next() else {
-            steps = nil
-            note(nil) { $0.otherLists += 1 }
+        guard let operation = currentJob?.next() else {
+            currentJob = nil
+            updateReport(nil) { $0.backgroundJobs += 1 }
             return
         }
         let failure = attempt { () throws(StorageFailure) in
             try executor.perform(operation)
             switch operation {
             case .append(let name, let bytes):
-                unsynced += bytes.count
-                if unsynced >= Self.partLength {
-                    unsynced = 0
+                unsyncedBytes += bytes.count
+                if unsyncedBytes >= Self.syncIntervalBytes {
+                    unsyncedBytes = 0
                     try executor.perform(.sync(name))
                 }
             case .sync:
-                unsynced = 0
+                unsyncedBytes = 0
             case .create, .overwrite, .truncate, .rename, .delete, .syncDirectory:
                 break
             }
         }
-        if let failure { note(failure) { _ in } }
+        if let failure { updateReport(failure) { _ in } }
     }
 
     private func attempt(_ body: () throws(StorageFailure) -> Void) -> StorageFailure? {
@@ -168,7 +168,8 @@ package final class StorageThread: @unchecked Sendable {
         }
     }
 
-    private func note(_ failure: StorageFailure?, _ success: (inout StorageReport) -> Void) {
+    private func updateReport(_ failure: StorageFailure?, _ success: (inout StorageReport) -> Void)
+    {
         monitor.locked {
             report.syncs = executor.syncs
             report.bytesWritten = executor.bytesWritten

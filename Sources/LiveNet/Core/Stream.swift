@@ -4,20 +4,20 @@ import Glibc
 /// Why a stream closed.
 public enum StreamEnd: Equatable, Sendable, CustomStringConvertible {
     /// This side closed it, immediately or after flushing.
-    case closedHere
+    case closedLocally
     /// The peer did not close its half of the connection in time.
-    case lingeredTooLong
+    case lingerTimedOut
     /// Reading or writing failed; a libuv error code such as `UV_ECONNRESET`.
     case failed(Int32)
     /// The TLS handshake failed, or a later TLS record was invalid.
-    case notEncrypted(TLSError)
+    case tlsFailed(TLSError)
 
     public var description: String {
         switch self {
-        case .closedHere: "closed here"
-        case .lingeredTooLong: "the other side did not close in time"
-        case .failed(let code): uvReason(code)
-        case .notEncrypted(let error): error.description
+        case .closedLocally: "closed locally"
+        case .lingerTimedOut: "the other side did not close in time"
+        case .failed(let code): uvErrorMessage(code)
+        case .tlsFailed(let error): error.description
         }
     }
 }
@@ -70,7 +70,7 @@ public final class Stream: Handle {
     /// The maximum number of bytes copied for libuv when the send buffer is full.
     private static let headLength = 4096
     /// The maximum number of bytes of long payloads that are encrypted at a time.
-    private static let sealedLength = 64 << 10
+    private static let encryptionChunkLength = 64 << 10
     /// The maximum number of parts in one system call.
     private static let maximumParts = 64
 
@@ -86,7 +86,7 @@ public final class Stream: Handle {
         var ticket: Int?
         var count: Int { bytes.count - sent }
         /// The memory that the part occupies until its last byte is sent, excluding shared bytes.
-        var ownBytes: Int { MemoryLayout<Part>.stride + (shared == nil ? bytes.capacity : 0) }
+        var exclusiveBytes: Int { MemoryLayout<Part>.stride + (shared == nil ? bytes.capacity : 0) }
     }
 
     private let tcp: UnsafeMutablePointer<uv_tcp_t>
@@ -102,19 +102,19 @@ public final class Stream: Handle {
     private var isDirty = false
     private var isReading = false
     private var reportedBacklog = false
-    private var isEnding = false
+    private var isClosing = false
     private var isShutDown = false
     private var isLingering = false
-    private var sawEnd = false
+    private var sawEndOfStream = false
     private var linger: Timer?
     /// The TLS session; nil while the connection is not encrypted.
     private var tls: TLSSession?
     /// Bytes to encrypt next.
-    private var plain: [UInt8] = []
+    private var plaintext: [UInt8] = []
     /// Payloads to encrypt after `plaintext`. Each stream needs its own encrypted copy of a long
     /// payload, so it is encrypted incrementally, as the socket accepts the bytes.
-    private var later: [Part] = []
-    private var laterBytes = 0
+    private var deferredParts: [Part] = []
+    private var deferredBytes = 0
     /// The memory of `parts` and `deferredParts`, including the shared payloads that this stream
     /// pays for.
     private var retainedBytes = 0
@@ -122,13 +122,13 @@ public final class Stream: Handle {
     private var unclaimed = 0
     /// The server's certificate. Cleared once the first byte has shown whether the client uses TLS.
     package var certificate: TLSContext?
-    private var end = StreamEnd.closedHere
+    private var end = StreamEnd.closedLocally
 
     /// Creates an unconnected stream.
     override init(loop: Loop) {
         tcp = .allocate(capacity: 1)
         super.init(loop: loop)
-        must(uv_tcp_init(loop.raw, tcp), "uv_tcp_init")
+        requireSuccess(uv_tcp_init(loop.raw, tcp), "uv_tcp_init")
         adopt(tcp)
     }
 
@@ -136,7 +136,7 @@ public final class Stream: Handle {
     package convenience init(loop: Loop, _ socket: Socket) {
         self.init(loop: loop)
         tls = socket.tls
-        must(uv_tcp_open(tcp, socket.descriptor), "uv_tcp_open")
+        requireSuccess(uv_tcp_open(tcp, socket.descriptor), "uv_tcp_open")
     }
 
     /// Closes the stream but keeps its connection open. The handler gets no more calls. Returns nil
@@ -146,9 +146,9 @@ public final class Stream: Handle {
         handler = nil
         flush()
         defer { close() }
-        var own: uv_os_fd_t = -1
-        guard !isClosed, backlog == 0, uv_fileno(asHandle(tcp), &own) == 0 else { return nil }
-        let descriptor = fcntl(own, F_DUPFD_CLOEXEC, 0)
+        var original: uv_os_fd_t = -1
+        guard !isClosed, backlog == 0, uv_fileno(asHandle(tcp), &original) == 0 else { return nil }
+        let descriptor = fcntl(original, F_DUPFD_CLOEXEC, 0)
         return descriptor < 0 ? nil : Socket(descriptor: descriptor, tls: tls)
     }
 
@@ -164,10 +164,12 @@ public final class Stream: Handle {
     }
 
     /// Queued bytes that the kernel has not accepted yet.
-    public var backlog: Int { partBytes + tail.count + headInFlight + plain.count + laterBytes }
+    public var backlog: Int {
+        partBytes + tail.count + headInFlight + plaintext.count + deferredBytes
+    }
 
     /// The memory that unsent bytes occupy. A shared payload counts for only one of its streams.
-    package var heldBytes: Int { retainedBytes + tail.count + headInFlight + plain.count }
+    package var heldBytes: Int { retainedBytes + tail.count + headInFlight + plaintext.count }
     /// The memory of the TLS session, if there is one.
     package var sessionBytes: Int { tls?.heldBytes ?? 0 }
     /// True while the socket's send buffer is full.
@@ -189,7 +191,7 @@ public final class Stream: Handle {
     }
 
     public func resumeReading() {
-        guard !isReading, !isClosed, !sawEnd else { return }
+        guard !isReading, !isClosed, !sawEndOfStream else { return }
         isReading = true
         let status = uv_read_start(
             rawStream,
@@ -206,14 +208,14 @@ public final class Stream: Handle {
             guard !isLingering else { return }
             let bytes = UnsafeRawBufferPointer(start: loop.readBuffer, count: count)
             if let certificate {
-                if TLSSession.begins(bytes[0]) { tls = TLSSession(certificate) }
+                if TLSSession.isHandshakeStart(bytes[0]) { tls = TLSSession(certificate) }
                 self.certificate = nil
             }
             guard let tls else {
                 handler?.stream(self, received: bytes)
                 return
             }
-            onSealed(bytes, tls)
+            onEncrypted(bytes, tls)
         } else if count == Int(UV_EOF.rawValue) {
             onEnd()
         } else if count < 0 {
@@ -223,27 +225,27 @@ public final class Stream: Handle {
 
     private func onEnd() {
         isReading = false
-        sawEnd = true
+        sawEndOfStream = true
         uv_read_stop(rawStream)
         if isLingering {
-            if isShutDown { finish(.closedHere) }
+            if isShutDown { finish(.closedLocally) }
         } else {
             handler?.streamReachedEnd(self)
         }
     }
 
-    private func onSealed(_ bytes: UnsafeRawBufferPointer, _ tls: TLSSession) {
+    private func onEncrypted(_ bytes: UnsafeRawBufferPointer, _ tls: TLSSession) {
         do throws(TLSError) {
-            let plain = try tls.open(bytes)
+            let plaintext = try tls.open(bytes)
             markDirty()
-            plain.withUnsafeBytes { if !$0.isEmpty { handler?.stream(self, received: $0) } }
+            plaintext.withUnsafeBytes { if !$0.isEmpty { handler?.stream(self, received: $0) } }
             // A released stream must no longer touch the session.
-            if !isClosed, !sawEnd, tls.hasEnded { onEnd() }
+            if !isClosed, !sawEndOfStream, tls.hasEnded { onEnd() }
         } catch {
             // Send the TLS alert, which gives the peer the reason.
             flush()
             close()
-            end = .notEncrypted(error)
+            end = .tlsFailed(error)
         }
     }
 
@@ -254,13 +256,13 @@ public final class Stream: Handle {
     public func write(_ bytes: [UInt8]) {
         guard mayWrite, !bytes.isEmpty else { return }
         if tls != nil {
-            if later.isEmpty, bytes.count < Self.sharedPayloadLength {
-                plain += bytes
+            if deferredParts.isEmpty, bytes.count < Self.sharedPayloadLength {
+                plaintext += bytes
             } else {
-                sealLater(bytes)
+                deferEncryption(bytes)
             }
         } else if bytes.count >= Self.sharedPayloadLength {
-            sealTail()
+            queueTail()
             append(Part(bytes: bytes, sent: 0, isBorrowed: false))
         } else {
             borrowTail()
@@ -278,9 +280,9 @@ public final class Stream: Handle {
         let part = Part(bytes: payload.bytes, sent: 0, isBorrowed: false, shared: payload)
         unclaimed += 1
         if tls != nil {
-            appendLater(part)
+            appendDeferred(part)
         } else {
-            sealTail()
+            queueTail()
             append(part)
         }
         markDirty()
@@ -291,13 +293,13 @@ public final class Stream: Handle {
     public func write(_ body: (inout [UInt8]) -> Void) {
         guard mayWrite else { return }
         if tls != nil {
-            guard !later.isEmpty else {
-                body(&plain)
+            guard !deferredParts.isEmpty else {
+                body(&plaintext)
                 return markDirty()
             }
             var bytes: [UInt8] = []
             body(&bytes)
-            sealLater(bytes)
+            deferEncryption(bytes)
         } else {
             borrowTail()
             body(&tail)
@@ -305,27 +307,27 @@ public final class Stream: Handle {
         markDirty()
     }
 
-    private var mayWrite: Bool { !isClosed && !isEnding }
+    private var mayWrite: Bool { !isClosed && !isClosing }
 
-    private func sealLater(_ bytes: [UInt8]) {
-        appendLater(Part(bytes: bytes, sent: 0, isBorrowed: false))
+    private func deferEncryption(_ bytes: [UInt8]) {
+        appendDeferred(Part(bytes: bytes, sent: 0, isBorrowed: false))
     }
 
-    private func appendLater(_ part: Part) {
-        later.append(part)
-        laterBytes += part.count
-        retainedBytes += part.ownBytes
+    private func appendDeferred(_ part: Part) {
+        deferredParts.append(part)
+        deferredBytes += part.count
+        retainedBytes += part.exclusiveBytes
     }
 
     private func append(_ part: Part) {
         parts.append(part)
         partBytes += part.count
-        retainedBytes += part.ownBytes
+        retainedBytes += part.exclusiveBytes
     }
 
     /// Stops counting a part that is about to be removed.
-    private func forget(_ part: Part) {
-        retainedBytes -= part.ownBytes
+    private func uncharge(_ part: Part) {
+        retainedBytes -= part.exclusiveBytes
         guard let shared = part.shared else { return }
         if let ticket = part.ticket { shared.release(ticket) } else { unclaimed -= 1 }
     }
@@ -341,12 +343,12 @@ public final class Stream: Handle {
                 unclaimed -= 1
             }
         }
-        claim(&later)
+        claim(&deferredParts)
         claim(&parts)
     }
 
     /// Starts counting a shared payload, or stops if `bytes` is negative.
-    func pay(_ bytes: Int) {
+    func charge(_ bytes: Int) {
         retainedBytes += bytes
         // The flush notifies the handler.
         if bytes > 0, !isClosed { markDirty() }
@@ -354,20 +356,20 @@ public final class Stream: Handle {
 
     /// Moves the next chunk from `deferredParts` to `plaintext`. Returns false if earlier bytes are
     /// still unsent or nothing is deferred.
-    private func takeLater() -> Bool {
-        guard headInFlight == 0, plain.isEmpty, !later.isEmpty else { return false }
+    private func takeDeferred() -> Bool {
+        guard headInFlight == 0, plaintext.isEmpty, !deferredParts.isEmpty else { return false }
         var done = 0
-        while done < later.count, plain.count < Self.sealedLength {
-            let part = later[done]
-            let end = part.sent + min(part.count, Self.sealedLength - plain.count)
-            plain += part.bytes[part.sent..<end]
-            later[done].sent = end
+        while done < deferredParts.count, plaintext.count < Self.encryptionChunkLength {
+            let part = deferredParts[done]
+            let end = part.sent + min(part.count, Self.encryptionChunkLength - plaintext.count)
+            plaintext += part.bytes[part.sent..<end]
+            deferredParts[done].sent = end
             if end == part.bytes.count { done += 1 }
         }
-        laterBytes -= plain.count
-        for index in 0..<done { forget(later[index]) }
-        later.removeFirst(done)
-        if later.isEmpty { later = [] }
+        deferredBytes -= plaintext.count
+        for index in 0..<done { uncharge(deferredParts[index]) }
+        deferredParts.removeFirst(done)
+        if deferredParts.isEmpty { deferredParts = [] }
         return true
     }
 
@@ -375,7 +377,7 @@ public final class Stream: Handle {
         if tail.capacity == 0 { tail = loop.takeBuffer() }
     }
 
-    private func sealTail() {
+    private func queueTail() {
         guard !tail.isEmpty else { return }
         append(Part(bytes: tail, sent: 0, isBorrowed: true))
         tail = []
@@ -408,7 +410,7 @@ public final class Stream: Handle {
                     return
                 }
             }
-        } while takeLater()
+        } while takeDeferred()
         if tls?.hasFailed == true { return fail(UV_EPROTO.rawValue) }
         if unclaimed > 0 { claimShared() }
         let backlog = backlog
@@ -418,45 +420,45 @@ public final class Stream: Handle {
         }
         handler?.streamDidFlush(self)
         // Check again: the handler may have written more in the calls above, or closed the stream.
-        if isEnding && !isClosed && self.backlog == 0 { shutDownWriting() }
+        if isClosing && !isClosed && self.backlog == 0 { shutDownWriting() }
     }
 
     private func seal(_ tls: TLSSession) {
-        tls.seal(&plain)
-        if isEnding, plain.isEmpty, later.isEmpty { tls.end() }
+        tls.seal(&plaintext)
+        if isClosing, plaintext.isEmpty, deferredParts.isEmpty { tls.end() }
         let sealed = tls.output
         if !sealed.isEmpty { append(Part(bytes: sealed, sent: 0, isBorrowed: false)) }
     }
 
     /// The fast path: one buffer, sent completely by one system call.
     private func sendTail() -> Int32 {
-        let taken = tail.withUnsafeMutableBytes { bytes in
+        let written = tail.withUnsafeMutableBytes { bytes in
             var buffer = uv_buf_init(
                 bytes.baseAddress!.assumingMemoryBound(to: CChar.self), UInt32(bytes.count))
             return uv_try_write(rawStream, &buffer, 1)
         }
-        if taken == tail.count {
-            loop.giveBack(&tail)
+        if written == tail.count {
+            loop.returnBuffer(&tail)
             return 0
         }
-        if taken < 0 && taken != UV_EAGAIN.rawValue { return taken }
-        let sent = max(0, Int(taken))
-        sealTail()
+        if written < 0 && written != UV_EAGAIN.rawValue { return written }
+        let sent = max(0, Int(written))
+        queueTail()
         parts[0].sent = sent
         partBytes -= sent
-        return waitForRoom()
+        return waitUntilWritable()
     }
 
     private func sendParts() -> Int32 {
-        sealTail()
+        queueTail()
         while partBytes > 0 {
-            let number = min(parts.count, Self.maximumParts)
-            let taken = withUnsafeTemporaryAllocation(of: uv_buf_t.self, capacity: number) {
-                sendParts(number, buffers: $0, at: 0)
+            let partCount = min(parts.count, Self.maximumParts)
+            let written = withUnsafeTemporaryAllocation(of: uv_buf_t.self, capacity: partCount) {
+                sendParts(partCount, buffers: $0, at: 0)
             }
-            if taken < 0 && taken != UV_EAGAIN.rawValue { return taken }
-            if taken <= 0 { return waitForRoom() }
-            dropSent(Int(taken))
+            if written < 0 && written != UV_EAGAIN.rawValue { return written }
+            if written <= 0 { return waitUntilWritable() }
+            dropSent(Int(written))
         }
         return 0
     }
@@ -464,43 +466,43 @@ public final class Stream: Handle {
     /// Borrows one part per level of recursion, so that all pointers are valid during the system
     /// call.
     private func sendParts(
-        _ number: Int, buffers: UnsafeMutableBufferPointer<uv_buf_t>, at position: Int
+        _ partCount: Int, buffers: UnsafeMutableBufferPointer<uv_buf_t>, at position: Int
     ) -> Int32 {
-        if position == number {
-            return uv_try_write(rawStream, buffers.baseAddress, UInt32(number))
+        if position == partCount {
+            return uv_try_write(rawStream, buffers.baseAddress, UInt32(partCount))
         }
         let part = parts[position]
         return part.bytes.withUnsafeBytes { bytes in
             let start = UnsafeMutableRawPointer(mutating: bytes.baseAddress! + part.sent)
             buffers[position] = uv_buf_init(
                 start.assumingMemoryBound(to: CChar.self), UInt32(part.count))
-            return sendParts(number, buffers: buffers, at: position + 1)
+            return sendParts(partCount, buffers: buffers, at: position + 1)
         }
     }
 
     private func dropSent(_ sent: Int) {
         partBytes -= sent
-        var rest = sent
+        var remaining = sent
         var done = 0
-        while rest > 0 {
+        while remaining > 0 {
             let count = parts[done].count
-            if rest < count {
-                parts[done].sent += rest
+            if remaining < count {
+                parts[done].sent += remaining
                 break
             }
-            rest -= count
+            remaining -= count
             done += 1
         }
         for position in 0..<done {
-            forget(parts[position])
-            if parts[position].isBorrowed { loop.giveBack(&parts[position].bytes) }
+            uncharge(parts[position])
+            if parts[position].isBorrowed { loop.returnBuffer(&parts[position].bytes) }
         }
         parts.removeFirst(done)
         if parts.isEmpty { parts = [] }
     }
 
     /// Gives libuv a copy of the next bytes, which it sends when the socket becomes writable.
-    private func waitForRoom() -> Int32 {
+    private func waitUntilWritable() -> Int32 {
         let part = parts[0]
         let count = min(part.count, Self.headLength)
         let size = MemoryLayout<uv_write_t>.stride
@@ -541,7 +543,7 @@ public final class Stream: Handle {
     /// Sends what is queued, then shuts down the sending side. Reading continues.
     public func endWriting() {
         guard mayWrite else { return }
-        isEnding = true
+        isClosing = true
         markDirty()
     }
 
@@ -552,26 +554,32 @@ public final class Stream: Handle {
     /// connection, and the last bytes could be lost (RFC 1122, section 4.2.2.13). Bytes that arrive
     /// in the meantime are discarded. The wait times out after `milliseconds`. A slow reader gets
     /// more time: the stream stays open until the backlog has not shrunk for `stallTimeout`.
-    public func closeAfterFlush(within milliseconds: Int64 = 2000, patience: Interval = .zero) {
+    public func closeAfterFlush(within milliseconds: Int64 = 2000, stallTimeout: Interval = .zero) {
         guard !isClosed, !isLingering else { return }
         isLingering = true
         linger = Timer(loop: loop)
-        awaitEnd(milliseconds, patience, left: backlog, tookAt: loop.now)
-        if isShutDown && sawEnd {
-            finish(.closedHere)
+        awaitPeerClose(
+            milliseconds, stallTimeout, previousBacklog: backlog, lastProgressAt: loop.now)
+        if isShutDown && sawEndOfStream {
+            finish(.closedLocally)
             return
         }
         endWriting()
         resumeReading()
     }
 
-    private func awaitEnd(
-        _ milliseconds: Int64, _ patience: Interval, left: Int, tookAt: Instant
+    private func awaitPeerClose(
+        _ milliseconds: Int64, _ stallTimeout: Interval, previousBacklog: Int,
+        lastProgressAt: Instant
     ) {
         linger?.start(milliseconds: milliseconds) { [unowned self] in
-            let tookAt = backlog < left ? loop.now : tookAt
-            guard left > 0, loop.now - tookAt < patience else { return finish(.lingeredTooLong) }
-            awaitEnd(milliseconds, patience, left: backlog, tookAt: tookAt)
+            let lastProgressAt = backlog < previousBacklog ? loop.now : lastProgressAt
+            guard previousBacklog > 0, loop.now - lastProgressAt < stallTimeout else {
+                return finish(.lingerTimedOut)
+            }
+            awaitPeerClose(
+                milliseconds, stallTimeout, previousBacklog: backlog, lastProgressAt: lastProgressAt
+            )
         }
     }
 
@@ -592,8 +600,8 @@ public final class Stream: Handle {
             guard !stream.isClosed else { return }
             if status != 0 {
                 stream.fail(status)
-            } else if stream.isLingering && stream.sawEnd {
-                stream.finish(.closedHere)
+            } else if stream.isLingering && stream.sawEndOfStream {
+                stream.finish(.closedLocally)
             }
         }
         if status != 0 {
@@ -613,9 +621,9 @@ public final class Stream: Handle {
     /// Closes immediately, and frees the queued bytes now rather than in a later iteration.
     package func discard() {
         close()
-        for part in parts + later { forget(part) }
-        (parts, later, tail, plain) = ([], [], [], [])
-        (partBytes, laterBytes) = (0, 0)
+        for part in parts + deferredParts { uncharge(part) }
+        (parts, deferredParts, tail, plaintext) = ([], [], [], [])
+        (partBytes, deferredBytes) = (0, 0)
     }
 
     override func didClose() {
@@ -640,7 +648,7 @@ public final class Stream: Handle {
         return SocketAddress.text { uv_tcp_getpeername(tcp, $0, $1) }
     }
 
-    package var ownAddress: String? {
+    package var localAddress: String? {
         guard !isClosed else { return nil }
         return SocketAddress.text { uv_tcp_getsockname(tcp, $0, $1) }
     }

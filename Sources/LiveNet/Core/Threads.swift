@@ -18,7 +18,7 @@ private final class ThreadBody {
 public func startThread(_ name: String, _ run: @escaping () -> Void) -> pthread_t {
     var thread = pthread_t()
     let status = createThread(&thread, name, run)
-    precondition(status == 0, "the thread \(name) cannot be started: \(reason(status))")
+    precondition(status == 0, "the thread \(name) cannot be started: \(errnoMessage(status))")
     return thread
 }
 
@@ -128,7 +128,7 @@ package final class Monitor: @unchecked Sendable {
 
 /// Repeats a read or write that may be partial until all `count` bytes are transferred. `call`
 /// receives the number of bytes transferred so far. Returns false on an error or at end of file.
-package func complete(_ count: Int, _ call: (_ done: Int) -> Int) -> Bool {
+package func transferAll(_ count: Int, _ call: (_ done: Int) -> Int) -> Bool {
     var done = 0
     while done < count {
         let part = call(done)

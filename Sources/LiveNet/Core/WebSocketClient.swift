@@ -12,10 +12,10 @@ public enum WebSocketEnd: Equatable, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .notConnected(let error): "cannot connect: \(error)"
-        case .refused(let why): "refused: \(why)"
+        case .refused(let reason): "refused: \(reason)"
         case .closed(let code, let reason):
             "closed with \(code.rawValue)" + (reason.isEmpty ? "" : " (\(reason))")
-        case .lost(let why): "connection lost: \(why)"
+        case .lost(let reason): "connection lost: \(reason)"
         }
     }
 }
@@ -29,7 +29,7 @@ public protocol WebSocketClientHandler: AnyObject {
     /// Offers a complete text message without copying it. The buffer is valid only during the call,
     /// and its UTF-8 is not validated. Return true to consume the message, or false to have it
     /// delivered as usual.
-    func webSocket(_ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer) -> Bool
+    func webSocket(_ client: WebSocketClient, consumeInPlace text: UnsafeRawBufferPointer) -> Bool
     /// The last call. It comes exactly once, even if the connection never opened.
     func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd)
 }
@@ -37,7 +37,7 @@ public protocol WebSocketClientHandler: AnyObject {
 extension WebSocketClientHandler {
     /// By default, all messages are copied and validated.
     public func webSocket(
-        _ client: WebSocketClient, takesInPlace text: UnsafeRawBufferPointer
+        _ client: WebSocketClient, consumeInPlace text: UnsafeRawBufferPointer
     ) -> Bool { false }
 }
 
@@ -54,7 +54,7 @@ public final class WebSocketClient: StreamHandler {
         case open
         /// Our close frame was sent.
         case closing
-        case over
+        case finished
     }
 
     public let url: WebSocketURL
@@ -69,12 +69,12 @@ public final class WebSocketClient: StreamHandler {
     private var prng: Prng
     private var key = ""
     private let timer: Timer
-    public private(set) var lastHeard: Instant
+    public private(set) var lastReceivedAt: Instant
     /// The IP addresses tried, in order. If a connection was made, the last one is its address.
     public private(set) var triedAddresses: [String] = []
     /// True if the host has an address that was neither tried nor avoided.
-    public private(set) var hasFreshAddress = false
-    /// Ticks of `watchForSilence` since bytes were last received.
+    public private(set) var hasUntriedAddress = false
+    /// Ticks of `startKeepAlive` since bytes were last received.
     private var silentTicks = 0
 
     /// Starts connecting. `timeoutMilliseconds` covers everything up to the end of the handshake.
@@ -82,7 +82,7 @@ public final class WebSocketClient: StreamHandler {
     /// uncompressed size. With `trust` the connection uses TLS, regardless of the URL's scheme. IP
     /// addresses in `avoided` are tried last.
     public init(
-        loop: Loop, url: WebSocketURL, source: String? = nil, limitMilliseconds: Int64 = 5000,
+        loop: Loop, url: WebSocketURL, source: String? = nil, timeoutMilliseconds: Int64 = 5000,
         maximumMessageBytes: Int = 16 << 20, offersCompression: Bool = true,
         trust: TLSContext? = nil, avoiding avoided: [String] = [],
         handler: any WebSocketClientHandler
@@ -97,12 +97,12 @@ public final class WebSocketClient: StreamHandler {
         // the system.
         var system = SystemRandomNumberGenerator()
         prng = Prng(seed: system.next())
-        lastHeard = loop.now
+        lastReceivedAt = loop.now
         timer = Timer(loop: loop)
-        timer.start(milliseconds: limitMilliseconds) { self.onTimeout() }
+        timer.start(milliseconds: timeoutMilliseconds) { self.onTimeout() }
         connector = Connector(
             loop: loop, host: url.host, port: url.port, source: source,
-            limitMilliseconds: limitMilliseconds, avoiding: avoided
+            timeoutMilliseconds: timeoutMilliseconds, avoiding: avoided
         ) { self.onConnected($0) }
     }
 
@@ -134,19 +134,19 @@ public final class WebSocketClient: StreamHandler {
             timer.start(milliseconds: 2000) { self.onTimeout() }
         case .connecting, .upgrading:
             finish(.closed(code, reason: ""))
-        case .closing, .over:
+        case .closing, .finished:
             break
         }
     }
 
     /// Drops the connection without a closing handshake, for example if the server seems dead. Then
     /// `ended` is called.
-    public func abandon(_ why: String) { finish(.lost(why)) }
+    public func abandon(_ reason: String) { finish(.lost(reason)) }
 
     /// Starts pinging the server after 1.5 s of silence and abandoning it after 3.5 s. A frozen
     /// process keeps its connections open, so nothing else would reveal the failure. Ignored unless
     /// the connection is open.
-    public func watchForSilence() {
+    public func startKeepAlive() {
         guard isOpen else { return }
         // Count ticks, not time: while this process is suspended or blocked, it cannot receive
         // anything either.
@@ -161,7 +161,7 @@ public final class WebSocketClient: StreamHandler {
 
     private func releaseConnector() {
         guard let connector else { return }
-        (triedAddresses, hasFreshAddress) = (connector.tried, connector.hasFreshAddress)
+        (triedAddresses, hasUntriedAddress) = (connector.tried, connector.hasUntriedAddress)
         self.connector = nil
     }
 
@@ -197,12 +197,12 @@ public final class WebSocketClient: StreamHandler {
         case .connecting: finish(.notConnected(.timedOut))
         case .upgrading: finish(.refused("no answer to the handshake in time"))
         case .closing: finish(.closed(.noStatus, reason: "the server did not answer the close"))
-        case .open, .over: break
+        case .open, .finished: break
         }
     }
 
     public func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        lastHeard = loop.now
+        lastReceivedAt = loop.now
         silentTicks = 0
         switch state {
         case .upgrading(var reply):
@@ -214,7 +214,7 @@ public final class WebSocketClient: StreamHandler {
             if parser.isBetweenMessages { offerInPlace(&rest) }
             parser.feed(Array(rest))
             readMessages()
-        case .connecting, .over:
+        case .connecting, .finished:
             break
         }
     }
@@ -225,11 +225,13 @@ public final class WebSocketClient: StreamHandler {
         guard let handler else { return }
         while isOpen, bytes.count >= 4, bytes.first == 0x81 {
             let start = bytes.startIndex
-            let short = Int(bytes[start + 1])
-            let length = short == 126 ? Int(bytes[start + 2]) << 8 | Int(bytes[start + 3]) : short
-            let text = bytes.dropFirst(short == 126 ? 4 : 2)
-            guard short <= 126, length <= text.count,
-                handler.webSocket(self, takesInPlace: .init(rebasing: text.prefix(length)))
+            let shortLength = Int(bytes[start + 1])
+            let length =
+                shortLength == 126
+                ? Int(bytes[start + 2]) << 8 | Int(bytes[start + 3]) : shortLength
+            let text = bytes.dropFirst(shortLength == 126 ? 4 : 2)
+            guard shortLength <= 126, length <= text.count,
+                handler.webSocket(self, consumeInPlace: .init(rebasing: text.prefix(length)))
             else { return }
             bytes = text.dropFirst(length)
         }
@@ -243,7 +245,8 @@ public final class WebSocketClient: StreamHandler {
                     reply, key: key, offeredCompression: offersCompression)
             else {
                 finish(
-                    .refused("the server answers \(reply.status.code) \(reply.status.reason)"))
+                    .refused(
+                        "the server responded with \(reply.status.code) \(reply.status.reason)"))
                 return
             }
             parser = WebSocketParser(
@@ -285,7 +288,7 @@ public final class WebSocketClient: StreamHandler {
             stream?.write(
                 WebSocketFrame.close(
                     error.closeCode, reason: error.explanation, mask: nextMask()))
-            finish(.lost("the server breaks the protocol: \(error.explanation)"))
+            finish(.lost("the server violated the protocol: \(error.explanation)"))
         }
     }
 
@@ -301,13 +304,13 @@ public final class WebSocketClient: StreamHandler {
     }
 
     private func finish(_ end: WebSocketEnd) {
-        if case .over = state { return }
+        if case .finished = state { return }
         let wasUpgraded =
             switch state {
             case .open, .closing: true
-            case .connecting, .upgrading, .over: false
+            case .connecting, .upgrading, .finished: false
             }
-        state = .over
+        state = .finished
         timer.close()
         connector?.cancel()
         releaseConnector()

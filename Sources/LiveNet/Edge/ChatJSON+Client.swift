@@ -23,9 +23,9 @@ extension ChatJSON {
             out.text(#"{"type":"join_room","data":{"room_id":"#, room)
             out.text(#","username":"#, user)
             if let since {
-                out.text(#","since":"#, History.place(of: since))
+                out.text(#","since":"#, History.numberInEpoch(of: since))
                 let epoch = History.epoch(of: since)
-                if epoch != History.presentEpoch { out.text(#","epoch":"#, epoch) }
+                if epoch != History.currentEpoch { out.text(#","epoch":"#, epoch) }
             }
             out.text(#","limit":"#, ifAny: limit)
         case .chat(.leaveRoom(let room, let user)):
@@ -58,7 +58,7 @@ extension ChatJSON {
     // MARK: Reading
 
     /// Why a client cannot decode a server's message.
-    public enum Unreadable: Error, Equatable, Sendable {
+    public enum DecodeError: Error, Equatable, Sendable {
         /// The text is not a JSON object.
         case notJSON
         /// The type is unknown. It may come from a newer server, so clients should ignore it.
@@ -70,7 +70,7 @@ extension ChatJSON {
     /// Decodes a server's message. Replaces the document in the reader.
     public static func message(
         parsing text: [UInt8], with reader: JSONReader
-    ) throws(Unreadable) -> ServerMessage {
+    ) throws(DecodeError) -> ServerMessage {
         do throws(JSONError) {
             try reader.parse(text)
         } catch {
@@ -86,20 +86,21 @@ extension ChatJSON {
 
     private static func message(
         _ type: String, _ reader: JSONReader
-    ) throws(Unreadable) -> ServerMessage? {
+    ) throws(DecodeError) -> ServerMessage? {
         // If the request had no room, the reply has none either.
         let room = id(reader, "room_id")
-        let named = room ?? UniqueID(high: 0, low: 0)
+        let roomOrPlaceholder = room ?? UniqueID(high: 0, low: 0)
         switch type {
         case "message_error":
             let name = reader.string("data", "client_message_id")
-            return .chat(.messageFailed(room: named, clientMessageID: name, error(reader)))
-        case "join_room_error": return .chat(.joinFailed(room: named, error(reader)))
+            return .chat(
+                .messageFailed(room: roomOrPlaceholder, clientMessageID: name, error(reader)))
+        case "join_room_error": return .chat(.joinFailed(room: roomOrPlaceholder, error(reader)))
         case "delete_room_failed":
             let hasCode = reader.string("data", "error_code") != nil
             return .chat(
                 .deletionFailed(
-                    room: named, transaction: id(reader, "transaction_id"),
+                    room: roomOrPlaceholder, transaction: id(reader, "transaction_id"),
                     hasCode ? error(reader) : .deletionFailed,
                     reason: reader.string("data", "reason")))
         case "error":
@@ -118,7 +119,7 @@ extension ChatJSON {
         case "new_message", "message_sent", "member_joined", "member_left", "room_created",
             "join_room_success", "leave_room_success", "delete_room_initiated",
             "delete_room_success", "room_deleted":
-            return room.flatMap { news(type, of: $0, reader) }.map { .chat($0) }
+            return room.flatMap { roomReply(type, of: $0, reader) }.map { .chat($0) }
         default:
             for edge in serviceEdges {
                 if let message = try edge.message(type, reader) { return message }
@@ -128,7 +129,7 @@ extension ChatJSON {
     }
 
     /// Decodes a message about a room; `nil` if a field is missing or invalid.
-    private static func news(
+    private static func roomReply(
         _ type: String, of room: UniqueID, _ reader: JSONReader
     ) -> ChatReply? {
         let user = reader.string("data", "username")

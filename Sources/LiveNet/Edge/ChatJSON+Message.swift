@@ -105,7 +105,7 @@ extension ChatJSON {
     private static func number(
         _ literal: StaticString, _ sequence: UInt64, _ out: inout [UInt8]
     ) {
-        out.text(literal, History.place(of: sequence))
+        out.text(literal, History.numberInEpoch(of: sequence))
         let epoch = History.epoch(of: sequence)
         if epoch > 0 { out.text(#","epoch":"#, epoch) }
     }

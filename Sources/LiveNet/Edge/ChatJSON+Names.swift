@@ -12,13 +12,13 @@ extension ChatJSON {
     public struct Ignored: Equatable, Sendable {
         public let names: [String]
         /// The prefix of the reply's `type`.
-        let answer: String
+        let replyPrefix: String
 
         /// Adds the names to a message if it is the reply to the request. Returns false if it is
         /// not.
         public func add(to text: inout [UInt8]) -> Bool {
             let type = text.dropFirst(#"{"type":""#.utf8.count)
-            guard type.starts(with: answer.utf8) || type.starts(with: "error".utf8) else {
+            guard type.starts(with: replyPrefix.utf8) || type.starts(with: "error".utf8) else {
                 return false
             }
             text.removeLast(2)
@@ -29,38 +29,41 @@ extension ChatJSON {
     }
 
     /// The fields that `data` may have, and the prefix of the reply's `type`.
-    private struct Form {
+    private struct RequestSchema {
         let names: [StaticString]
-        let answer: String
+        let replyPrefix: String
 
-        init(_ names: [StaticString], _ answer: String) {
+        init(_ names: [StaticString], _ replyPrefix: String) {
             self.names = names
-            self.answer = answer
+            self.replyPrefix = replyPrefix
         }
     }
 
     private static let numbering: [StaticString] = ["session_id", "request", "acknowledged_below"]
     private static let paging: [StaticString] = ["name", "after", "limit"]
 
-    private static let forms: [String: Form] = {
-        var forms = [
-            "send_message": Form(
+    private static let schemas: [String: RequestSchema] = {
+        var schemas = [
+            "send_message": RequestSchema(
                 ["room_id", "username", "content", "client_message_id"], "message_"),
-            "join_room": Form(["room_id", "username", "since", "epoch", "limit"], "join_room_"),
-            "leave_room": Form(["room_id", "username"], "leave_room_"),
-            "delete_room": Form(["room_id", "username"], "delete_room_"),
-            "create_room": Form(["room_name", "creator_id", "description"], "room_created"),
-            "list_rooms": Form(paging, "rooms_list"),
-            "discover_rooms": Form(paging, "global_rooms_list"),
-            "open_session": Form([], "session_opened"),
-            "register_get": Form(["key"], "register_"),
-            "register_set": Form(["key", "value"] + numbering, "register_"),
-            "register_cas": Form(["key", "value", "expected_version"] + numbering, "register_"),
+            "join_room": RequestSchema(
+                ["room_id", "username", "since", "epoch", "limit"], "join_room_"),
+            "leave_room": RequestSchema(["room_id", "username"], "leave_room_"),
+            "delete_room": RequestSchema(["room_id", "username"], "delete_room_"),
+            "create_room": RequestSchema(
+                ["room_name", "creator_id", "description"], "room_created"),
+            "list_rooms": RequestSchema(paging, "rooms_list"),
+            "discover_rooms": RequestSchema(paging, "global_rooms_list"),
+            "open_session": RequestSchema([], "session_opened"),
+            "register_get": RequestSchema(["key"], "register_"),
+            "register_set": RequestSchema(["key", "value"] + numbering, "register_"),
+            "register_cas": RequestSchema(
+                ["key", "value", "expected_version"] + numbering, "register_"),
         ]
-        for edge in serviceEdges where forms[edge.name] == nil {
-            forms[edge.name] = Form(["message"] + numbering, edge.name + "_")
+        for edge in serviceEdges where schemas[edge.name] == nil {
+            schemas[edge.name] = RequestSchema(["message"] + numbering, edge.name + "_")
         }
-        return forms
+        return schemas
     }()
 
     /// The unknown names in a request.
@@ -73,30 +76,30 @@ extension ChatJSON {
     /// Checks the names of the request in the reader, and replaces variants with the documented names.
     static func readNames(_ text: [UInt8], _ reader: JSONReader) -> Names {
         // Fast path: nearly all requests use only documented names.
-        if let form = reader.string("type").flatMap({ forms[$0] }) {
+        if let schema = reader.string("type").flatMap({ schemas[$0] }) {
             let data = reader.kind("data")
-            let known = form.names.count { reader.kind("data", $0) != .missing }
+            let known = schema.names.count { reader.kind("data", $0) != .missing }
             let isPlain = data == .missing || data == .object && known == reader.memberCount("data")
             if isPlain, reader.memberCount() == (data == .missing ? 1 : 2) { return Names() }
         }
-        return rename(text, reader)
+        return normalize(text, reader)
     }
 
-    private static func rename(_ text: [UInt8], _ reader: JSONReader) -> Names {
-        var (type, data): (SaidName?, SaidName?)
-        var others: [SaidName] = []
-        for part in SaidName.all(in: text) ?? [] where !part.isNull {
+    private static func normalize(_ text: [UInt8], _ reader: JSONReader) -> Names {
+        var (type, data): (RequestParameter?, RequestParameter?)
+        var others: [RequestParameter] = []
+        for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
             switch FieldNames.meaning(of: part.name, among: ["type", "data"]) {
             case .known("type") where type == nil: type = part
             case .known("data") where data == nil: data = part
             default: others.append(part)
             }
         }
-        guard let type, let form = forms[type.text],
-            let inner = data == nil ? [] : SaidName.all(in: data!.value)
+        guard let type, let schema = schemas[type.text],
+            let inner = data == nil ? [] : RequestParameter.all(in: data!.value)
         else { return Names() }
-        let known = form.names.map { "\($0)" }
-        var fields: [SaidName] = []
+        let known = schema.names.map { "\($0)" }
+        var fields: [RequestParameter] = []
         var refused: [String] = []
         var ignored: [String] = []
         for part in inner where !part.isNull {
@@ -105,10 +108,10 @@ extension ChatJSON {
                 if let other = fields.first(where: { $0.name == name }) {
                     if other.value != part.value { refused.append(part.name) }
                 } else {
-                    fields.append(SaidName(name: name, value: part.value))
+                    fields.append(RequestParameter(name: name, value: part.value))
                 }
-            case .vital: refused.append(part.name)
-            case .other: ignored.append(part.name)
+            case .significant: refused.append(part.name)
+            case .ignorable: ignored.append(part.name)
             }
         }
         // Fields next to `data` may belong to the client's own envelope.
@@ -116,7 +119,7 @@ extension ChatJSON {
             if data == nil, case .known(let name) = FieldNames.meaning(of: part.name, among: known),
                 !fields.contains(where: { $0.name == name })
             {
-                fields.append(SaidName(name: name, value: part.value))
+                fields.append(RequestParameter(name: name, value: part.value))
             } else {
                 ignored.append(part.name)
             }
@@ -135,9 +138,9 @@ extension ChatJSON {
         writer.endObject()
         // This cannot fail: all parts were parsed before.
         try? reader.parse(writer.bytes)
-        let names = FieldNames.shown(ignored)
+        let names = FieldNames.truncated(ignored)
         return Names(
-            ignored: names.isEmpty ? nil : Ignored(names: names, answer: form.answer),
-            refused: FieldNames.shown(refused))
+            ignored: names.isEmpty ? nil : Ignored(names: names, replyPrefix: schema.replyPrefix),
+            refused: FieldNames.truncated(refused))
     }
 }

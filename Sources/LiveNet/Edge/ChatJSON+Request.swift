@@ -20,22 +20,22 @@ extension ChatJSON {
     public static func request(
         parsing text: [UInt8], with reader: JSONReader
     ) -> Result<ClientRequest, Refusal> {
-        wholeRequest(parsing: text, with: reader).map(\.request)
+        parsedRequest(parsing: text, with: reader).map(\.request)
     }
 
     /// Like `request`, but also returns the names that were ignored.
-    public static func wholeRequest(
+    public static func parsedRequest(
         parsing text: [UInt8], with reader: JSONReader
     ) -> Result<Request, Refusal> {
         Result { () throws(Refusal) in
             do throws(JSONError) {
                 try reader.parse(text)
             } catch {
-                guard let fault = JSONSyntax.unicodeFault(in: text) else { throw .notJSON }
+                guard let problem = JSONSyntax.unicodeProblem(in: text) else { throw .notJSON }
                 throw Refusal {
                     $0.text(
                         #"{"type":"error","data":{"success":false,"message":"Invalid JSON format""#)
-                    $0.text(#","detail":"#, "The message is refused: \(fault).")
+                    $0.text(#","detail":"#, "The message is refused: \(problem).")
                 }
             }
             guard reader.root == .object else { throw .notJSON }
@@ -58,7 +58,7 @@ extension ChatJSON {
     /// services, but not change membership; a cross-origin page (`isCrossOrigin`) may only chat.
     /// The simulator does not call this, so that its operators can change membership.
     public static func refusal(
-        of request: ClientRequest, isForeign: Bool, isClosed: Bool = false
+        of request: ClientRequest, isCrossOrigin: Bool, isClosed: Bool = false
     ) -> Refusal? {
         if isClosed, case .service(let message, _) = request, message.batch?.key != nil {
             return Refusal {
@@ -67,7 +67,7 @@ extension ChatJSON {
         }
         if case .service(let message, _) = request,
             (message.batch?.commands ?? [message]).contains(where: {
-                Services.scope(of: $0.service) == Need.node
+                Services.scope(of: $0.service) == Permission.node
             })
         {
             return Refusal {
@@ -83,7 +83,7 @@ extension ChatJSON {
             return Refusal { failed(.unauthorized, "Images are uploaded over HTTP only", &$0) }
         }
         if case .chat = request { return nil }
-        guard isForeign else { return nil }
+        guard isCrossOrigin else { return nil }
         return Refusal {
             failed(
                 .unauthorized, "A page of another site may only chat; let a program ask for this",
@@ -106,9 +106,9 @@ extension ChatJSON {
                 .sendMessage(room: id, user: user, content: content, clientMessageID: name))
         case "join_room":
             let (room, user) = (fields.required("room_id"), fields.required("username"))
-            let place = fields.optionalNumber("since")
-            let epoch = fields.optionalNumber("epoch") ?? History.presentEpoch
-            let since = place.map { History.sequence(of: $0, in: epoch) }
+            let number = fields.optionalNumber("since")
+            let epoch = fields.optionalNumber("epoch") ?? History.currentEpoch
+            let since = number.map { History.sequence(of: $0, in: epoch) }
             let limit = fields.optionalNumber("limit")
             let id = try id(of: room, fields) { joinFailed($0, $1, $2, &$3) }
             return .chat(.joinRoom(room: id, user: user, since: since, limit: limit))
@@ -130,15 +130,15 @@ extension ChatJSON {
         case "create_room":
             let (name, creator) = (fields.required("room_name"), fields.required("creator_id"))
             let description = fields.optional("description") ?? ""
-            if let complaint = fields.complaint {
-                throw Refusal { createFailed(.invalidRequest, complaint, &$0) }
+            if let errorMessage = fields.errorMessage {
+                throw Refusal { createFailed(.invalidRequest, errorMessage, &$0) }
             }
             return .chat(.createRoom(name: name, creator: creator, description: description))
         case "list_rooms", "discover_rooms":
             return .chat(try roomsRequest(fields, isGlobal: type == "discover_rooms"))
         case "open_session":
-            if let complaint = fields.complaint {
-                throw Refusal { failed(.invalidRequest, complaint, &$0) }
+            if let errorMessage = fields.errorMessage {
+                throw Refusal { failed(.invalidRequest, errorMessage, &$0) }
             }
             return .openSession
         default:
@@ -160,9 +160,9 @@ extension ChatJSON {
         let query = RoomQuery(
             isGlobal: isGlobal, name: fields.optional("name"), after: fields.optional("after"),
             limit: fields.optionalNumber("limit"))
-        fields.faults += query.invalidFields
-        if let complaint = fields.complaint {
-            throw Refusal { failed(.invalidRequest, complaint, &$0) }
+        fields.invalidNames += query.invalidFields
+        if let errorMessage = fields.errorMessage {
+            throw Refusal { failed(.invalidRequest, errorMessage, &$0) }
         }
         guard query == RoomQuery(isGlobal: isGlobal) else { return .findRooms(query) }
         return isGlobal ? .discoverRooms : .listRooms
@@ -174,11 +174,11 @@ extension ChatJSON {
         of room: String, _ fields: Fields,
         _ refuse: (String?, RequestError, String, inout [UInt8]) -> Void
     ) throws(Refusal) -> UniqueID {
-        if fields.complaint == nil, let id = UniqueID(room) { return id }
+        if fields.errorMessage == nil, let id = UniqueID(room) { return id }
         throw Refusal {
             let given = String(room.prefix(maximumEcho)).unlessEmpty
-            if let complaint = fields.complaint {
-                refuse(given, .invalidRequest, complaint, &$0)
+            if let errorMessage = fields.errorMessage {
+                refuse(given, .invalidRequest, errorMessage, &$0)
             } else {
                 refuse(given, .roomNotFound, "\(RequestError.roomNotFound.explanation)", &$0)
             }
@@ -190,11 +190,11 @@ extension ChatJSON {
         let reader: JSONReader
         /// Unknown names that could change the meaning of the request.
         var refused: [String] = []
-        var faults: [String] = []
+        var invalidNames: [String] = []
 
         mutating func required(_ name: StaticString, mayBeEmpty: Bool = false) -> String {
             guard let value = reader.string("data", name), mayBeEmpty || !value.isEmpty else {
-                faults.append("\(name)")
+                invalidNames.append("\(name)")
                 return ""
             }
             return value
@@ -202,25 +202,25 @@ extension ChatJSON {
 
         /// A string that may be absent or null.
         mutating func optional(_ name: StaticString) -> String? {
-            reader.string("data", name) ?? none(name)
+            reader.string("data", name) ?? expectAbsent(name)
         }
 
         /// A non-negative integer that may be absent or null.
         mutating func optionalNumber(_ name: StaticString) -> UInt64? {
-            ChatJSON.number(reader, name) ?? none(name)
+            ChatJSON.number(reader, name) ?? expectAbsent(name)
         }
 
         /// Returns nil, and records the field as invalid unless it is absent or null.
-        private mutating func none<Value>(_ name: StaticString) -> Value? {
+        private mutating func expectAbsent<Value>(_ name: StaticString) -> Value? {
             let kind = reader.kind("data", name)
-            if kind != .missing, kind != .null { faults.append("\(name)") }
+            if kind != .missing, kind != .null { invalidNames.append("\(name)") }
             return nil
         }
 
         /// The error message for invalid or refused fields; `nil` if there are none.
-        var complaint: String? {
-            guard faults.isEmpty else {
-                return "Missing or invalid fields: " + faults.joined(separator: ", ")
+        var errorMessage: String? {
+            guard invalidNames.isEmpty else {
+                return "Missing or invalid fields: " + invalidNames.joined(separator: ", ")
             }
             guard !refused.isEmpty else { return nil }
             return "Not understood, and without it the request would mean something else: "
@@ -239,7 +239,7 @@ extension ChatJSON {
             }
             // The three fields are only valid together, with request numbers starting at 1.
             if session != nil || number != nil || acknowledged != nil {
-                faults.append("session_id with request and acknowledged_below")
+                invalidNames.append("session_id with request and acknowledged_below")
             }
             return nil
         }

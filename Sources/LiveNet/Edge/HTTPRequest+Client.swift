@@ -35,11 +35,11 @@ extension HTTPRequest {
                 return nil
             }
             self = found
-        case .watch(let query, let known, let wait):
+        case .watch(let query, let knownIndex, let wait):
             guard let found = edge(of: query.service).httpRequest(for: query) else { return nil }
             self = found
             target +=
-                (target.contains("?") ? "&" : "?") + "index=\(known)&wait=\(secondsText(wait))"
+                (target.contains("?") ? "&" : "?") + "index=\(knownIndex)&wait=\(secondsText(wait))"
         case .service, .openSession, .chat, .images: return nil
         }
     }

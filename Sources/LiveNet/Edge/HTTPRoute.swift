@@ -13,26 +13,26 @@ public final class HTTPRoute: Sendable {
     public let fields: KeyValuePairs<String, String>
     public let body: HTTPBody
     /// The possible responses, apart from the errors that any request can get.
-    public let answers: [HTTPAnswerForm]
+    public let responses: [HTTPResponseSpec]
     /// Converts a request to a command or query. Throws if the request is invalid.
     public let request: @Sendable (RouteRequest) throws(HTTPProblem) -> ServiceMessage
     /// The member names of the body's JSON object.
     let bodyNames: [String]
     private let segments: [String]
     /// The index of the `{name}` segment.
-    private let namePlace: Int?
+    private let nameIndex: Int?
     /// The maximum length of the name in bytes. An ack token is longer, because it contains an
     /// encoded queue name.
-    let longestName: Int
+    let maxNameBytes: Int
     /// All accepted query parameters.
     let queryNames: [String]
-    var start: String { segments[0] }
+    var firstSegment: String { segments[0] }
 
     public init(
         _ id: String, _ method: HTTPMethod, _ path: String, _ summary: String,
         _ parameters: KeyValuePairs<String, String> = [:],
         fields: KeyValuePairs<String, String> = [:], body: HTTPBody = .none,
-        answers: [HTTPAnswerForm] = [HTTPAnswerForm(200, "done")],
+        responses: [HTTPResponseSpec] = [HTTPResponseSpec(200, "done")],
         request: @escaping @Sendable (RouteRequest) throws(HTTPProblem) -> ServiceMessage
     ) {
         self.id = id
@@ -42,7 +42,7 @@ public final class HTTPRoute: Sendable {
         self.parameters = parameters
         self.fields = fields
         self.body = body
-        self.answers = answers
+        self.responses = responses
         self.request = request
         if case .object(let example) = body {
             var scanner = JSONScanner(Array(example.utf8))
@@ -51,52 +51,56 @@ public final class HTTPRoute: Sendable {
             bodyNames = []
         }
         segments = path.split(separator: "/").map(String.init)
-        namePlace = segments.firstIndex { $0.hasPrefix("{") }
+        nameIndex = segments.firstIndex { $0.hasPrefix("{") }
         precondition(segments.count { $0.hasPrefix("{") } <= 1, "\(path) has several names")
-        longestName = path.hasSuffix("{ack_token}") ? 1_024 : 255
-        queryNames = parameters.map(\.key) + (method == .get ? Self.common : [])
+        maxNameBytes = path.hasSuffix("{ack_token}") ? 1_024 : 255
+        queryNames = parameters.map(\.key) + (method == .get ? Self.readParameters : [])
     }
 
     /// Matches path segments against the route. Returns the value of `{name}`, an empty string if
     /// the route has none, or nil if the path does not match.
     ///
     /// A trailing slash is ignored (`/images/`), except where it could be part of a name.
-    public func key(in others: [String]) -> String? {
-        let hasSlash = others.count == segments.count + 1 && others[segments.count].isEmpty
-        let endsInName = namePlace == segments.count - 1 && start != "images"
-        guard others.count == segments.count || hasSlash && !endsInName else { return nil }
-        for place in segments.indices where place != namePlace && segments[place] != others[place] {
+    public func key(in requestSegments: [String]) -> String? {
+        let hasSlash =
+            requestSegments.count == segments.count + 1 && requestSegments[segments.count].isEmpty
+        let endsInName = nameIndex == segments.count - 1 && firstSegment != "images"
+        guard requestSegments.count == segments.count || hasSlash && !endsInName else { return nil }
+        for index in segments.indices
+        where index != nameIndex && segments[index] != requestSegments[index] {
             return nil
         }
-        guard let namePlace else { return "" }
-        return others[namePlace].isEmpty ? nil : others[namePlace]
+        guard let nameIndex else { return "" }
+        return requestSegments[nameIndex].isEmpty ? nil : requestSegments[nameIndex]
     }
 
     /// The path that the client meant, assuming that the extra slashes belong to the name; nil if
     /// they cannot.
-    func path(ofNameIn others: [String]) -> String? {
-        guard let place = namePlace, others.count > segments.count else { return nil }
-        let (start, end) = (segments[..<place], segments[(place + 1)...])
-        guard others.starts(with: start), others.suffix(end.count).elementsEqual(end) else {
+    func path(ofNameIn requestSegments: [String]) -> String? {
+        guard let index = nameIndex, requestSegments.count > segments.count else { return nil }
+        let (start, end) = (segments[..<index], segments[(index + 1)...])
+        guard requestSegments.starts(with: start),
+            requestSegments.suffix(end.count).elementsEqual(end)
+        else {
             return nil
         }
-        let name = others.dropFirst(start.count).dropLast(end.count).joined(separator: "/")
+        let name = requestSegments.dropFirst(start.count).dropLast(end.count).joined(separator: "/")
         return (start + [pathSegment(name)] + end).map { "/" + $0 }.joined()
     }
 
     /// The header fields of a conditional write.
-    static let conditions: KeyValuePairs = [
+    static let writeConditions: KeyValuePairs = [
         "If-Match": "only if the value has this version, in quotes",
         "If-None-Match": "*: only if there is no value",
     ]
 
     /// The header field of a conditional read.
-    static let known: KeyValuePairs = [
+    static let readConditions: KeyValuePairs = [
         "If-None-Match": "the ETag that is known: 304 if it still is"
     ]
 
     /// The parameters that every GET route accepts.
-    static let common = ["consistency", "index", "wait"]
+    static let readParameters = ["consistency", "index", "wait"]
 }
 
 /// The kind of request body that a route accepts.
@@ -104,7 +108,7 @@ public enum HTTPBody: Sendable {
     /// No body, although query parameters may also be sent as a JSON object or a form.
     case none
     /// Any body, which is ignored. Clients of older systems send one.
-    case unread
+    case ignored
     /// A JSON object with the same members as this example.
     case object(String)
     /// Any JSON object, stored as is. The payload is an example.
@@ -114,7 +118,7 @@ public enum HTTPBody: Sendable {
 }
 
 /// Describes one possible response of a route.
-public struct HTTPAnswerForm: Sendable {
+public struct HTTPResponseSpec: Sendable {
     public let status: UInt16
     /// When this response is sent.
     public let meaning: String
@@ -139,11 +143,11 @@ public struct HTTPAnswerForm: Sendable {
 }
 
 /// What an edge needs, besides a service's answer, to build the HTTP response.
-public struct AnswerContext {
+public struct ResponseContext {
     /// The command or query that was answered.
     public var request: ServiceMessage
     /// True if the node answered from a local read, without contacting another node.
-    public var isAlone: Bool
+    public var isLocalRead: Bool
     public var leader: NodeID?
     /// The reachable nodes, including this one, in ascending order.
     public let live: [NodeID]
@@ -152,10 +156,10 @@ public struct AnswerContext {
     public let index: UInt64
 
     public init(
-        request: ServiceMessage, isAlone: Bool, leader: NodeID?, live: [NodeID], index: UInt64
+        request: ServiceMessage, isLocalRead: Bool, leader: NodeID?, live: [NodeID], index: UInt64
     ) {
         self.request = request
-        self.isAlone = isAlone
+        self.isLocalRead = isLocalRead
         self.leader = leader
         self.live = live
         self.index = index
@@ -173,37 +177,40 @@ public enum ServiceRoutes {
 
     /// The routes by first path segment. HEAD routes come first, because GET routes also match
     /// HEAD.
-    private static let table: [String: [Element]] = Dictionary(grouping: all) { $0.route.start }
-        .mapValues { $0.sorted { $0.route.method == .head && $1.route.method != .head } }
+    private static let table: [String: [Element]] = Dictionary(grouping: all) {
+        $0.route.firstSegment
+    }
+    .mapValues { $0.sorted { $0.route.method == .head && $1.route.method != .head } }
 
     /// The routes that share the target's first segment.
-    static func near(_ target: HTTPTarget) -> [Element] {
+    static func candidates(_ target: HTTPTarget) -> [Element] {
         target.segments.first.flatMap { table[$0] } ?? []
     }
 
     /// Finds the service request for an HTTP request. If no route matches, returns the methods that
     /// the path allows. `operation` has the members of a batch operation other than its method,
     /// path and body.
-    public static func ask(
+    public static func match(
         _ request: HTTPRequest, _ target: HTTPTarget, _ reader: JSONReader,
-        _ operation: [SaidName] = []
-    ) throws(HTTPProblem) -> (asked: ServiceRequest?, allowed: [HTTPMethod]) {
-        let routes = near(target)
-        for (route, edge) in routes where route.method.answers(request.method) {
+        _ operation: [RequestParameter] = []
+    ) throws(HTTPProblem) -> (request: ServiceRequest?, allowed: [HTTPMethod]) {
+        let routes = candidates(target)
+        for (route, edge) in routes where route.method.serves(request.method) {
             guard let key = route.key(in: target.segments) else { continue }
             // DELETE is exempt, so that what earlier versions stored under an invalid name can be
             // removed.
             guard route.method == .delete || !TextRules.hasASCIIControl(key),
-                key.utf8.count <= route.longestName
+                key.utf8.count <= route.maxNameBytes
             else {
                 throw .invalid("name", "A name has 1 to 255 bytes and no control characters.")
             }
-            var asked = RouteRequest(
-                request: request, target: target, key: key, reader: reader, names: IgnoredNames())
-            try asked.read(operation, of: route)
-            let message = try route.request(asked)
-            if message.isQuery { try asked.checkWatch() }
-            return (try ServiceRequest(message, edge, asked), [])
+            var routeRequest = RouteRequest(
+                http: request, target: target, key: key, reader: reader,
+                ignoredNames: IgnoredNames())
+            try routeRequest.read(operation, of: route)
+            let message = try route.request(routeRequest)
+            if message.isQuery { try routeRequest.checkWatch() }
+            return (try ServiceRequest(message, edge, routeRequest), [])
         }
         return (
             nil, routes.map(\.route).filter { $0.key(in: target.segments) != nil }.map(\.method)
@@ -212,8 +219,8 @@ public enum ServiceRoutes {
 
     /// A hint for an unmatched path, if the likely cause is a name with unescaped slashes;
     /// otherwise nil.
-    public static func advice(_ method: HTTPMethod, _ target: HTTPTarget) -> String? {
-        let routes = near(target).map(\.route).filter { $0.method.answers(method) }
+    public static func hint(_ method: HTTPMethod, _ target: HTTPTarget) -> String? {
+        let routes = candidates(target).map(\.route).filter { $0.method.serves(method) }
         // Try the most specific route first: `/queue/{name}/ack` before `/queue/{name}`.
         let paths = routes.sorted { $0.path.utf8.count > $1.path.utf8.count }
         guard let path = paths.lazy.compactMap({ $0.path(ofNameIn: target.segments) }).first else {
@@ -225,7 +232,7 @@ public enum ServiceRoutes {
 
 extension HTTPMethod {
     /// True if a route with this method serves `method`. GET routes also serve HEAD.
-    public func answers(_ asked: HTTPMethod) -> Bool {
-        self == asked || self == .get && asked == .head
+    public func serves(_ method: HTTPMethod) -> Bool {
+        self == method || self == .get && method == .head
     }
 }

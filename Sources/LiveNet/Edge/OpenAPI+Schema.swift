@@ -3,7 +3,7 @@ extension OpenAPI {
     ///
     /// A parameter has the same type on every route, so its name determines its schema. A body's
     /// schema is inferred from the route's example, with overrides for what one example cannot
-    /// show. `DescriptionTests` validates real exchanges against the result.
+    /// show. `OpenAPITests` validates real exchanges against the result.
     enum Schema {
         static let string = "{type: string}"
         static let object = "{type: object}"
@@ -69,7 +69,7 @@ extension OpenAPI {
             var scanner = JSONScanner(Array(example.utf8))
             let members = ((try? scanner.members()) ?? nil) ?? []
             return members.map { member in
-                (member.name, fixed[member.name] ?? inferred(from: scanner.text[member.value]))
+                (member.name, overrides[member.name] ?? inferred(from: scanner.text[member.value]))
             }
         }
 
@@ -90,7 +90,7 @@ extension OpenAPI {
         private static let nullableString = #"{type: [string, "null"]}"#
 
         /// Schemas for the fields that have more forms than their example shows.
-        private static let fixed: [String: String] = [
+        private static let overrides: [String: String] = [
             "data": "{}", "message": "{}", "owner": nullableString, "leader": nullableString,
             "released_by": nullableString, "node": nullableString,
             "revoked": "{type: array, items: "

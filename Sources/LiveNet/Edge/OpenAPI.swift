@@ -9,18 +9,18 @@ public enum OpenAPI {
         let parameters: KeyValuePairs<String, String>
         let fields: KeyValuePairs<String, String>
         let body: HTTPBody
-        let answers: [HTTPAnswerForm]
+        let responses: [HTTPResponseSpec]
         /// True for a service query, which a node may answer from its local state.
-        private(set) var isQuestion = false
+        private(set) var isQuery = false
         /// True for a service command that accepts an `Idempotency-Key`.
-        private(set) var takesKey = false
+        private(set) var acceptsIdempotencyKey = false
 
         /// Describes an operation that does not belong to a service.
         public init(
             _ id: String, _ method: HTTPMethod, _ path: String, _ summary: String,
             _ parameters: KeyValuePairs<String, String> = [:],
             fields: KeyValuePairs<String, String> = [:], body: HTTPBody = .none,
-            answers: [HTTPAnswerForm] = [HTTPAnswerForm(200, "done")]
+            responses: [HTTPResponseSpec] = [HTTPResponseSpec(200, "done")]
         ) {
             self.id = id
             self.method = method
@@ -29,16 +29,16 @@ public enum OpenAPI {
             self.parameters = parameters
             self.fields = fields
             self.body = body
-            self.answers = answers
+            self.responses = responses
         }
 
         init(_ route: HTTPRoute) {
             self.init(
                 route.id, route.method, route.path, route.summary, route.parameters,
                 fields: route.fields,
-                body: route.body, answers: route.answers)
-            isQuestion = method == .get && id != "queue.take"
-            takesKey = [.post, .put, .delete].contains(method) && id != "image.begin"
+                body: route.body, responses: route.responses)
+            isQuery = method == .get && id != "queue.take"
+            acceptsIdempotencyKey = [.post, .put, .delete].contains(method) && id != "image.begin"
         }
     }
 
@@ -69,26 +69,26 @@ public enum OpenAPI {
         var text = "    \(call.method.name.lowercased()):\n"
         text += "      operationId: \(call.id)\n"
         text += "      summary: \(quoted(call.summary))\n"
-        let isPublic = HTTPRequest(method: call.method, target: call.path).isForEverybody
+        let isPublic = HTTPRequest(method: call.method, target: call.path).isPublic
         if isPublic { text += "      security: []\n" }
         if let body = requestBody(of: call) { text += "      requestBody: \(body)\n" }
         let parameters = parameters(of: call)
         if !parameters.isEmpty { text += "      parameters:\n" }
-        for (name, place, meaning) in parameters {
+        for (name, location, meaning) in parameters {
             text += """
                         - name: \(name)
-                          in: \(place)
-                          required: \(place == "path" || Schema.isRequired(name))
+                          in: \(location)
+                          required: \(location == "path" || Schema.isRequired(name))
                           description: \(quoted(meaning))
-                          schema: \(place == "path" ? Schema.string : Schema.parameter(name))
+                          schema: \(location == "path" ? Schema.string : Schema.parameter(name))
 
                 """
         }
         text += "      responses:\n"
-        for answer in call.answers {
-            text += "        \"\(answer.status)\": \(response(answer, of: call))\n"
+        for spec in call.responses {
+            text += "        \"\(spec.status)\": \(response(spec, of: call))\n"
         }
-        let isDescribed = Set(call.answers.map(\.status))
+        let isDescribed = Set(call.responses.map(\.status))
         for (status, name, _) in errors where !isDescribed.contains(status) {
             if isPublic, status == 401 || status == 403 { continue }
             text += "        \"\(status)\": {$ref: \"#/components/responses/\(name)\"}\n"
@@ -102,12 +102,12 @@ public enum OpenAPI {
             (String($0.dropFirst().dropLast()), "path", "1 to 255 bytes; a slash is written %2F")
         }
         parameters += call.parameters.map { ($0.key, "query", $0.value) }
-        if call.isQuestion {
+        if call.isQuery {
             parameters.append(
                 ("consistency", "query", "stale: this node's copy will do, Age says how old"))
         }
         parameters += call.fields.map { ($0.key, "header", $0.value) }
-        if call.takesKey {
+        if call.acceptsIdempotencyKey {
             parameters.append(
                 ("Idempotency-Key", "header", "any text: a repetition is not done again"))
         }
@@ -118,7 +118,7 @@ public enum OpenAPI {
         let isRequired = !Schema.optionalBodies.contains(call.id)
         let content: String
         switch call.body {
-        case .none, .unread: return nil
+        case .none, .ignored: return nil
         case .object(let example):
             content = "application/json: \(json(example, Schema.request(example, of: call.id)))"
         case .data(let example): content = "application/json: \(json(example, Schema.object))"
@@ -127,18 +127,18 @@ public enum OpenAPI {
         return "{required: \(isRequired), content: {\(content)}}"
     }
 
-    private static func response(_ answer: HTTPAnswerForm, of call: Call) -> String {
-        var parts = ["description: \(quoted(answer.meaning))"]
-        if !answer.fields.isEmpty {
-            let fields = answer.fields.map { "\($0): {schema: \(Schema.parameter($0))}" }
+    private static func response(_ spec: HTTPResponseSpec, of call: Call) -> String {
+        var parts = ["description: \(quoted(spec.meaning))"]
+        if !spec.fields.isEmpty {
+            let fields = spec.fields.map { "\($0): {schema: \(Schema.parameter($0))}" }
             parts.append("headers: {\(fields.joined(separator: ", "))}")
         }
-        if let type = answer.type {
+        if let type = spec.type {
             let form =
                 if type == "application/problem+json" {
                     ##"{schema: {$ref: "#/components/schemas/Problem"}}"##
                 } else if type.hasSuffix("json") {
-                    answer.example.map { json($0, Schema.response($0, of: call.id)) }
+                    spec.example.map { json($0, Schema.response($0, of: call.id)) }
                         ?? "{schema: \(Schema.object)}"
                 } else {
                     bytes(type)

@@ -1,20 +1,20 @@
 /// A name in a client's request, and its value as JSON.
-public struct SaidName {
+public struct RequestParameter {
     let name: String
     let value: [UInt8]
 
     /// The members of a JSON object; nil if the input is not an object.
-    static func all(in text: [UInt8]) -> [SaidName]? {
+    static func all(in text: [UInt8]) -> [RequestParameter]? {
         var scanner = JSONScanner(text)
         guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return nil }
-        return members.map { SaidName(name: $0.name, value: scanner.compact($0.value)) }
+        return members.map { RequestParameter(name: $0.name, value: scanner.compact($0.value)) }
     }
 
     /// Null counts as absent, unless it is a value to be stored.
     var isNull: Bool { value == Array("null".utf8) }
 
     /// True if the input is an object whose member names are distinct and all in `names`.
-    static func isPlain(_ text: [UInt8], _ names: [String]) -> Bool {
+    static func hasOnlyKnownNames(_ text: [UInt8], _ names: [String]) -> Bool {
         var scanner = JSONScanner(text)
         guard let members = (try? scanner.members()) ?? nil, scanner.isAtEnd else { return false }
         return members.count <= names.count
@@ -46,19 +46,19 @@ extension RouteRequest {
     ]
 
     /// Normalizes all parameters of the request. Throws if a significant name is unknown.
-    mutating func read(_ operation: [SaidName], of route: HTTPRoute) throws(HTTPProblem) {
-        if request.body.starts(with: [0xEF, 0xBB, 0xBF]) { request.body.removeFirst(3) }
+    mutating func read(_ operation: [RequestParameter], of route: HTTPRoute) throws(HTTPProblem) {
+        if http.body.starts(with: [0xEF, 0xBB, 0xBF]) { http.body.removeFirst(3) }
         if !target.query.isEmpty { try readQuery(of: route) }
         try checkConditions(of: route)
-        if !operation.isEmpty { _ = try take(operation, of: route, isOperation: true) }
-        guard !request.body.isEmpty else { return }
+        if !operation.isEmpty { _ = try distribute(operation, of: route, isOperation: true) }
+        guard !http.body.isEmpty else { return }
         switch route.body {
-        case .data, .bytes, .unread: return
+        case .data, .bytes, .ignored: return
         case .object:
-            guard !SaidName.isPlain(request.body, route.bodyNames) else { return }
-            if let said = SaidName.all(in: request.body) { try readBody(said, route) }
+            guard !RequestParameter.hasOnlyKnownNames(http.body, route.bodyNames) else { return }
+            if let sent = RequestParameter.all(in: http.body) { try readBody(sent, route) }
         case .none:
-            if let said = SaidName.all(in: request.body) ?? form { try readBody(said, route) }
+            if let sent = RequestParameter.all(in: http.body) ?? form { try readBody(sent, route) }
         }
     }
 
@@ -81,13 +81,13 @@ extension RouteRequest {
                 throw .invalid(
                     "parameter",
                     "\(route.method.name) \(route.path) knows no '\(parameter.name)'. "
-                        + Self.takes(known))
+                        + Self.acceptedNamesHint(known))
             }
             try add(name, parameter.value)
         }
     }
 
-    private static func takes(_ known: [String]) -> String {
+    private static func acceptedNamesHint(_ known: [String]) -> String {
         known.isEmpty ? "It takes no parameters." : "It takes \(known.joined(separator: ", "))."
     }
 
@@ -106,46 +106,47 @@ extension RouteRequest {
     /// Throws if a write has a condition that its route would ignore.
     private func checkConditions(of route: HTTPRoute) throws(HTTPProblem) {
         guard route.method != .get, route.method != .head else { return }
-        for name in ["If-Match", "If-None-Match"] where request.fields[name] != nil {
+        for name in ["If-Match", "If-None-Match"] where http.fields[name] != nil {
             guard !route.fields.contains(where: { $0.key == name }) else { continue }
             throw .invalid(name, "\(route.method.name) \(route.path) has no conditions.")
         }
     }
 
-    private mutating func add(condition name: String, _ said: SaidName) throws(HTTPProblem) {
-        var (field, value) = (name, said.text)
+    private mutating func add(condition name: String, _ sent: RequestParameter) throws(HTTPProblem)
+    {
+        var (field, value) = (name, sent.text)
         if field == "If-Match" {
             let digits = value.filter { $0 != "\"" }
             // Version 0 means that the value was never written.
             (field, value) = digits == "0" ? ("If-None-Match", "*") : (field, "\"\(digits)\"")
         }
-        if let other = request.fields[field], other != value {
+        if let other = http.fields[field], other != value {
             throw .invalid(field, "\(field) is there twice: \(other) and \(value).")
         }
-        request.fields.append(field, value)
+        http.fields.append(field, value)
     }
 
     // MARK: The body
 
     /// The body as a URL-encoded form, such as `ttl=60&owner=ann` from `curl -d`.
-    private var form: [SaidName]? {
-        guard request.fields.mediaType == "application/x-www-form-urlencoded",
-            let text = String(validating: request.body, as: UTF8.self),
+    private var form: [RequestParameter]? {
+        guard http.fields.mediaType == "application/x-www-form-urlencoded",
+            let text = String(validating: http.body, as: UTF8.self),
             let parameters = try? HTTPTarget("/?" + text).query
         else { return nil }
         return parameters.map { parameter in
             var value: [UInt8] = []
             parameter.value.appendJSON(to: &value)
-            return SaidName(name: parameter.name, value: value)
+            return RequestParameter(name: parameter.name, value: value)
         }
     }
 
     private mutating func readBody(
-        _ said: [SaidName], _ route: HTTPRoute
+        _ sent: [RequestParameter], _ route: HTTPRoute
     ) throws(HTTPProblem) {
-        let rest = try take(said, of: route)
+        let rest = try distribute(sent, of: route)
         guard !rest.isEmpty || !route.bodyNames.isEmpty else {
-            request.body = []
+            http.body = []
             return
         }
         var writer = JSONWriter()
@@ -155,14 +156,14 @@ extension RouteRequest {
             writer.raw(part.value)
         }
         writer.endObject()
-        request.body = writer.bytes
+        http.body = writer.bytes
     }
 
     /// Moves parameters into the query or the header fields, and returns those that stay in the
     /// body.
-    private mutating func take(
-        _ said: [SaidName], of route: HTTPRoute, isOperation: Bool = false
-    ) throws(HTTPProblem) -> [SaidName] {
+    private mutating func distribute(
+        _ sent: [RequestParameter], of route: HTTPRoute, isOperation: Bool = false
+    ) throws(HTTPProblem) -> [RequestParameter] {
         let bodyNames = isOperation ? [] : route.bodyNames
         let headers = Self.headerFields.filter { header in
             header.key == "idempotency_key"
@@ -170,8 +171,8 @@ extension RouteRequest {
                 : route.fields.contains { $0.key == header.value }
         }
         let known = bodyNames + route.queryNames + headers.keys.sorted()
-        var body: [SaidName] = []
-        for part in said {
+        var body: [RequestParameter] = []
+        for part in sent {
             let meaning = FieldNames.meaning(of: part.name, among: known)
             if part.isNull {
                 guard case .known(let name) = meaning, bodyNames.contains(name) else { continue }
@@ -182,25 +183,26 @@ extension RouteRequest {
                     guard other.value != part.value else { continue }
                     throw .invalid("body", "\"\(name)\" is there twice, with two values.")
                 }
-                body.append(SaidName(name: name, value: part.value))
+                body.append(RequestParameter(name: name, value: part.value))
             case .known(let name):
                 if let field = headers[name] {
                     try add(condition: field, part)
                 } else {
                     try add(name, part.text)
                 }
-            case .vital:
+            case .significant:
                 throw .invalid(
                     "body",
                     "\"\(part.name)\" is not understood by \(route.method.name) \(route.path), and "
-                        + "without it the request would mean something else. " + Self.takes(known))
-            case .other where !isOperation && route.bodyNames.isEmpty && route.method != .get:
+                        + "without it the request would mean something else. "
+                        + Self.acceptedNamesHint(known))
+            case .ignorable where !isOperation && route.bodyNames.isEmpty && route.method != .get:
                 // Ignoring the name could do harm: the request might remove all messages instead of one.
                 throw .invalid(
                     "body",
                     "\"\(part.name)\" is not understood by \(route.method.name) \(route.path). "
-                        + Self.takes(known))
-            case .other: names.list.append(part.name)
+                        + Self.acceptedNamesHint(known))
+            case .ignorable: ignoredNames.list.append(part.name)
             }
         }
         return body

@@ -1,14 +1,14 @@
 /// A request that has matched a route.
 public struct RouteRequest {
     /// The request, with its header fields and body normalized for the route.
-    public internal(set) var request: HTTPRequest
+    public internal(set) var http: HTTPRequest
     public let target: HTTPTarget
     /// The name in the path, for example that of a lock.
     public let key: String
     /// Parses the body.
     public let reader: JSONReader
     /// The unknown names that were ignored.
-    let names: IgnoredNames
+    let ignoredNames: IgnoredNames
     /// The parameters by their documented names. The client may have sent them in the query or in the body.
     var parameters: [(name: String, value: String)] = []
 
@@ -20,8 +20,8 @@ public struct RouteRequest {
     /// The version required by `If-Match` or `If-None-Match`: nil if the request is unconditional,
     /// 0 if the value must not exist.
     func expectedVersion() throws(HTTPProblem) -> UInt64? {
-        if let tag = request.fields["if-match"] {
-            guard request.fields["if-none-match"] == nil else {
+        if let tag = http.fields["if-match"] {
+            guard http.fields["if-none-match"] == nil else {
                 throw .invalid("If-Match", "Send If-Match or If-None-Match, not both.")
             }
             guard tag.hasPrefix("\""), tag.hasSuffix("\""), tag.utf8.count > 2,
@@ -32,7 +32,7 @@ public struct RouteRequest {
             }
             return version
         }
-        guard let tag = request.fields["if-none-match"] else { return nil }
+        guard let tag = http.fields["if-none-match"] else { return nil }
         guard tag == "*" else {
             throw .invalid("If-None-Match", "Only * is understood: write if there is none.")
         }
@@ -43,9 +43,9 @@ public struct RouteRequest {
     /// expected one.
     func parseObject(_ form: String) throws(HTTPProblem) {
         do throws(JSONError) {
-            try reader.parse(request.body)
+            try reader.parse(http.body)
         } catch {
-            throw .invalid("JSON", "The body must be \(form). It is refused: \(fault(error)).")
+            throw .invalid("JSON", "The body must be \(form). It is refused: \(problem(error)).")
         }
         guard reader.root == .object else {
             throw HTTPProblem(.badRequest, "No JSON object", "The body must be \(form).")
@@ -53,27 +53,28 @@ public struct RouteRequest {
     }
 
     /// Explains to the client why the body is not JSON.
-    private func fault(_ error: JSONError) -> String {
-        let type = request.fields.mediaType ?? ""
-        if request.body.allSatisfy({ $0 <= 0x20 }) { return "it is empty" }
+    private func problem(_ error: JSONError) -> String {
+        let type = http.fields.mediaType ?? ""
+        if http.body.allSatisfy({ $0 <= 0x20 }) { return "it is empty" }
         if type.hasPrefix("multipart/") { return "it is a form with files, not JSON" }
-        if let fault = JSONSyntax.unicodeFault(in: request.body) { return fault }
+        if let problem = JSONSyntax.unicodeProblem(in: http.body) { return problem }
         guard error == .malformed || error == .badNumber else { return "\(error)" }
-        var scanner = JSONScanner(request.body)
-        do throws(JSONScanner.Fault) {
-            _ = try scanner.wholeValue()
+        var scanner = JSONScanner(http.body)
+        do throws(JSONScanner.SyntaxError) {
+            _ = try scanner.document()
             return "\(error)"
         } catch {
             let isForm = type == "application/x-www-form-urlencoded"
-            let begins = request.body.first { $0 > 0x20 }
-            let isNone = begins != UInt8(ascii: "{") && request.body.contains(UInt8(ascii: "="))
-            return isForm && isNone ? "it is a form, not JSON" : error.text
+            let firstByte = http.body.first { $0 > 0x20 }
+            let looksLikeForm =
+                firstByte != UInt8(ascii: "{") && http.body.contains(UInt8(ascii: "="))
+            return isForm && looksLikeForm ? "it is a form, not JSON" : error.text
         }
     }
 
     /// Throws if there is a body with content, which this route would ignore.
     func expectNoBody() throws(HTTPProblem) {
-        let body = request.body.filter { $0 > 0x20 }
+        let body = http.body.filter { $0 > 0x20 }
         guard body.isEmpty || body == Array("{}".utf8) || body == Array("null".utf8) else {
             throw .invalid("body", "No body is read here. Say it in the query: ?name=value.")
         }
@@ -81,9 +82,9 @@ public struct RouteRequest {
 
     /// Parses a parameter as a number of seconds, possibly fractional.
     func seconds(
-        _ name: String, _ usual: Interval, _ bounds: ClosedRange<Interval>
+        _ name: String, _ defaultValue: Interval, _ bounds: ClosedRange<Interval>
     ) throws(HTTPProblem) -> Interval {
-        guard let text = self[name] else { return usual }
+        guard let text = self[name] else { return defaultValue }
         guard let value = Double(text), value >= 0, value < 1e9,
             bounds.contains(.milliseconds(Int64(value * 1_000)))
         else {
@@ -105,13 +106,15 @@ public struct RouteRequest {
     }
 
     /// Marks these parameters as having no effect. The response lists those that were sent.
-    func ignore(_ parameters: String...) { names.list += parameters.filter { self[$0] != nil } }
+    func ignore(_ parameters: String...) {
+        ignoredNames.list += parameters.filter { self[$0] != nil }
+    }
 
     /// Parses an integer parameter.
     func number(
-        _ name: String, _ usual: Int, _ bounds: ClosedRange<Int>
+        _ name: String, _ defaultValue: Int, _ bounds: ClosedRange<Int>
     ) throws(HTTPProblem) -> Int {
-        guard let text = self[name] else { return usual }
+        guard let text = self[name] else { return defaultValue }
         guard let value = Int(text), bounds.contains(value) else {
             throw .invalid(
                 name,
@@ -124,7 +127,7 @@ public struct RouteRequest {
 extension JSONSyntax {
     /// Explains a Unicode error in a document to the client; nil if there is none, or another error
     /// comes first.
-    static func unicodeFault(in bytes: [UInt8]) -> String? {
+    static func unicodeProblem(in bytes: [UInt8]) -> String? {
         switch fault(in: bytes) {
         case .notUTF8?: "it is not UTF-8; save or send the text as UTF-8"
         case .unpairedSurrogate?:

@@ -13,12 +13,12 @@ extension ServiceEdge {
         guard type == name else { return nil }
         var fields = fields
         let request = message(in: fields.reader)
-        if request == nil || request?.isAnswer == true { fields.faults.append("message") }
+        if request == nil || request?.isAnswer == true { fields.invalidNames.append("message") }
         let numbering = fields.numbering()
-        guard let request, fields.complaint == nil else {
-            let complaint = fields.complaint ?? ""
+        guard let request, fields.errorMessage == nil else {
+            let errorMessage = fields.errorMessage ?? ""
             throw ChatJSON.Refusal {
-                encode(failure: complaint, .invalidRequest, request?.key, into: &$0)
+                encode(failure: errorMessage, .invalidRequest, request?.key, into: &$0)
             }
         }
         return .service(request, request: numbering)
@@ -26,7 +26,7 @@ extension ServiceEdge {
 
     public static func encode(answer: ServiceMessage, into out: inout [UInt8]) {
         out.text(#"{"type":"#, name + "_answer")
-        out.text(#","data":{"message":"#, hexText(answer.encoded()))
+        out.text(#","data":{"message":"#, hexString(answer.encoded()))
     }
 
     public static func encode(
@@ -40,12 +40,12 @@ extension ServiceEdge {
 
     public static func encode(request: ServiceMessage, into out: inout [UInt8]) {
         out.text(#"{"type":"#, name)
-        out.text(#","data":{"message":"#, hexText(request.encoded()))
+        out.text(#","data":{"message":"#, hexString(request.encoded()))
     }
 
     public static func message(
         _ type: String, _ reader: JSONReader
-    ) throws(ChatJSON.Unreadable) -> ServerMessage? {
+    ) throws(ChatJSON.DecodeError) -> ServerMessage? {
         switch type {
         case "\(name)_answer":
             guard let answer = message(in: reader), answer.isAnswer else { throw .malformed(type) }
@@ -63,8 +63,8 @@ extension ServiceEdge {
             return nil
         }
         var bytes: [UInt8] = []
-        for place in stride(from: 0, to: digits.count, by: 2) {
-            let pair = String(decoding: digits[place..<place + 2], as: UTF8.self)
+        for index in stride(from: 0, to: digits.count, by: 2) {
+            let pair = String(decoding: digits[index..<index + 2], as: UTF8.self)
             guard let byte = UInt8(pair, radix: 16) else { return nil }
             bytes.append(byte)
         }

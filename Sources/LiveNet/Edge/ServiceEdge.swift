@@ -15,7 +15,7 @@ public protocol ServiceEdge: Sendable {
 
     static var routes: [HTTPRoute] { get }
     /// Encodes the service's answer as an HTTP response.
-    static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    static func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse
     /// For the answer to a query: the query whose fingerprint is the response's `index`; nil if the
     /// response has no index.
     static func indexedQuery(of answer: ServiceMessage) -> ServiceMessage?
@@ -37,7 +37,7 @@ public protocol ServiceEdge: Sendable {
     /// Appends a request, for clients.
     static func encode(request: ServiceMessage, into out: inout [UInt8])
     /// Decodes a node's message, for clients; nil if the type belongs to another service.
-    static func message(_ type: String, _ reader: JSONReader) throws(ChatJSON.Unreadable)
+    static func message(_ type: String, _ reader: JSONReader) throws(ChatJSON.DecodeError)
         -> ServerMessage?
 }
 

@@ -4,25 +4,26 @@ extension ServiceRequest {
     init(
         _ message: ServiceMessage, _ edge: any ServiceEdge.Type, _ request: RouteRequest
     ) throws(HTTPProblem) {
-        let ignored = FieldNames.shown(request.names.list)
+        let ignored = FieldNames.truncated(request.ignoredNames.list)
         let waits = request.parameters.contains {
             $0.name == "wait" || $0.name == "timeout" || $0.name == "index"
         }
         guard !message.isQuery else {
             self.init(
-                message, service: edge.service, asked: try Self.asked(message, request),
-                waits: waits, knownTag: request.request.fields["if-none-match"], ignored: ignored)
+                message, service: edge.service, nodeRequest: try Self.nodeRequest(message, request),
+                waits: waits, knownTag: request.http.fields["if-none-match"],
+                unknownParameters: ignored)
             return
         }
-        guard let key = request.request.fields["idempotency-key"] else {
+        guard let key = request.http.fields["idempotency-key"] else {
             self.init(
-                message, service: edge.service, asked: .service(message, request: nil),
-                waits: waits, ignored: ignored)
+                message, service: edge.service, nodeRequest: .service(message, request: nil),
+                waits: waits, unknownParameters: ignored)
             return
         }
         // Invalid UTF-8 was replaced by U+FFFD, which could make different keys collide.
         guard (1...255).contains(key.utf8.count), !key.unicodeScalars.contains("\u{FFFD}"),
-            Services.traits(of: message).patience == .zero
+            Services.traits(of: message).maxWait == .zero
         else {
             throw .invalid(
                 "Idempotency-Key",
@@ -35,11 +36,11 @@ extension ServiceRequest {
         }
         let batch = ServiceMessage(Batch(message.batch?.commands ?? [message], key: key))
         self.init(
-            batch, service: edge.service, named: message.batch == nil ? message : nil,
-            asked: .service(batch, request: nil), waits: waits, ignored: ignored)
+            batch, service: edge.service, keyedCommand: message.batch == nil ? message : nil,
+            nodeRequest: .service(batch, request: nil), waits: waits, unknownParameters: ignored)
     }
 
-    private static func asked(
+    private static func nodeRequest(
         _ query: ServiceMessage, _ request: RouteRequest
     ) throws(HTTPProblem) -> ClientRequest? {
         switch request["consistency"] {
@@ -52,29 +53,30 @@ extension ServiceRequest {
         guard let known = UInt64(text) else {
             throw .invalid("index", "It is the one that came with the last answer.")
         }
-        let wait = try request.seconds("wait", .seconds(60), .zero...longestWait)
+        let wait = try request.seconds("wait", .seconds(60), .zero...maxWait)
         return .watch(query, known: known, wait: wait)
     }
 
-    private static let longestWait = Interval.seconds(3_600)
+    private static let maxWait = Interval.seconds(3_600)
 
     /// The answer as an HTTP response, which lists the ignored names.
-    public func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse {
+    public func response(_ answer: ServiceMessage, in context: ResponseContext) -> HTTPResponse {
         var response = plainResponse(answer, in: context)
-        guard !ignored.isEmpty, response.fields["content-type"]?.hasSuffix("json") == true,
+        guard !unknownParameters.isEmpty,
+            response.fields["content-type"]?.hasSuffix("json") == true,
             response.body.last == UInt8(ascii: "}")
         else { return response }
         response.body.removeLast()
-        response.body.text(#","ignored":"#, ignored)
+        response.body.text(#","ignored":"#, unknownParameters)
         response.body.append(UInt8(ascii: "}"))
         return response
     }
 
     private func plainResponse(
-        _ answer: ServiceMessage, in context: AnswerContext
+        _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         let edge = edge(of: service)
-        guard let named else {
+        guard let keyedCommand else {
             let response = edge.response(answer, in: context)
             guard let knownTag, response.status == .ok, response.fields["etag"] == knownTag else {
                 return response
@@ -82,7 +84,7 @@ extension ServiceRequest {
             return HTTPResponse(HTTPStatus(304), fields: ["ETag": knownTag], body: [])
         }
         var context = context
-        context.request = named
+        context.request = keyedCommand
         switch answer.batchAnswer {
         case .done(let answers)? where answers.count == 1:
             return edge.response(answers[0], in: context)

@@ -10,8 +10,8 @@ public enum XMLRPCReader {
         _ bytes: [UInt8], limits: RPCLimits = .call
     ) throws(RPCParseError) -> RPCDocument {
         guard bytes.count <= limits.maximumBytes else { throw .tooLarge }
-        let reading = Reading(limits)
-        return try reading.run(bytes)
+        let context = ParserContext(limits)
+        return try context.run(bytes)
     }
 
     public static func call(
@@ -35,7 +35,7 @@ public enum XMLRPCReader {
 
 extension RPCPlan {
     /// Plans the calls in a request body. A body that is not a valid call gets a fault.
-    public init(reading body: [UInt8]) {
+    public init(context body: [UInt8]) {
         do throws(RPCParseError) {
             self.init(try XMLRPCReader.call(body))
         } catch {
@@ -45,7 +45,7 @@ extension RPCPlan {
 }
 
 /// The state that expat's callbacks share while one document is parsed.
-private final class Reading {
+private final class ParserContext {
     private var builder: RPCBuilder
     private var error: RPCParseError?
     private let parser: XML_Parser
@@ -66,19 +66,20 @@ private final class Reading {
             parser,
             { data, name, _ in
                 let name = String(cString: name!)
-                Reading.of(data).attempt { builder throws(RPCParseError) in
+                ParserContext.of(data).attempt { builder throws(RPCParseError) in
                     try builder.start(name)
                 }
             },
             { data, _ in
-                Reading.of(data).attempt { builder throws(RPCParseError) in try builder.end() }
+                ParserContext.of(data).attempt { builder throws(RPCParseError) in try builder.end()
+                }
             })
         XML_SetCharacterDataHandler(parser) { data, text, count in
             let text = UnsafeRawBufferPointer(start: text, count: Int(count))
-            Reading.of(data).attempt { builder in builder.characters(text) }
+            ParserContext.of(data).attempt { builder in builder.characters(text) }
         }
         XML_SetStartDoctypeDeclHandler(parser) { data, _, _, _, _ in
-            Reading.of(data).fail(.documentType)
+            ParserContext.of(data).fail(.documentType)
         }
         let status = bytes.withUnsafeBytes {
             XML_Parse(
@@ -95,8 +96,8 @@ private final class Reading {
         if code == XML_ERROR_UNKNOWN_ENCODING || code == XML_ERROR_INCORRECT_ENCODING {
             return .unknownEncoding
         }
-        let why = XML_ErrorString(code).map { String(cString: $0) } ?? "error"
-        return .notWellFormed("\(why) in line \(XML_GetCurrentLineNumber(parser))")
+        let reason = XML_ErrorString(code).map { String(cString: $0) } ?? "error"
+        return .notWellFormed("\(reason) in line \(XML_GetCurrentLineNumber(parser))")
     }
 
     private func attempt(_ body: (inout RPCBuilder) throws(RPCParseError) -> Void) {
@@ -111,7 +112,7 @@ private final class Reading {
         XML_StopParser(parser, XML_Bool(XML_FALSE))
     }
 
-    private static func of(_ data: UnsafeMutableRawPointer?) -> Reading {
-        Unmanaged<Reading>.fromOpaque(data!).takeUnretainedValue()
+    private static func of(_ data: UnsafeMutableRawPointer?) -> ParserContext {
+        Unmanaged<ParserContext>.fromOpaque(data!).takeUnretainedValue()
     }
 }

@@ -10,30 +10,30 @@ struct Admission {
     let descriptors: Int
 
     /// The descriptors that the client loops use themselves.
-    private let ofLoops: Int
+    private let loopDescriptors: Int
 
     /// Below this limit the node logs a warning at startup.
-    static let usual = 4096
+    static let recommended = 4096
     /// Chat clients leave this many descriptors free, or half of all if that is less.
-    private static let kept = 128
+    private static let reserved = 128
 
-    init(descriptors: Int = Self.allowed, threads: Int = 1) {
+    init(descriptors: Int = Self.processLimit, threads: Int = 1) {
         self.descriptors = descriptors
         // Each loop uses four, plus one while it hands off a connection.
-        ofLoops = threads > 1 ? 5 * threads : 0
+        loopDescriptors = threads > 1 ? 5 * threads : 0
     }
 
     /// The total number of connections, of both kinds, below which one of this kind is accepted.
     func maximum(_ kind: EdgeKind) -> Int {
-        let descriptors = descriptors - ofLoops
-        let kept = min(Self.kept, descriptors / 2)
+        let descriptors = descriptors - loopDescriptors
+        let reserved = min(Self.reserved, descriptors / 2)
         return switch kind {
-        case .webSocket: descriptors - kept
-        case .http: descriptors - kept / 2
+        case .webSocket: descriptors - reserved
+        case .http: descriptors - reserved / 2
         }
     }
 
-    private static var allowed: Int {
+    private static var processLimit: Int {
         var limit = rlimit()
         guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else {
             return 1024

@@ -17,8 +17,8 @@ enum BrowserFile {
         + "connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
     private static let all = Dictionary(
-        uniqueKeysWithValues: (0..<browser_file_count()).map { place in
-            let file = browser_file_at(place)
+        uniqueKeysWithValues: (0..<browser_file_count()).map { index in
+            let file = browser_file_at(index)
             let path = String(cString: file.path)
             let type = types[String(path.split(separator: ".").last ?? "")] ?? "text/plain"
             let fields: HTTPFields = [

@@ -12,7 +12,7 @@ final class ClientBudgets: Sendable {
     static let connectionBytes = 4 << 10
     /// Output below this size is charged only if the socket does not accept it immediately.
     static let largeOutputBytes = 16 << 10
-    static let mostLists = 8
+    static let maxRoomLists = 8
 
     private struct State {
         var pool: ClientPool
@@ -22,9 +22,9 @@ final class ClientBudgets: Sendable {
 
     let limit: Int
     /// The number of room lists being sent to other clusters. Each may take 12 MB.
-    let lists = Atomic(0)
+    let pendingRoomLists = Atomic(0)
     private let state: Mutex<State>
-    private let short = Atomic(false)
+    private let lowOnMemory = Atomic(false)
 
     init(_ settings: NodeSettings) {
         limit = settings.clientMemory
@@ -38,7 +38,7 @@ final class ClientBudgets: Sendable {
     var usage: PoolUsage { state.withLock { $0.pool.usage(Self.name) } }
 
     /// True while more than half of the memory is in use.
-    var isShort: Bool { short.load(ordering: .relaxed) }
+    var isLowOnMemory: Bool { lowOnMemory.load(ordering: .relaxed) }
 
     /// Changes a connection's charge and evicts connections if that exceeds the limit. Returns
     /// whether the connection is still in the pool, and whether any loop has pending evictions.
@@ -51,13 +51,13 @@ final class ClientBudgets: Sendable {
                 let loop = Int(eviction.connection.slot) % state.evictions.count
                 state.evictions[loop].append(eviction)
             }
-            short.store(state.pool.used > limit / 2, ordering: .relaxed)
+            lowOnMemory.store(state.pool.used > limit / 2, ordering: .relaxed)
             return (state.pool.contains(id), state.evictions.contains { !$0.isEmpty })
         }
     }
 
     /// Removes and returns the evictions that a loop must carry out.
-    func takeEvictions(ofLoop number: Int) -> [ClientPool.Eviction] {
-        state.withLock { exchange(&$0.evictions[number], with: []) }
+    func takeEvictions(ofLoop loopIndex: Int) -> [ClientPool.Eviction] {
+        state.withLock { exchange(&$0.evictions[loopIndex], with: []) }
     }
 }

@@ -1,5 +1,5 @@
 /// Drives the `Conversation` of one client: feeds it socket events and performs its effects.
-final class ClientConnection: Caller, StreamHandler {
+final class ClientConnection: BaseConnection, StreamHandler {
     private var conversation: Conversation
     /// Pending effects, in FIFO order.
     private var outbox = Outbox<ConversationEffect>()
@@ -19,37 +19,37 @@ final class ClientConnection: Caller, StreamHandler {
     /// True while this connection counts toward `ClientBudgets.pendingRoomLists`.
     private var isListing = false
     /// When the current request was sent to the node; nil for requests that may wait.
-    private var askedAt: Instant?
+    private var requestedAt: Instant?
     /// The running checksum of an upload, if the client supplied one.
     private var checksum: Checksum?
     /// Unknown fields of WebSocket requests, kept until the reply has been sent.
-    private var ignored: [ChatJSON.Ignored] = []
+    private var ignoredFields: [ChatJSON.Ignored] = []
     /// Caches the last `Authorization` field and the access that it grants.
-    private var known: (field: String, access: Access)?
+    private var cachedToken: (field: String, access: Access)?
     /// POST requests are XML-RPC calls.
-    private let takesCalls: Bool
+    private let isXMLRPC: Bool
     /// Whether the WebSocket was opened by a cross-origin page; nil if there is no WebSocket.
-    private var isForeign: Bool?
+    private var isCrossOrigin: Bool?
     /// The time of the current step.
     private var now = Instant.zero
     /// The metadata of the node's last answer.
-    private var facts = AnswerFacts()
+    private var answerInfo = AnswerInfo()
     /// The current request is for a backup.
     private var isBackingUp = false
     /// Holds the backup during the step that starts sending it.
-    private var fetched: [Backup] = []
+    private var fetchedBackup: [Backup] = []
 
     /// A chat client with a larger backlog is disconnected immediately.
-    private static let mostUnread = 8 << 20
+    private static let maxBacklog = 8 << 20
 
     private init(
-        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool,
+        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, isXMLRPC: Bool,
         _ server: ClientLoop
     ) {
-        self.takesCalls = takesCalls
+        self.isXMLRPC = isXMLRPC
         var limits = server.settings.edge
-        limits.http.streamsPatches = kind == .http && !takesCalls
-        limits.allowsWebSocket = !takesCalls
+        limits.http.streamsPatches = kind == .http && !isXMLRPC
+        limits.allowsWebSocket = !isXMLRPC
         limits.reportsHeads = true
         conversation = Conversation(kind: kind, limits: limits, at: server.loop.now)
         super.init(stream, id, server)
@@ -57,10 +57,10 @@ final class ClientConnection: Caller, StreamHandler {
 
     /// Starts serving an accepted stream. `leftover` holds bytes that were already read from it.
     static func accept(
-        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, takesCalls: Bool = false,
+        _ stream: Stream, _ id: ConnectionID, _ kind: EdgeKind, isXMLRPC: Bool = false,
         _ server: ClientLoop, leftover: [UInt8] = []
     ) {
-        let connection = ClientConnection(stream, id, kind, takesCalls: takesCalls, server)
+        let connection = ClientConnection(stream, id, kind, isXMLRPC: isXMLRPC, server)
         stream.start(connection)
         connection.updateTimer()
         if !leftover.isEmpty { connection.step(.edge(.received(leftover))) }
@@ -77,24 +77,24 @@ final class ClientConnection: Caller, StreamHandler {
     /// node has ready. So the end of the stream reaches the conversation only when it stops making
     /// progress.
     func streamReachedEnd(_ stream: Stream) {
-        let held = conversation.standing.heldBytes
-        guard !conversation.standing.isOpen, held > 0 else { return step(.edge(.endOfStream)) }
+        let held = conversation.status.heldBytes
+        guard !conversation.status.isOpen, held > 0 else { return step(.edge(.endOfStream)) }
         afterEarlierAnswers { [self] in
-            let isShrinking = conversation.standing.heldBytes < held
+            let isShrinking = conversation.status.heldBytes < held
             isShrinking ? streamReachedEnd(stream) : step(.edge(.endOfStream))
         }
     }
 
     /// Runs `work` after the node's immediate answers to all earlier requests have arrived.
     private func afterEarlierAnswers(_ work: @escaping () -> Void) {
-        server.ask(for: id, { _ in }, then: work)
+        server.queryNode(for: id, { _ in }, then: work)
     }
 
     func stream(_ stream: Stream, backlog bytes: Int) { step(.unread(bytes: bytes)) }
 
     func stream(_ stream: Stream, closed end: StreamEnd) {
         step(.edge(.reset))
-        if isListing { server.budgets.lists.subtract(1, ordering: .relaxed) }
+        if isListing { server.budgets.pendingRoomLists.subtract(1, ordering: .relaxed) }
         isListing = false
         endSlice()
         unregister()
@@ -102,7 +102,7 @@ final class ClientConnection: Caller, StreamHandler {
 
     override func onTimer() {
         timer = nil
-        if let due = conversation.standing.deadline, due <= server.loop.now {
+        if let due = conversation.status.deadline, due <= server.loop.now {
             step(.edge(.tick))
         } else {
             updateTimer()
@@ -110,47 +110,47 @@ final class ClientConnection: Caller, StreamHandler {
     }
 
     /// Handles the node's answer: as a response for an HTTP client, as a message for a chat client.
-    override func take(answer: ServerMessage, _ facts: AnswerFacts) {
+    override func handle(answer: ServerMessage, _ info: AnswerInfo) {
         endSlice()
         // The node keeps answering until it learns that the client has disconnected.
         guard isConnected, !stream.isClosed else { return }
-        guard !conversation.standing.isOpen else { return send(answer) }
+        guard !conversation.status.isOpen else { return send(answer) }
         guard !isBackingUp else { return fetchBackup(for: answer) }
-        self.facts = facts
-        let asked = exchange(&askedAt, with: nil)
+        self.answerInfo = info
+        let startedAt = exchange(&requestedAt, with: nil)
         step(.answer(answer))
-        if let asked { server.counters.withLock { $0.answers.add(now - asked) } }
+        if let startedAt { server.counters.withLock { $0.requestLatencies.add(now - startedAt) } }
     }
 
     /// The answer proves that the node's state is recent enough, so fetch and send its current
     /// state.
     private func fetchBackup(for answer: ServerMessage) {
         isBackingUp = false
-        server.ask(for: id, { $0.look { $0.backup } }) { [self] in
-            fetched = [$0]
+        server.queryNode(for: id, { $0.withNode { $0.backup } }) { [self] in
+            fetchedBackup = [$0]
             step(.answer(answer))
-            fetched = []
+            fetchedBackup = []
         }
     }
 
     override func close(_ reason: CloseReason) { step(.close(reason)) }
 
     override var heldBytes: Int {
-        conversation.standing.heldBytes + conversation.standing.pendingBytes
+        conversation.status.heldBytes + conversation.status.pendingBytes
             + (deferredMessages?.reduce(deferredTokenBytes) { $0 + $1.heldBytes } ?? 0)
-            + rememberedTokenBytes
+            + cachedTokenBytes
     }
 
     /// The base charge for a connection covers a token of typical size.
-    private var rememberedTokenBytes: Int { max((known?.field.utf8.count ?? 0) - 1_024, 0) }
+    private var cachedTokenBytes: Int { max((cachedToken?.field.utf8.count ?? 0) - 1_024, 0) }
 
     /// Sends the reason, as 503 or close code 1013, unless earlier output is still unsent.
     override func evict(mayLinger: Bool) {
         guard stream.backlog == 0 else { return stream.discard() }
         // A client that is still sending would get a reset instead of the reason.
-        let isSending = conversation.standing.heldBytes >= ClientBudgets.largeOutputBytes
-        step(.edge(.overfull))
-        if mayLinger, isSending, conversation.standing.isLingering { return }
+        let isSending = conversation.status.heldBytes >= ClientBudgets.largeOutputBytes
+        step(.edge(.memoryExhausted))
+        if mayLinger, isSending, conversation.status.isLingering { return }
         stream.flush()
         stream.discard()
     }
@@ -158,34 +158,34 @@ final class ClientConnection: Caller, StreamHandler {
     // MARK: Stepping
 
     private func step(_ event: ConversationEvent) {
-        let isInner = !outbox.effects.isEmpty
+        let isReentrant = !outbox.effects.isEmpty
         now = server.loop.now
         conversation.step(event, at: now, by: self, into: &outbox)
         // In a reentrant step, the outer step performs the new effects in order.
-        guard !isInner else { return }
-        var place = 0
-        while place < outbox.effects.count {
-            perform(outbox.effects[place])
-            place += 1
+        guard !isReentrant else { return }
+        var index = 0
+        while index < outbox.effects.count {
+            perform(outbox.effects[index])
+            index += 1
         }
         if !outbox.marks.isEmpty { server.counters.withLock { $0.count(outbox.marks) } }
         outbox.removeAll(keepingCapacityUpTo: 64)
         guard server[id] === self else { return }
         updateBudgets()
         updateTimer()
-        if conversation.standing.wantsBytes, deferredMessages == nil {
+        if conversation.status.wantsBytes, deferredMessages == nil {
             stream.resumeReading()
         } else {
             stream.pauseReading()
         }
-        if conversation.standing.awaitsReading { stream.reportFlush() }
+        if conversation.status.wantsFlushReport { stream.reportFlush() }
     }
 
     /// Thousands of clients, each within its own limits, must not exhaust memory together.
     private func updateBudgets() {
-        if conversation.standing.isListing != isListing {
-            isListing = conversation.standing.isListing
-            server.budgets.lists.add(isListing ? 1 : -1, ordering: .relaxed)
+        if conversation.status.isListingRooms != isListing {
+            isListing = conversation.status.isListingRooms
+            server.budgets.pendingRoomLists.add(isListing ? 1 : -1, ordering: .relaxed)
         }
         updateCharge()
     }
@@ -193,7 +193,7 @@ final class ClientConnection: Caller, StreamHandler {
     /// Schedules the conversation's deadline. A postponed deadline is rescheduled only when the
     /// earlier timer fires, so that ordinary messages do not touch the timer heap.
     private func updateTimer() {
-        guard !stream.isClosed, let due = conversation.standing.deadline else { return }
+        guard !stream.isClosed, let due = conversation.status.deadline else { return }
         if let timer, timer <= due { return }
         timer = due
         server.schedule(id, at: due)
@@ -206,47 +206,49 @@ final class ClientConnection: Caller, StreamHandler {
         case .edge(let effect): perform(effect)
         case .connected: connected()
         case .access(let access):
-            server.tell(.access(id, access, lasts: conversation.standing.isOpen))
-        case .ask(.images(.read(let image, let offset, let count))):
+            server.send(.access(id, access, lasts: conversation.status.isOpen))
+        case .sendRequest(.images(.read(let image, let offset, let count))):
             slice = (image, offset, count)
             // Without a token the caller is unknown, so queue by image: an unreadable image then
             // delays only its own readers.
             if server.downloads.enter(id, of: callerName ?? image) { readSlice() }
-        case .ask(let request): ask(request)
-        case .inquire(let inquiry, let access):
+        case .sendRequest(let request): sendRequest(request)
+        case .queryNode(let query, let access):
             let id = id
-            server.ask(for: id, { $0.decide(inquiry, by: access, from: id) }, size: \.bodyBytes) {
-                self.isBackingUp = $0 == .backUp
-                self.step(.decided($0))
+            server.queryNode(
+                for: id, { $0.resolve(query, by: access, from: id) }, size: \.bodyBytes
+            ) {
+                self.isBackingUp = $0 == .backup
+                self.step(.resolved($0))
             }
         case .piece(let bytes):
             checksum?.add(bytes)
-            ask(.images(.piece(bytes, hash: sha256(bytes))))
-        case .verify: step(.verified(checksum?.isRight != false))
-        case .backlog(let bytes): server.tell(.backlog(id, bytes: bytes))
+            sendRequest(.images(.piece(bytes, hash: sha256(bytes))))
+        case .verify: step(.verified(checksum?.matches != false))
+        case .backlog(let bytes): server.send(.backlog(id, bytes: bytes))
         case .disconnected: disconnected()
-        case .cut: stream.close()
+        case .abort: stream.close()
         }
     }
 
     private func perform(_ effect: EdgeEffect) {
         switch effect {
         case .write(let bytes): write(bytes)
-        case .opened(let isForeign):
-            self.isForeign = isForeign
-            serve(nil)
+        case .opened(let isCrossOrigin):
+            self.isCrossOrigin = isCrossOrigin
+            setAccess(nil)
             updateOwner()
             server.counters.withLock { $0.connections += 1 }
             server.log.info("connected", ["connection": .text(name)])
         case .text where deferredMessages != nil, .compressed where deferredMessages != nil,
             .binary where deferredMessages != nil:
             deferredMessages?.append(effect)
-        case .text(let text): if admitsMessage() { take(text) }
-        case .compressed(let kind, let bytes): if admitsMessage() { inflate(kind, bytes) }
-        case .binary: if admitsMessage() { send(.notJSON) }
+        case .text(let text): if admitMessage() { handleText(text) }
+        case .compressed(let kind, let bytes): if admitMessage() { inflate(kind, bytes) }
+        case .binary: if admitMessage() { send(.notJSON) }
         case .request, .head, .refusing, .part, .bodyEnd:
-            preconditionFailure("a conversation takes requests itself")
-        case .upgradePeer(_, let leftover): handToMembers(leftover: leftover)
+            preconditionFailure("the conversation must handle requests itself")
+        case .upgradePeer(_, let leftover): handOffToPeerLinks(leftover: leftover)
         case .closed(let code):
             server.log.info(
                 "disconnected", ["connection": .text(name), "code": .int(code.rawValue)])
@@ -257,7 +259,7 @@ final class ClientConnection: Caller, StreamHandler {
         case .disconnect:
             // An HTTP client may read a long response slowly.
             stream.closeAfterFlush(
-                patience: isForeign == nil ? server.settings.edge.bodyTimeout : .zero)
+                stallTimeout: isCrossOrigin == nil ? server.settings.edge.bodyTimeout : .zero)
         }
     }
 
@@ -269,9 +271,9 @@ final class ClientConnection: Caller, StreamHandler {
         stream.claimShared()
     }
 
-    private func ask(_ request: ClientRequest) { server.tell(.request(id, request)) }
+    private func sendRequest(_ request: ClientRequest) { server.send(.request(id, request)) }
 
-    private func count() { server.counters.withLock { $0.requests += 1 } }
+    private func countRequest() { server.counters.withLock { $0.requests += 1 } }
 
     private var name: String { "\(id.slot).\(id.generation)" }
 
@@ -280,8 +282,8 @@ final class ClientConnection: Caller, StreamHandler {
     /// A smaller slice holds less memory until the client has read it, but costs more disk reads.
     private func readSlice() {
         guard let slice, isConnected else { return }
-        let count = server.budgets.isShort ? min(slice.count, 64 << 10) : slice.count
-        ask(.images(.read(id: slice.image, offset: slice.offset, count: count)))
+        let count = server.budgets.isLowOnMemory ? min(slice.count, 64 << 10) : slice.count
+        sendRequest(.images(.read(id: slice.image, offset: slice.offset, count: count)))
     }
 
     private func endSlice() {
@@ -292,29 +294,29 @@ final class ClientConnection: Caller, StreamHandler {
     // MARK: WebSocket
 
     /// Sends messages, if the client has an open WebSocket.
-    override func send(_ messages: inout OutgoingText, from first: Int = 0) {
-        guard conversation.standing.isOpen, !stream.isClosed else { return }
+    override func send(_ messages: inout OutgoingMessages, from first: Int = 0) {
+        guard conversation.status.isOpen, !stream.isClosed else { return }
         messages.write(from: first, deflate, to: stream)
-        didSend()
+        checkBacklog()
     }
 
     /// Sends a message to this client only, if it has an open WebSocket.
     private func send(text: [UInt8]) {
-        guard conversation.standing.isOpen, !stream.isClosed else { return }
-        write(OutgoingText.frame(text, deflate))
-        didSend()
+        guard conversation.status.isOpen, !stream.isClosed else { return }
+        write(OutgoingMessages.frame(text, deflate))
+        checkBacklog()
     }
 
     private var deflate: MessageDeflate? {
-        conversation.standing.allowsCompression ? server.loop.deflate : nil
+        conversation.status.allowsCompression ? server.loop.deflate : nil
     }
 
-    private func didSend() {
+    private func checkBacklog() {
         if stream.heldBytes >= ClientBudgets.largeOutputBytes { updateCharge() }
         // The node learns of the backlog only at the end of the iteration, which may be too late.
-        guard stream.backlog > Self.mostUnread else { return }
+        guard stream.backlog > Self.maxBacklog else { return }
         stream.flush()
-        if stream.backlog > Self.mostUnread { stream.discard() }
+        if stream.backlog > Self.maxBacklog { stream.discard() }
     }
 
     /// Sends a reply from the node, annotated with the fields of its request that were ignored.
@@ -325,8 +327,8 @@ final class ClientConnection: Caller, StreamHandler {
         var text: [UInt8] = []
         text.reserveCapacity(256)
         ChatJSON.encode(message, in: server.cluster, into: &text)
-        if let place = ignored.firstIndex(where: { $0.add(to: &text) }) {
-            ignored.remove(at: place)
+        if let index = ignoredFields.firstIndex(where: { $0.add(to: &text) }) {
+            ignoredFields.remove(at: index)
         }
         send(text: text)
         if message.isHistory { stream.reportFlush() }
@@ -334,7 +336,7 @@ final class ClientConnection: Caller, StreamHandler {
 
     /// Counts a message and returns whether to handle it. An unauthenticated client gets a few
     /// refusals and is then disconnected.
-    private func admitsMessage() -> Bool {
+    private func admitMessage() -> Bool {
         guard isAnonymous else { return true }
         anonymousMessages += 1
         let limit = server.settings.edge.maximumAnonymousMessages
@@ -352,37 +354,37 @@ final class ClientConnection: Caller, StreamHandler {
         do {
             let message = try server.loop.deflate.inflated(bytes, as: kind, limit: limit)
             server.charge(message.count)
-            if kind == .text { take(message) } else { send(.notJSON) }
+            if kind == .text { handleText(message) } else { send(.notJSON) }
         } catch {
-            let wasOpen = conversation.standing.isOpen
+            let wasOpen = conversation.status.isOpen
             step(.edge(.unreadable(error)))
             // Drop later messages from the same read.
             if wasOpen { disconnected() }
         }
     }
 
-    private func take(_ text: [UInt8]) {
+    private func handleText(_ text: [UInt8]) {
         // The same read may contain more messages after one that ended the conversation.
         guard isConnected else { return }
-        count()
-        switch ChatJSON.wholeRequest(parsing: text, with: server.reader) {
+        countRequest()
+        switch ChatJSON.parsedRequest(parsing: text, with: server.reader) {
         case .success(let read):
             if let refusal = ChatJSON.refusal(
-                of: read.request, isForeign: isForeign == true,
+                of: read.request, isCrossOrigin: isCrossOrigin == true,
                 isClosed: server.settings.access == .closed)
             {
                 return send(refusal)
             }
             if let names = read.ignored {
                 // Bound the list, because some requests are never answered.
-                if ignored.count >= 16 { ignored.removeFirst() }
-                ignored.append(names)
+                if ignoredFields.count >= 16 { ignoredFields.removeFirst() }
+                ignoredFields.append(names)
             }
-            ask(read.request)
+            sendRequest(read.request)
         case .failure(let refusal):
             if let token = ChatJSON.token(in: server.reader) { return onToken(token) }
             if let pong = ChatJSON.pong(to: server.reader, hasLeader: hasLeader) {
-                return send(own: pong)
+                return send(local: pong)
             }
             send(refusal)
         }
@@ -390,7 +392,7 @@ final class ClientConnection: Caller, StreamHandler {
 
     /// Handles the client's first token, or a renewed one.
     private func onToken(_ token: String) {
-        let isDeferred = server.awaitsKeys(for: token) { [weak self] in
+        let isDeferred = server.deferUntilKeysLoaded(for: token) { [weak self] in
             guard let self, let messages = deferredMessages.take(), !stream.isClosed else { return }
             if isConnected { authenticate(token) }
             for message in messages { perform(message) }
@@ -403,59 +405,59 @@ final class ClientConnection: Caller, StreamHandler {
     private func authenticate(_ token: String) {
         let answer: [UInt8]
         do throws(HTTPProblem) {
-            let access = try access(by: HTTPToken(text: token, isInAddress: false))
+            let access = try access(by: HTTPToken(text: token, isInURL: false))
             if let access {
                 isAuthenticated = true
-                serve(access)
-                server.tell(.access(id, access, lasts: true))
+                setAccess(access)
+                server.send(.access(id, access, lasts: true))
             }
             answer = ChatJSON.authenticated(access, at: server.loop.wallTime)
         } catch {
             answer = ChatJSON.notAuthenticated(error.detail)
         }
-        send(own: answer)
+        send(local: answer)
     }
 
-    private func send(_ refusal: ChatJSON.Refusal) { send(own: refusal.answer) }
+    private func send(_ refusal: ChatJSON.Refusal) { send(local: refusal.answer) }
 
     /// Sends an answer that does not involve the node. It must not overtake the refusal of an
     /// earlier request.
-    private func send(own answer: [UInt8]) {
+    private func send(local answer: [UInt8]) {
         server.charge(answer.count)
         afterEarlierAnswers { [self] in send(text: answer) }
     }
 }
 
 extension ClientConnection: ConversationCodec {
-    var wantsTokens: Bool { server.settings.access != .open }
+    var requiresTokens: Bool { server.settings.access != .open }
 
-    func errand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject, Access?) {
-        let (errand, subject, access) = HTTPEntrance.errand(
-            of: request, takesCalls: takesCalls, at: self)
-        remember(access, of: request)
-        if let problem = server.refusal(ofRevocation: errand, by: access) {
+    func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?) {
+        let (action, subject, access) = HTTPRouter.action(
+            of: request, isRPCPort: isXMLRPC, at: self)
+        cacheToken(access, of: request)
+        if let problem = server.refusal(ofRevocation: action, by: access) {
             return (.refuse(problem), subject, access)
         }
-        switch errand {
+        switch action {
         case .call: server.counters.withLock { $0.calls += 1 }
-        case .ask(let request):
-            count()
-            askedAt = request.waits ? nil : now
-        case .begin, .upload:
-            count()
+        case .service(let request):
+            countRequest()
+            requestedAt = request.waits ? nil : now
+        case .createImage, .upload:
+            countRequest()
             checksum = (try? Checksum.read(request.fields)) ?? nil
-        case .download: count()
-        case .answer, .refuse, .inquire, .backUp: break
+        case .download: countRequest()
+        case .respond, .refuse, .queryNode, .backup: break
         }
-        return (errand, subject, access)
+        return (action, subject, access)
     }
 
     func defers(_ request: HTTPRequest) -> Bool {
-        guard !server.settings.providers.isEmpty, !request.isForEverybody,
-            request.fields["authorization"].flatMap({ access(knownBy: $0) }) == nil,
+        guard !server.settings.providers.isEmpty, !request.isPublic,
+            request.fields["authorization"].flatMap({ access(cachedFor: $0) }) == nil,
             let token = request.token
         else { return false }
-        return server.awaitsKeys(for: token.text) { [weak self] in
+        return server.deferUntilKeysLoaded(for: token.text) { [weak self] in
             if self?.stream.isClosed == false { self?.step(.resume) }
         }
     }
@@ -463,30 +465,30 @@ extension ClientConnection: ConversationCodec {
     func refusal(ofHead head: HTTPRequest) -> HTTPProblem? {
         guard server.settings.access == .closed else { return nil }
         do throws(HTTPProblem) {
-            remember(try HTTPEntrance.access(forBodyOf: head, at: self), of: head)
+            cacheToken(try HTTPRouter.access(forBodyOf: head, at: self), of: head)
             return nil
         } catch {
             return error
         }
     }
 
-    private func remember(_ access: Access?, of request: HTTPRequest) {
-        serve(access)
-        if let access, known?.access != access, let field = request.fields["authorization"] {
-            known = (field, access)
+    private func cacheToken(_ access: Access?, of request: HTTPRequest) {
+        setAccess(access)
+        if let access, cachedToken?.access != access, let field = request.fields["authorization"] {
+            cachedToken = (field, access)
         }
     }
 
     func subject(ofHead head: HTTPRequest) -> HTTPSubject {
-        HTTPEntrance.subject(of: head, takesCalls: takesCalls, at: self)
+        HTTPRouter.subject(of: head, isRPCPort: isXMLRPC, at: self)
     }
 
     var isAnonymous: Bool { !isAuthenticated && server.settings.access == .closed }
 
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {
-        let context = AnswerContext(
-            request: request.message, isAlone: facts.isAlone, leader: server.view.leader,
-            live: server.view.live, index: facts.index)
+        let context = ResponseContext(
+            request: request.message, isLocalRead: answerInfo.isLocal, leader: server.view.leader,
+            live: server.view.live, index: answerInfo.index)
         return request.response(answer, in: context)
     }
 
@@ -494,22 +496,24 @@ extension ClientConnection: ConversationCodec {
     func date(in interval: Interval) -> String {
         interval == .zero ? server.date(at: now) : ImageEdge.date(in: interval)
     }
-    func fields(about subject: HTTPSubject) -> HTTPFields { HTTPEntrance.fields(about: subject) }
-    var backup: Backup { fetched[0] }
+    func fields(about subject: HTTPSubject) -> HTTPFields { HTTPRouter.fields(about: subject) }
+    var backup: Backup { fetchedBackup[0] }
     var hasLeader: Bool { server.view.leader != nil }
     var mayListRooms: Bool {
-        server.budgets.lists.load(ordering: .relaxed) < ClientBudgets.mostLists
+        server.budgets.pendingRoomLists.load(ordering: .relaxed) < ClientBudgets.maxRoomLists
     }
 }
 
 extension ClientConnection: HTTPHost {
     var reader: JSONReader { server.reader }
-    var pages: WelcomePages { server.settings.pages }
-    func access(knownBy field: String) -> Access? {
-        guard let known, known.field == field, !known.access.isOver(at: server.loop.wallTime) else {
+    var allowedOrigins: AllowedOrigins { server.settings.pages }
+    func access(cachedFor field: String) -> Access? {
+        guard let cachedToken, cachedToken.field == field,
+            !cachedToken.access.isExpired(at: server.loop.wallTime)
+        else {
             return nil
         }
-        return known.access
+        return cachedToken.access
     }
     func access(by token: HTTPToken?) throws(HTTPProblem) -> Access? {
         try server.access(by: token, from: id)
@@ -517,13 +521,13 @@ extension ClientConnection: HTTPHost {
     func methods(at path: [String]) -> [HTTPMethod] { LiveNode.methods(at: path) }
     func calls(in body: [UInt8]) -> RPCRequest {
         let federation = server.settings.federation
-        return RPCRequest(RPCPlan(reading: body), to: federation.name, at: federation.address)
+        return RPCRequest(RPCPlan(context: body), to: federation.name, at: federation.address)
     }
 }
 
-extension HTTPErrand {
+extension HTTPAction {
     /// The length of the body, if this is a response.
     fileprivate var bodyBytes: Int {
-        if case .answer(let response) = self { response.body.count } else { 0 }
+        if case .respond(let response) = self { response.body.count } else { 0 }
     }
 }

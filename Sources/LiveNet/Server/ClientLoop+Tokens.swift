@@ -10,7 +10,7 @@ extension ClientLoop {
             let access = try access(by: token.text)
             // One hour, plus a minute for clock skew.
             guard
-                !token.isInAddress
+                !token.isInURL
                     || access.expires.milliseconds - loop.wallTime.milliseconds <= 3_660_000
             else {
                 throw .unauthenticated(
@@ -23,7 +23,7 @@ extension ClientLoop {
                 // Requests without a token are logged later, with the permission that they need.
                 if token != nil {
                     onNode {
-                        $0.noteRefusal(
+                        $0.logRefusal(
                             by: nil, from: $0.clients.address(of: id), needs: error.detail,
                             isRefused: false)
                     }
@@ -47,7 +47,7 @@ extension ClientLoop {
             problem.detail = "\(error)"
             throw problem
         }
-        guard !view.revocations.has(access) else {
+        guard !view.revocations.isRevoked(access) else {
             throw .unauthenticated("The tokens of \(access.caller) were revoked.")
         }
         return access
@@ -55,7 +55,7 @@ extension ClientLoop {
 
     /// Returns true if the token's key may have been published since the provider's last refresh.
     /// The keys are then reloaded, and `resume` is called once, in a later loop iteration.
-    func awaitsKeys(for token: String, then resume: @escaping () -> Void) -> Bool {
+    func deferUntilKeysLoaded(for token: String, then resume: @escaping () -> Void) -> Bool {
         guard settings.access != .open, !settings.providers.isEmpty else { return false }
         do throws(TokenError) {
             _ = try keys.access(in: token, at: loop.wallTime)
@@ -71,9 +71,9 @@ extension ClientLoop {
 
     /// Refuses a revocation that names an unknown identity provider. Only operators get this error,
     /// because it reveals the configured providers.
-    func refusal(ofRevocation errand: HTTPErrand, by access: Access?) -> HTTPProblem? {
-        guard case .ask(let request) = errand,
-            access.map({ $0.write.contains { $0.kind == "*" || $0.kind == Need.node } })
+    func refusal(ofRevocation action: HTTPAction, by access: Access?) -> HTTPProblem? {
+        guard case .service(let request) = action,
+            access.map({ $0.write.contains { $0.kind == "*" || $0.kind == Permission.node } })
                 ?? (settings.access == .watch)
         else { return nil }
         return RevocationEdge.problem(with: request.message, issuers: keys.issuers)

@@ -30,28 +30,28 @@ final class ClientLoop {
     var downloads = DownloadQueue(limit: 4)
     var recentPayloads = RecentPayloads()
     /// The loop's index among all loops.
-    private let number: Int
+    private let loopIndex: Int
     private let mailbox: Mailbox
-    private var written = Letters<NodeLetter>()
-    private var received = Letters<ClientLetter>()
+    private var outgoing = MessageBatch<NodeMessage>()
+    private var incoming = MessageBatch<LoopMessage>()
     /// Indexed by `ConnectionID.slot` divided by the number of loops.
-    private var callers: [Caller?] = []
+    private var connections: [BaseConnection?] = []
     private var timers = TimerHeap<Instant, ConnectionID>()
     private let timer: Timer
     private var timerAt = Instant.distantFuture
-    private var dateNow: (until: Instant, text: String) = (.zero, "")
+    private var cachedDate: (until: Instant, text: String) = (.zero, "")
 
     /// The maximum number of connection timers that fire before the streams are flushed.
-    private static let timersOfARound = 256
+    private static let maxTimersPerRound = 256
     /// After this many bytes from clients, their requests go to the node without waiting for the
     /// end of the iteration.
     private static let batchBytes = 256 << 10
 
     init(
-        number: Int, loop: Loop, log: Log, settings: NodeSettings, budgets: ClientBudgets,
+        loopIndex: Int, loop: Loop, log: Log, settings: NodeSettings, budgets: ClientBudgets,
         mailbox: Mailbox
     ) {
-        self.number = number
+        self.loopIndex = loopIndex
         self.loop = loop
         self.log = log
         self.settings = settings
@@ -61,9 +61,9 @@ final class ClientLoop {
             cluster: settings.keySource == .cluster ? settings.key : nil, issuers: settings.issuers)
         keyWaiters = KeyWaiters(loop: loop)
         timer = Timer(loop: loop)
-        loop.onMail { [unowned self] in
-            readLetters()
-            postLetters()
+        loop.onMessageExchange { [unowned self] in
+            readMessages()
+            postMessages()
         }
     }
 
@@ -76,24 +76,26 @@ final class ClientLoop {
         switch port {
         case .webSocket: ClientConnection.accept(stream, id, .webSocket, self)
         case .http: ClientConnection.accept(stream, id, .http, self)
-        case .xmlRPC: ClientConnection.accept(stream, id, .http, takesCalls: true, self)
+        case .xmlRPC: ClientConnection.accept(stream, id, .http, isXMLRPC: true, self)
         case .frames: FrameConnection.accept(stream, id, self)
         }
         updatePool(for: id) { $0.open(id, amount: ClientBudgets.connectionBytes) }
     }
 
-    subscript(id: ConnectionID) -> Caller? {
+    subscript(id: ConnectionID) -> BaseConnection? {
         get {
-            let place = Int(id.slot) / settings.threads
-            guard place < callers.count, let caller = callers[place], caller.id == id else {
+            let index = Int(id.slot) / settings.threads
+            guard index < connections.count, let connection = connections[index],
+                connection.id == id
+            else {
                 return nil
             }
-            return caller
+            return connection
         }
         set {
-            let place = Int(id.slot) / settings.threads
-            while callers.count <= place { callers.append(nil) }
-            callers[place] = newValue
+            let index = Int(id.slot) / settings.threads
+            while connections.count <= index { connections.append(nil) }
+            connections[index] = newValue
             timers.cancel(id)
         }
     }
@@ -110,110 +112,112 @@ final class ClientLoop {
     /// Attributes a connection to a caller in both the memory pool and the descriptor pool.
     func assign(_ id: ConnectionID, to caller: String?) {
         _ = budgets.update(id) { $0.assign(id, to: caller) }
-        written.append(.assigned(id, caller: caller))
+        outgoing.append(.assigned(id, caller: caller))
     }
 
     /// Closes this loop's connections that the memory pool has evicted.
     func closeEvicted() {
-        for eviction in budgets.takeEvictions(ofLoop: number) {
-            guard let caller = self[eviction.connection] else { continue }
+        for eviction in budgets.takeEvictions(ofLoop: loopIndex) {
+            guard let connection = self[eviction.connection] else { continue }
             onNode { [limit = budgets.limit] in
-                $0.note(eviction, from: ClientBudgets.name, limit: limit)
+                $0.logEviction(eviction, from: ClientBudgets.name, limit: limit)
             }
-            caller.isEvicted = true
-            caller.evict(mayLinger: true)
+            connection.isEvicted = true
+            connection.evict(mayLinger: true)
         }
     }
 
     // MARK: To the node
 
     /// Queues an event for the node.
-    func tell(_ event: consuming NodeEvent) { written.append(.event(event)) }
+    func send(_ event: consuming NodeEvent) { outgoing.append(.event(event)) }
 
     /// Notifies the node that a connection ID can be reused.
-    func tellGone(_ id: ConnectionID) { written.append(.gone(id)) }
+    func releaseID(_ id: ConnectionID) { outgoing.append(.closed(id)) }
 
     /// Runs `work` on the node's thread.
-    func onNode(_ work: @escaping (LiveNode) -> Void) { written.append(.run(work)) }
+    func onNode(_ work: @escaping (LiveNode) -> Void) { outgoing.append(.run(work)) }
 
     /// Runs `query` on the node's thread and passes the result to `completion`, if the connection
     /// still exists. `size` gives the bytes that the result counts for in the mailbox.
-    func ask<Answer>(
-        for id: ConnectionID, _ question: @escaping (LiveNode) -> Answer,
+    func queryNode<Answer>(
+        for id: ConnectionID, _ query: @escaping (LiveNode) -> Answer,
         size: @escaping (Answer) -> Int = { _ in 0 },
-        then take: @escaping (Answer) -> Void
+        then completion: @escaping (Answer) -> Void
     ) {
         onNode { node in
-            let answer = question(node)
-            node.clients.onLoop(of: id, bytes: size(answer)) { if $0[id] != nil { take(answer) } }
+            let answer = query(node)
+            node.clients.onLoop(of: id, bytes: size(answer)) {
+                if $0[id] != nil { completion(answer) }
+            }
         }
     }
 
     /// Accounts for bytes that pending messages to the node may hold.
-    func charge(_ bytes: Int) { written.bytes += bytes }
+    func charge(_ bytes: Int) { outgoing.bytes += bytes }
 
     /// Bounds what one iteration buffers when many clients are busy. Call it after a read, not
     /// during a step.
     func didRead(_ bytes: Int) {
         charge(bytes)
-        if written.bytes >= Self.batchBytes { loop.exchangeMail() }
+        if outgoing.bytes >= Self.batchBytes { loop.exchangeMessages() }
     }
 
-    private func postLetters() {
+    private func postMessages() {
         // On a shared loop the node runs next, so there is no need to wait.
-        guard mailbox.post(&written), settings.threads > 1 else { return }
-        while mailbox.awaitNode() { readLetters() }
-        loop.hasMail = true
+        guard mailbox.post(&outgoing), settings.threads > 1 else { return }
+        while mailbox.waitForNode() { readMessages() }
+        loop.hasPendingMessages = true
     }
 
     // MARK: From the node
 
-    private func readLetters() {
-        mailbox.collect(into: &received)
-        guard !received.isEmpty else { return }
-        var news = News()
-        while let letter = received.next() {
-            switch consume letter {
+    private func readMessages() {
+        mailbox.collect(into: &incoming)
+        guard !incoming.isEmpty else { return }
+        var batch = FanOutBatch()
+        while let next = incoming.next() {
+            switch consume next {
             case .deliver(let receivers, let message):
-                if receivers != news.receivers || news.text.isLong { deliver(&news) }
-                news.receivers = receivers
-                news.text.append { ChatJSON.encode(message, in: cluster, into: &$0) }
-            case .reply(let id, let message, let facts):
-                if news.receivers.count > News.mostSearched { deliver(&news) }
-                if facts.chargedBytes > 0 {
-                    updatePool(for: id) { $0.add(-facts.chargedBytes, to: id) }
+                if receivers != batch.receivers || batch.text.isFull { deliver(&batch) }
+                batch.receivers = receivers
+                batch.text.append { ChatJSON.encode(message, in: cluster, into: &$0) }
+            case .reply(let id, let message, let info):
+                if batch.receivers.count > FanOutBatch.maxSearchedReceivers { deliver(&batch) }
+                if info.chargedBytes > 0 {
+                    updatePool(for: id) { $0.add(-info.chargedBytes, to: id) }
                 }
-                guard let caller = self[id] else { continue }
-                if news.receivers.contains(id) {
-                    let first = news.ahead.updateValue(news.text.count, forKey: id)
-                    caller.send(&news.text, from: first ?? 0)
+                guard let connection = self[id] else { continue }
+                if batch.receivers.contains(id) {
+                    let first = batch.sentCounts.updateValue(batch.text.count, forKey: id)
+                    connection.send(&batch.text, from: first ?? 0)
                 }
-                caller.take(answer: message, facts)
+                connection.handle(answer: message, info)
             case .run(let work):
-                deliver(&news)
+                deliver(&batch)
                 work(self)
             }
         }
-        deliver(&news)
+        deliver(&batch)
     }
 
     /// Consecutive messages for the same receivers. They are encoded into one buffer that the
     /// streams share, so that a busy room costs one write per client and batch.
-    private struct News {
+    private struct FanOutBatch {
         var receivers: [ConnectionID] = []
-        var text = OutgoingText()
+        var text = OutgoingMessages()
         /// For each client that got a reply in between, how many of the messages it has already
         /// been sent.
-        var ahead: [ConnectionID: Int] = [:]
+        var sentCounts: [ConnectionID: Int] = [:]
 
         /// With more receivers, a reply flushes the batch instead of searching it for its client.
-        static let mostSearched = 256
+        static let maxSearchedReceivers = 256
     }
 
-    private func deliver(_ news: inout News) {
-        guard !news.receivers.isEmpty else { return }
-        for id in news.receivers { self[id]?.send(&news.text, from: news.ahead[id] ?? 0) }
-        news = News()
+    private func deliver(_ batch: inout FanOutBatch) {
+        guard !batch.receivers.isEmpty else { return }
+        for id in batch.receivers { self[id]?.send(&batch.text, from: batch.sentCounts[id] ?? 0) }
+        batch = FanOutBatch()
     }
 
     /// The cluster information that some answers include.
@@ -244,7 +248,7 @@ final class ClientLoop {
     private func onTimer() {
         let now = loop.now
         timerAt = .zero
-        for _ in 0..<Self.timersOfARound {
+        for _ in 0..<Self.maxTimersPerRound {
             guard let (id, _) = timers.popFirst(through: now) else { break }
             self[id]?.onTimer()
         }
@@ -254,15 +258,15 @@ final class ClientLoop {
 
     /// The current HTTP date (RFC 9110, 6.6.1), formatted at most once per second.
     func date(at now: Instant) -> String {
-        if now >= dateNow.until {
-            let rest = Interval.milliseconds(1_000 - loop.wallTime.milliseconds % 1_000)
-            dateNow = (now + rest, ImageEdge.date(in: .zero))
+        if now >= cachedDate.until {
+            let remaining = Interval.milliseconds(1_000 - loop.wallTime.milliseconds % 1_000)
+            cachedDate = (now + remaining, ImageEdge.date(in: .zero))
         }
-        return dateNow.text
+        return cachedDate.text
     }
 
     /// Logs a rate-limited warning, for events that clients can trigger at will.
-    func warnRarely(_ message: String, _ fields: LogFields) {
-        onNode { $0.logRarely(.warning, message, fields) }
+    func warnRateLimited(_ message: String, _ fields: LogFields) {
+        onNode { $0.logRateLimited(.warning, message, fields) }
     }
 }

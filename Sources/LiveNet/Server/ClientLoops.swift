@@ -11,31 +11,31 @@ final class ClientLoops {
         var thread: pthread_t?
         /// The address of each connection, for the log.
         var addresses = SlotMap<String>()
-        var written = Letters<ClientLetter>()
+        var outgoing = MessageBatch<LoopMessage>()
         /// The bytes waiting for the loop in the mailbox, as of the last post.
-        var waiting = 0
+        var waitingBytes = 0
         /// The reply bytes queued for each client since the mailbox became full.
-        var piled: [ConnectionID: Int] = [:]
+        var overflowBytes: [ConnectionID: Int] = [:]
         /// The bytes of deliveries since the loop last emptied the mailbox.
-        var delivered = 0
-        var received = Letters<NodeLetter>()
+        var deliveredBytes = 0
+        var incoming = MessageBatch<NodeMessage>()
 
         init(_ clients: ClientLoop, _ mailbox: Mailbox) {
             self.clients = clients
             self.mailbox = mailbox
         }
 
-        func write(_ letter: consuming ClientLetter, bytes: Int = 0) {
-            written.append(letter)
-            written.bytes += bytes
+        func write(_ message: consuming LoopMessage, bytes: Int = 0) {
+            outgoing.append(message)
+            outgoing.bytes += bytes
         }
 
         func post() {
-            let new = written.bytes
-            waiting = mailbox.post(&written)
-            guard waiting <= new else { return }
-            delivered = 0
-            if !piled.isEmpty { piled = [:] }
+            let newBytes = outgoing.bytes
+            waitingBytes = mailbox.post(&outgoing)
+            guard waitingBytes <= newBytes else { return }
+            deliveredBytes = 0
+            if !overflowBytes.isEmpty { overflowBytes = [:] }
         }
     }
 
@@ -56,7 +56,7 @@ final class ClientLoops {
 
     /// Once this many delivery bytes are waiting for a loop, the receivers of further messages
     /// count as slow.
-    private let mostWaiting: Int
+    private let maxWaitingBytes: Int
 
     /// The name of the descriptor pool in logs and metrics.
     private static let slotsName = "connections"
@@ -68,15 +68,18 @@ final class ClientLoops {
         budgets = ClientBudgets(settings)
         evictsForNewClients = settings.access == .closed
         slots = ClientPool(limit: admission.maximum(.webSocket), requiresTokens: true)
-        mostWaiting = max(settings.clientMemory / 4, 2 * Mailbox.capacity)
+        maxWaitingBytes = max(settings.clientMemory / 4, 2 * Mailbox.capacity)
         for number in 1...settings.threads {
-            let own = settings.threads == 1 ? loop : Loop()
-            let mailbox = Mailbox(node: loop, clients: own)
+            let clientLoop = settings.threads == 1 ? loop : Loop()
+            let mailbox = Mailbox(node: loop, clients: clientLoop)
             let clients = ClientLoop(
-                number: number - 1, loop: own, log: log, settings: settings, budgets: budgets,
+                loopIndex: number - 1, loop: clientLoop, log: log, settings: settings,
+                budgets: budgets,
                 mailbox: mailbox)
             let link = Link(clients, mailbox)
-            if own !== loop { link.thread = startThread("clients-\(number)", own.run) }
+            if clientLoop !== loop {
+                link.thread = startThread("clients-\(number)", clientLoop.run)
+            }
             links.append(link)
         }
     }
@@ -101,7 +104,7 @@ final class ClientLoops {
         guard evictsForNewClients, let eviction = slots.makeRoom() else {
             return port != .webSocket
         }
-        node.note(eviction, from: Self.slotsName, limit: slots.limit)
+        node.logEviction(eviction, from: Self.slotsName, limit: slots.limit)
         onLoop(of: eviction.connection) { $0[eviction.connection]?.evict(mayLinger: false) }
         return true
     }
@@ -115,25 +118,26 @@ final class ClientLoops {
     func accept(_ stream: Stream, at port: ClientPort, _ certificate: TLSContext?) {
         let address = stream.peerAddress ?? "unknown"
         guard let socket = stream.release(),
-            let number = links.indices.min(by: {
+            let loopIndex = links.indices.min(by: {
                 links[$0].addresses.count < links[$1].addresses.count
             })
         else { return }
-        let place = links[number].addresses.insert(address)
+        let localID = links[loopIndex].addresses.insert(address)
         let id = ConnectionID(
-            slot: place.slot * UInt32(links.count) + UInt32(number), generation: place.generation)
+            slot: localID.slot * UInt32(links.count) + UInt32(loopIndex),
+            generation: localID.generation)
         slots.open(id, amount: 1)
         onLoop(of: id) { $0.accept(socket, as: id, at: port, certificate) }
     }
 
     /// The client's remote address.
     func address(of id: ConnectionID) -> String {
-        link(of: id).addresses[place(of: id)] ?? "unknown"
+        link(of: id).addresses[localID(of: id)] ?? "unknown"
     }
 
     private func link(of id: ConnectionID) -> Link { links[Int(id.slot) % links.count] }
 
-    private func place(of id: ConnectionID) -> ConnectionID {
+    private func localID(of id: ConnectionID) -> ConnectionID {
         ConnectionID(slot: id.slot / UInt32(links.count), generation: id.generation)
     }
 
@@ -147,28 +151,28 @@ final class ClientLoops {
     /// Replies to one client. Returns false if its replies far exceed what its loop can absorb.
     /// That can happen because requests that the node has already read are answered even while the
     /// mailbox is full.
-    func reply(_ id: ConnectionID, _ message: ServerMessage, _ facts: AnswerFacts) -> Bool {
+    func reply(_ id: ConnectionID, _ message: ServerMessage, _ info: AnswerInfo) -> Bool {
         let link = link(of: id)
         let bytes = message.estimatedSize
-        var facts = facts
-        if bytes >= ClientBudgets.largeOutputBytes || link.waiting >= Mailbox.capacity {
+        var info = info
+        if bytes >= ClientBudgets.largeOutputBytes || link.waitingBytes >= Mailbox.capacity {
             let (isKept, hasEvictions) = budgets.update(id) { $0.add(bytes, to: id) }
             if hasEvictions { announceEvictions() }
             // The connection is being closed, and the node will be notified.
             guard isKept else { return true }
-            facts.chargedBytes = bytes
+            info.chargedBytes = bytes
         }
-        link.write(.reply(id, message, facts), bytes: bytes)
-        guard link.waiting >= Mailbox.capacity else { return true }
-        link.piled[id, default: 0] += bytes
-        return link.piled[id, default: 0] <= mostWaiting
+        link.write(.reply(id, message, info), bytes: bytes)
+        guard link.waitingBytes >= Mailbox.capacity else { return true }
+        link.overflowBytes[id, default: 0] += bytes
+        return link.overflowBytes[id, default: 0] <= maxWaitingBytes
     }
 
     /// Sends a message to many clients. Returns those whose loop is too far behind.
     func deliver(_ message: ServerMessage, to receivers: [ConnectionID]) -> [ConnectionID] {
         if receivers != lastReceivers.all {
-            let byLoop = links.indices.map { number in
-                receivers.filter { Int($0.slot) % links.count == number }
+            let byLoop = links.indices.map { loopIndex in
+                receivers.filter { Int($0.slot) % links.count == loopIndex }
             }
             lastReceivers = (receivers, byLoop)
         }
@@ -178,14 +182,14 @@ final class ClientLoops {
             link.write(.deliver(receivers, message), bytes: bytes)
             // Replies to other clients also fill the mailbox, but they are charged to those
             // clients.
-            link.delivered += bytes
-            if min(link.waiting, link.delivered) > mostWaiting { slow += receivers }
+            link.deliveredBytes += bytes
+            if min(link.waitingBytes, link.deliveredBytes) > maxWaitingBytes { slow += receivers }
         }
         return slow
     }
 
     /// Sends the cluster view to all loops if it has changed.
-    func show(_ view: ClusterView) {
+    func publish(_ view: ClusterView) {
         guard view != self.view else { return }
         self.view = view
         for link in links { link.write(.run { $0.view = view }) }
@@ -196,13 +200,13 @@ final class ClientLoops {
     /// Handles the loops' messages to the node, then posts the node's messages to the loops.
     func exchange(with node: LiveNode) {
         for link in links {
-            if link.waiting >= Mailbox.capacity { link.post() }
-            guard link.waiting < Mailbox.capacity else { continue }
+            if link.waitingBytes >= Mailbox.capacity { link.post() }
+            guard link.waitingBytes < Mailbox.capacity else { continue }
             // Finish the previous batch before collecting a new one, so that backpressure reaches
             // the loop.
             read(link, node)
-            guard link.received.isEmpty else { continue }
-            link.mailbox.collect(into: &link.received)
+            guard link.incoming.isEmpty else { continue }
+            link.mailbox.collect(into: &link.incoming)
             read(link, node)
         }
         for link in links { link.post() }
@@ -210,16 +214,18 @@ final class ClientLoops {
 
     /// Stops while the mailbox to the loop is full. The loop wakes the node once it has drained it.
     private func read(_ link: Link, _ node: LiveNode) {
-        guard !link.received.isEmpty else { return }
+        guard !link.incoming.isEmpty else { return }
         node.stepWallClock()
         while true {
-            if link.written.bytes >= Mailbox.capacity { link.post() }
-            guard link.waiting < Mailbox.capacity, let letter = link.received.next() else { return }
-            switch consume letter {
+            if link.outgoing.bytes >= Mailbox.capacity { link.post() }
+            guard link.waitingBytes < Mailbox.capacity, let message = link.incoming.next() else {
+                return
+            }
+            switch consume message {
             case .event(let event): node.step(event)
             case .assigned(let id, let caller): slots.assign(id, to: caller)
-            case .gone(let id):
-                link.addresses.remove(place(of: id))
+            case .closed(let id):
+                link.addresses.remove(localID(of: id))
                 slots.close(id)
             case .run(let work): work(node)
             }
@@ -244,9 +250,9 @@ final class ClientLoops {
 
 extension LiveNode {
     /// Logs an eviction, at most once every ten seconds for each pool and caller.
-    func note(_ eviction: ClientPool.Eviction, from pool: String, limit: Int) {
+    func logEviction(_ eviction: ClientPool.Eviction, from pool: String, limit: Int) {
         let caller = eviction.caller ?? "no token"
-        guard let line = rareLines.admit("evicted \(pool) \(caller)", loop.now) else { return }
+        guard let line = logLimiter.admit("evicted \(pool) \(caller)", loop.now) else { return }
         log.warning(
             "a pool is exhausted: a client is disconnected",
             [

@@ -19,7 +19,7 @@ struct Counters {
     /// The time from a log write until it is durable.
     var appends = Histogram()
     /// The latency of HTTP requests.
-    var answers = Histogram()
+    var requestLatencies = Histogram()
     /// How late the loop handled its deadlines.
     var lags = Histogram()
     /// How often each rare path was taken.
@@ -33,8 +33,8 @@ struct Counters {
         requests += loop.requests
         unauthenticated += loop.unauthenticated
         calls += loop.calls
-        answers.add(loop.answers)
-        for place in marks.indices { marks[place] += loop.marks[place] }
+        requestLatencies.add(loop.requestLatencies)
+        for index in marks.indices { marks[index] += loop.marks[index] }
     }
 
     mutating func count(_ taken: MarkSet) {

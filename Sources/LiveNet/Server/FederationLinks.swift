@@ -29,7 +29,7 @@ final class FederationLinks {
     /// The maximum number of calls per peer that wait for a connection.
     static let maximumQueue = 1_024
     /// How long an idle connection is kept. Servers usually keep it longer.
-    private static let idleTime = Interval.seconds(45)
+    private static let idleTimeout = Interval.seconds(45)
     /// The connect timeouts: `shared` if there is another address to try, `sole` otherwise.
     private static let connectMilliseconds: (shared: Int64, sole: Int64) = (1_000, 5_000)
 
@@ -79,7 +79,7 @@ final class FederationLinks {
     private let onResult: (CallID, CallResult) -> Void
     private let timer: Timer
     private var isTimerRunning = false
-    private var refusals = RareLines()
+    private var refusalLimiter = LogRateLimiter()
 
     init(
         loop: Loop, log: Log, peers: [FederationPeer],
@@ -103,8 +103,8 @@ final class FederationLinks {
     /// Cancels a call: its result is not reported, and its connection is closed.
     func abandon(_ id: CallID) {
         for peer in peers {
-            if let place = peer.queue.firstIndex(where: { $0.id == id }) {
-                peer.queue.remove(at: place)
+            if let index = peer.queue.firstIndex(where: { $0.id == id }) {
+                peer.queue.remove(at: index)
                 return
             }
             guard let link = peer.links.first(where: { $0.job?.id == id }) else { continue }
@@ -146,8 +146,8 @@ final class FederationLinks {
             link.connection.send(job.body)
             return
         }
-        let most = Self.maximumConnections + (job.call == .heartbeat ? 1 : 0)
-        if peer.links.count < most {
+        let limit = Self.maximumConnections + (job.call == .heartbeat ? 1 : 0)
+        if peer.links.count < limit {
             open(job, peer)
         } else if peer.queue.count < Self.maximumQueue {
             peer.queue.append(job)
@@ -167,17 +167,17 @@ final class FederationLinks {
 
     private func open(_ job: Job, _ peer: Peer, attempt: Int = 0, from first: Int? = nil) {
         let count = peer.addresses.count
-        let place = ((first ?? peer.preferred) + (first == nil ? 0 : 1)) % count
+        let index = ((first ?? peer.preferred) + (first == nil ? 0 : 1)) % count
         let limits = Self.connectMilliseconds
         let connection = RPCConnection(
-            loop: loop, address: peer.addresses[place],
+            loop: loop, address: peer.addresses[index],
             connectMilliseconds: attempt + 1 < count ? limits.shared : limits.sole
         ) { [weak self, unowned peer] connection, event in
             guard let self, let link = peer.links.first(where: { $0.connection === connection })
             else { return }
             on(event, link, peer)
         }
-        peer.links.append(Link(connection, job, address: place, attempt: attempt))
+        peer.links.append(Link(connection, job, address: index, attempt: attempt))
     }
 
     private func on(_ event: RPCConnection.Event, _ link: Link, _ peer: Peer) {
@@ -194,17 +194,17 @@ final class FederationLinks {
             if !link.connection.isIdle { drop(link, peer) }
             reportUp(link, peer)
             startQueued(peer)
-            watchIdle()
+            scheduleIdleCheck()
             let result = CallResult(reply, to: job.call, of: peer.name)
             if case .joinRoom = job.call,
-                case .answered(.refused(.invalidRequest, let why)) = result,
-                refusals.admit(peer.name.text, loop.now) != nil
+                case .answered(.refused(.invalidRequest, let reason)) = result,
+                refusalLimiter.admit(peer.name.text, loop.now) != nil
             {
                 log.warning(
-                    "another cluster refuses a join",
-                    ["cluster": .text(peer.name.text), "why": .text(why)])
+                    "another cluster refused a join",
+                    ["cluster": .text(peer.name.text), "why": .text(reason)])
             }
-            onResult(job.id, job.isRetried ? result.ofTwoCopies : result)
+            onResult(job.id, job.isRetried ? result.ifSentTwice : result)
         case .ended(let failure):
             drop(link, peer)
             guard let job = link.job else { return }
@@ -245,21 +245,22 @@ final class FederationLinks {
 
     // MARK: Idle connections
 
-    private func watchIdle() {
+    private func scheduleIdleCheck() {
         guard !isTimerRunning else { return }
         isTimerRunning = true
-        timer.start(milliseconds: Self.idleTime.milliseconds) { [unowned self] in closeIdle() }
+        timer.start(milliseconds: Self.idleTimeout.milliseconds) { [unowned self] in closeIdle() }
     }
 
     private func closeIdle() {
         isTimerRunning = false
         let now = loop.now
         for peer in peers {
-            for link in peer.links where link.job == nil && now - link.idleSince >= Self.idleTime {
+            for link in peer.links where link.job == nil && now - link.idleSince >= Self.idleTimeout
+            {
                 drop(link, peer)
             }
         }
-        if peers.contains(where: { $0.links.contains { $0.job == nil } }) { watchIdle() }
+        if peers.contains(where: { $0.links.contains { $0.job == nil } }) { scheduleIdleCheck() }
     }
 
     // MARK: Logging

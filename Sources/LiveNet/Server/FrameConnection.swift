@@ -1,8 +1,8 @@
 /// A connection to the TCP port. Its first bytes identify the protocol: a peer link, HTTP, or image
 /// uploads in frames (`UploadFrames`).
-final class FrameConnection: Caller, StreamHandler {
+final class FrameConnection: BaseConnection, StreamHandler {
     /// The bytes received before the protocol is identified; nil afterwards.
-    private var first: [UInt8]? = []
+    private var prefix: [UInt8]? = []
     private let acceptedAt: Instant
     private let frames: UploadFrames
     private var conversation: FrameConversation
@@ -10,13 +10,13 @@ final class FrameConnection: Caller, StreamHandler {
     private var outbox = Outbox<FrameEffect>()
 
     /// How long to wait for the first bytes.
-    private static let patience = Interval.seconds(10)
+    private static let firstBytesTimeout = Interval.seconds(10)
     /// With a backlog this large, replies are no longer written to this connection. Legacy clients
     /// listen for replies on a port of their own and never read from the connection that they send
     /// on.
-    private static let answerBacklog = 64 << 10
+    private static let maxReplyBacklog = 64 << 10
     /// The reply port of clients that do not specify one.
-    private static let answerPort: UInt16 = 7100
+    private static let defaultReplyPort: UInt16 = 7100
 
     private override init(_ stream: Stream, _ id: ConnectionID, _ server: ClientLoop) {
         frames = UploadFrames(server.settings.clientKey)
@@ -35,28 +35,28 @@ final class FrameConnection: Caller, StreamHandler {
     // MARK: Events
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        guard var known = first else { return read(bytes) }
-        known += bytes
-        first = known
+        guard var received = prefix else { return read(bytes) }
+        received += bytes
+        prefix = received
         // A frame's length prefix starts with a small byte, an HTTP method with a letter.
-        if known[0] >= UInt8(ascii: "A"), known[0] <= UInt8(ascii: "Z") {
-            return ClientConnection.accept(stream, id, .http, server, leftover: known)
+        if received[0] >= UInt8(ascii: "A"), received[0] <= UInt8(ascii: "Z") {
+            return ClientConnection.accept(stream, id, .http, server, leftover: received)
         }
-        guard known.count >= 8 else { return }
-        first = nil
-        if Array(known[4..<8]) == SecureChannel.magic {
-            handToMembers(leftover: known)
+        guard received.count >= 8 else { return }
+        prefix = nil
+        if Array(received[4..<8]) == SecureChannel.magic {
+            handOffToPeerLinks(leftover: received)
         } else if server.settings.access == .closed, server.settings.clientKey == .none {
-            refuse("a closed cluster takes images in frames only with ENCRYPTION_KEY")
+            refuse("a closed cluster accepts images in frames only with ENCRYPTION_KEY")
         } else {
-            known.withUnsafeBytes { read($0) }
+            received.withUnsafeBytes { read($0) }
         }
     }
 
     private func read(_ bytes: UnsafeRawBufferPointer) {
         do throws(UploadFrameError) {
             let messages = try frames.receive(bytes)
-            step(.received(messages, isUnfinished: frames.isUnfinished))
+            step(.received(messages, hasPartialFrame: frames.hasPartialFrame))
         } catch {
             refuse("\(error)")
         }
@@ -69,28 +69,28 @@ final class FrameConnection: Caller, StreamHandler {
     func stream(_ stream: Stream, closed end: StreamEnd) { unregister() }
 
     private func refuse(_ reason: String) {
-        server.warnRarely(
+        server.warnRateLimited(
             "a client on the TCP port is refused",
             ["from": .text(stream.peerAddress ?? "unknown"), "why": .text(reason)])
         stream.close()
     }
 
     private func schedule() {
-        let due = first == nil ? conversation.deadline : acceptedAt + Self.patience
+        let due = prefix == nil ? conversation.deadline : acceptedAt + Self.firstBytesTimeout
         guard let due, !stream.isClosed else { return }
         server.schedule(id, at: due)
     }
 
     override func onTimer() {
-        guard first == nil else {
-            return refuse("nothing came for \(Self.patience.milliseconds / 1_000) s")
+        guard prefix == nil else {
+            return refuse("nothing came for \(Self.firstBytesTimeout.milliseconds / 1_000) s")
         }
         step(.tick)
     }
 
     override func close(_ reason: CloseReason) { stream.closeAfterFlush() }
 
-    override func take(answer: ServerMessage, _ facts: AnswerFacts) { step(.answer(answer)) }
+    override func handle(answer: ServerMessage, _ info: AnswerInfo) { step(.answer(answer)) }
 
     // MARK: Effects
 
@@ -109,11 +109,11 @@ final class FrameConnection: Caller, StreamHandler {
 
     private func perform(_ effect: FrameEffect) {
         switch effect {
-        case .tellLeader: tellLeader()
+        case .sendLeader: sendLeader()
         case .begin(let image): begin(image)
-        case .ask(let request): server.tell(.request(id, .images(request)))
+        case .sendRequest(let request): server.send(.request(id, .images(request)))
         case .piece(let bytes):
-            server.tell(.request(id, .images(.piece(bytes, hash: sha256(bytes)))))
+            server.send(.request(id, .images(.piece(bytes, hash: sha256(bytes)))))
         case .finished(let image, let error): finish(image, error)
         case .refuse(let reason): refuse(reason)
         case .close: stream.closeAfterFlush()
@@ -121,28 +121,28 @@ final class FrameConnection: Caller, StreamHandler {
     }
 
     private func begin(_ image: UploadedImage) {
-        if server.settings.clientKey == .none { server.onNode { $0.warnOfPlainFrames() } }
+        if server.settings.clientKey == .none { server.onNode { $0.warnOfUnencryptedFrames() } }
         connected()
         if server.settings.access != .open, server.settings.clientKey != .none {
-            serve(.forFrames)
-            server.tell(.access(id, .forFrames, lasts: false))
+            setAccess(.forFrames)
+            server.send(.access(id, .forFrames, lasts: false))
         }
         let host = (stream.peerAddress ?? "").prefix { $0 != ":" }
         let user = image.user.isEmpty ? String(host) : image.user
-        let ending = ImageName.ending(startingWith: Array(image.bytes.prefix(12)))
+        let fileExtension = ImageName.fileExtension(startingWith: Array(image.bytes.prefix(12)))
         let at = server.loop.wallTime
         let new = NewImage(
             length: UInt64(image.bytes.count),
-            name: "\(user)_\(at.milliseconds / 1_000).\(ending ?? "bin")",
+            name: "\(user)_\(at.milliseconds / 1_000).\(fileExtension ?? "bin")",
             metadata: "", at: at)
-        server.tell(.request(id, .service(.image(image.id, .make(new)), request: nil)))
+        server.send(.request(id, .service(.image(image.id, .make(new)), request: nil)))
     }
 
     // MARK: Answers
 
-    private func tellLeader() {
+    private func sendLeader() {
         let coordinator = server.view.coordinator
-        say("LeaderInfo") {
+        send("LeaderInfo") {
             $0.key("leader_id")
             if let node = coordinator?.node { $0.value(Int(node.rawValue)) } else { $0.null() }
             $0.field("term", coordinator?.epoch ?? 0)
@@ -150,7 +150,7 @@ final class FrameConnection: Caller, StreamHandler {
     }
 
     private func finish(_ image: UploadedImage, _ error: String?) {
-        let answer = say("EncryptReply") {
+        let answer = send("EncryptReply") {
             $0.field("req_id", image.id)
             $0.field("ok", error == nil)
             for key in ["payload", "encrypted_image", "original_filename"] {
@@ -160,11 +160,11 @@ final class FrameConnection: Caller, StreamHandler {
             $0.key("error")
             if let error { $0.value(error) } else { $0.null() }
         }
-        call(image, answer)
+        callBack(image, answer)
     }
 
     @discardableResult
-    private func say(_ name: String, _ body: (inout JSONWriter) -> Void) -> [UInt8] {
+    private func send(_ name: String, _ body: (inout JSONWriter) -> Void) -> [UInt8] {
         var writer = JSONWriter()
         writer.beginObject()
         writer.key(name)
@@ -173,27 +173,28 @@ final class FrameConnection: Caller, StreamHandler {
         writer.endObject()
         writer.endObject()
         let frame = UploadFrames.sealed(writer.bytes, with: server.settings.clientKey)
-        if stream.backlog < Self.answerBacklog { stream.write(frame) }
+        if stream.backlog < Self.maxReplyBacklog { stream.write(frame) }
         return frame
     }
 
     /// Legacy clients do not read from this connection, so connect back to their reply port.
-    private func call(_ image: UploadedImage, _ answer: [UInt8]) {
+    private func callBack(_ image: UploadedImage, _ answer: [UInt8]) {
         guard let peer = stream.peerAddress.flatMap({ Endpoint($0) }) else { return }
-        let port = image.address.flatMap { Endpoint($0) }?.port ?? Self.answerPort
+        let port = image.address.flatMap { Endpoint($0) }?.port ?? Self.defaultReplyPort
         // A client on the node's machine may connect from any local address but listen on only one.
-        let isHere = stream.ownAddress.flatMap { Endpoint($0) }?.host == peer.host
-        Self.call(
-            server.loop, isHere && !peer.isLoopback ? [peer.host, "127.0.0.1"] : [peer.host], port,
+        let isLocal = stream.localAddress.flatMap { Endpoint($0) }?.host == peer.host
+        Self.callBack(
+            server.loop, isLocal && !peer.isLoopback ? [peer.host, "127.0.0.1"] : [peer.host], port,
             answer)
     }
 
     /// Sends the reply to the first host that accepts a connection.
-    private static func call(_ loop: Loop, _ hosts: [String], _ port: UInt16, _ answer: [UInt8]) {
+    private static func callBack(_ loop: Loop, _ hosts: [String], _ port: UInt16, _ answer: [UInt8])
+    {
         guard let host = hosts.first else { return }
-        Connector(loop: loop, host: host, port: port, limitMilliseconds: 2_000) {
+        Connector(loop: loop, host: host, port: port, timeoutMilliseconds: 2_000) {
             guard case .success(let stream) = $0 else {
-                return call(loop, Array(hosts.dropFirst()), port, answer)
+                return callBack(loop, Array(hosts.dropFirst()), port, answer)
             }
             stream.write(answer)
             stream.closeAfterFlush()

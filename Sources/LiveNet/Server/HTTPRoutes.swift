@@ -2,42 +2,42 @@
 extension LiveNode {
     /// The methods that the node's own routes allow at this path.
     static func methods(at path: [String]) -> [HTTPMethod] {
-        routes.filter { $0.leads(to: path) }.map(\.method)
+        routes.filter { $0.matches(to: path) }.map(\.method)
     }
 
     /// Resolves a request that only the node can answer.
-    func decide(_ inquiry: HTTPInquiry, by access: Access?, from id: ConnectionID) -> HTTPErrand {
+    func resolve(_ query: HTTPLocalQuery, by access: Access?, from id: ConnectionID) -> HTTPAction {
         let address = clients.address(of: id)
-        switch inquiry {
-        case .copy(let request):
+        switch query {
+        case .staleRead(let request):
             if let problem = refusal(of: request.message, by: access, from: address) {
                 return .refuse(problem)
             }
-            return .answer(answerFromCopy(request))
+            return .respond(answerFromReplica(request))
         case .status(let request, let path):
             let found = Self.routes.first {
-                $0.leads(to: path) && $0.method.answers(request.method)
+                $0.matches(to: path) && $0.method.serves(request.method)
             }
             guard let route = found else { preconditionFailure("no route for \(path)") }
-            if !request.isForEverybody,
-                let problem = refusal(of: need(of: route), by: access, from: address)
+            if !request.isPublic,
+                let problem = refusal(of: requiredPermission(of: route), by: access, from: address)
             {
                 return .refuse(problem)
             }
-            return .answer(route.answer(self)(request))
+            return .respond(route.answer(self)(request))
         case .backup:
-            let everything = Need(Need.everything, nil, isWrite: false)
+            let everything = Permission(Permission.everything, nil, isWrite: false)
             if let problem = refusal(of: everything, by: access, from: address) {
                 return .refuse(problem)
             }
-            if let why = node.notReady { return .answer(notReady(why)) }
-            noteBackup(by: access?.caller, to: address)
-            return .backUp
+            if let reason = node.notReady { return .respond(notReady(reason)) }
+            logBackup(by: access?.caller, to: address)
+            return .backup
         }
     }
 
-    private func need(of route: Route) -> Need {
-        Need(Need.node, settings.node.description, isWrite: route.method == .post)
+    private func requiredPermission(of route: Route) -> Permission {
+        Permission(Permission.node, settings.node.description, isWrite: route.method == .post)
     }
 
     private struct Route {
@@ -45,10 +45,10 @@ extension LiveNode {
         let path: [String]
         var method = HTTPMethod.get
         let summary: String
-        var answers = [HTTPAnswerForm(200, "done")]
+        var answers = [HTTPResponseSpec(200, "done")]
         let answer: (LiveNode) -> (HTTPRequest) -> HTTPResponse
 
-        func leads(to other: [String]) -> Bool {
+        func matches(to other: [String]) -> Bool {
             path.last == "{file}" ? BrowserFile.at(other) != nil : path == other
         }
     }
@@ -69,40 +69,40 @@ extension LiveNode {
         Route(
             id: "cluster.create", path: ["cluster", "create"], method: .post,
             summary: "Begin a new cluster with this node alone",
-            answers: [HTTPAnswerForm(200, "done"), HTTPAnswerForm(409, "there is a cluster")],
+            answers: [HTTPResponseSpec(200, "done"), HTTPResponseSpec(409, "there is a cluster")],
             answer: LiveNode.create),
         Route(
             id: "cluster.transfer", path: ["cluster", "transfer"], method: .post,
             summary: "For older scripts: POST /members/{node}/lead does this at any node",
             answers: [
-                HTTPAnswerForm(202, "another member will lead"),
-                HTTPAnswerForm(409, "this node does not lead"),
+                HTTPResponseSpec(202, "another member will lead"),
+                HTTPResponseSpec(409, "this node does not lead"),
             ], answer: LiveNode.transfer),
         Route(id: "node.metrics", path: ["metrics"], summary: "Figures", answer: LiveNode.metrics),
         Route(
             id: "node.openapi", path: ["openapi.yaml"], summary: "This description",
-            answers: [HTTPAnswerForm(200, "it", type: "application/yaml")],
+            answers: [HTTPResponseSpec(200, "it", type: "application/yaml")],
             answer: LiveNode.description),
         Route(
             id: "node.file", path: ["clients", "{file}"],
             summary:
                 "A file of the console or of the JavaScript library, such as javascript/index.js",
-            answers: [HTTPAnswerForm(200, "it", type: "text/javascript")], answer: LiveNode.file),
+            answers: [HTTPResponseSpec(200, "it", type: "text/javascript")], answer: LiveNode.file),
     ]
 
     /// Routes that `Conversation` handles, because their bodies are streamed.
-    private static let transfers = [
+    private static let streamingRoutes = [
         OpenAPI.Call(
             "image.get", .get, "/images/{id}", "The bytes of an image",
             fields: ["Range": "only these bytes", "If-None-Match": "the ETag that is known"],
-            answers: [
-                HTTPAnswerForm(200, "all", fields: ["ETag"], type: "application/octet-stream"),
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(200, "all", fields: ["ETag"], type: "application/octet-stream"),
+                HTTPResponseSpec(
                     206, "a part", fields: ["ETag", "Content-Range"],
                     type: "application/octet-stream"),
-                HTTPAnswerForm(304, "it is still the one of If-None-Match", type: nil),
-                HTTPAnswerForm(404, "there is no whole image"),
-                HTTPAnswerForm(416, "the image has no such bytes", type: nil),
+                HTTPResponseSpec(304, "it is still the one of If-None-Match", type: nil),
+                HTTPResponseSpec(404, "there is no whole image"),
+                HTTPResponseSpec(416, "the image has no such bytes", type: nil),
             ]),
         OpenAPI.Call(
             "image.append", .patch, "/images/{id}", "The next bytes of an upload",
@@ -110,17 +110,17 @@ extension LiveNode {
                 "Upload-Offset": "where they belong",
                 "Upload-Checksum": "sha256 and the checksum in Base64",
             ], body: .bytes("application/offset+octet-stream"),
-            answers: [
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(
                     204, "they are kept", fields: ["Upload-Offset", "Upload-Expires"], type: nil),
-                HTTPAnswerForm(404, "there is no such upload"),
-                HTTPAnswerForm(409, "the upload is elsewhere", fields: ["Upload-Offset"]),
-                HTTPAnswerForm(415, "the body has another type, or is compressed"),
-                HTTPAnswerForm(460, "the checksum is another one; nothing is kept"),
+                HTTPResponseSpec(404, "there is no such upload"),
+                HTTPResponseSpec(409, "the upload is elsewhere", fields: ["Upload-Offset"]),
+                HTTPResponseSpec(415, "the body has another type, or is compressed"),
+                HTTPResponseSpec(460, "the checksum is another one; nothing is kept"),
             ]),
         OpenAPI.Call(
             "node.backup", .get, "/backup", "The state, for parley restore",
-            answers: [HTTPAnswerForm(200, "all of it", type: "application/octet-stream")]),
+            responses: [HTTPResponseSpec(200, "all of it", type: "application/octet-stream")]),
     ]
 
     private func description(_ request: HTTPRequest) -> HTTPResponse {
@@ -128,25 +128,25 @@ extension LiveNode {
             .ok, fields: ["Content-Type": "application/yaml"],
             body: Array(
                 OpenAPI.text(
-                    and: Self.transfers
+                    and: Self.streamingRoutes
                         + Self.routes.map {
                             OpenAPI.Call(
                                 $0.id, $0.method, "/" + $0.path.joined(separator: "/"), $0.summary,
-                                answers: $0.answers)
+                                responses: $0.answers)
                         }
                 ).utf8))
     }
 
     /// Answers a query from the local replica. The `Age` field bounds how stale the answer is.
-    private func answerFromCopy(_ request: ServiceRequest) -> HTTPResponse {
+    private func answerFromReplica(_ request: ServiceRequest) -> HTTPResponse {
         counters.requests += 1
         let now = loop.now
-        guard let age = look({ $0.copyAge(at: now) }),
-            let answer = look({ $0.answer(request.message, at: now) })
+        guard let age = withNode({ $0.copyAge(at: now) }),
+            let answer = withNode({ $0.answer(request.message, at: now) })
         else { return HTTPProblem(.unavailable).response }
-        let context = look {
-            AnswerContext(
-                request: request.message, isAlone: false, leader: $0.raft.leader,
+        let context = withNode {
+            ResponseContext(
+                request: request.message, isLocalRead: false, leader: $0.raft.leader,
                 live: $0.liveMembers,
                 index: answer.indexedQuery.map($0.state.fingerprint) ?? 0)
         }
@@ -194,8 +194,8 @@ extension LiveNode {
         node.notReady.map(notReady) ?? .json { $0.field("status", "ready") }
     }
 
-    private func notReady(_ why: NotReady) -> HTTPResponse {
-        problem(.serviceUnavailable, "Not ready", text(of: why))
+    private func notReady(_ reason: NotReady) -> HTTPResponse {
+        problem(.serviceUnavailable, "Not ready", text(of: reason))
     }
 
     /// A one-line, human-readable status.
@@ -204,8 +204,8 @@ extension LiveNode {
             ?? "\(node.raft.role.name) of \(node.members.count) members, \(clients.count) clients"
     }
 
-    private func text(of why: NotReady) -> String {
-        switch why {
+    private func text(of reason: NotReady) -> String {
+        switch reason {
         case .draining: "This node is being stopped."
         case .waitingForMembers(let missing):
             "The first start waits for \(missing.map(\.description).joined(separator: ", "))."
@@ -215,15 +215,15 @@ extension LiveNode {
         case .contradicted:
             "The leader lacks entries that are committed here: most members have lost data. Copy "
                 + "\(settings.dataDirectory) before this node is started again."
-        case .waitingForRepair(let unheard):
+        case .waitingForRepair(let missing):
             "The end of this node's log is damaged. It waits for "
-                + "\(unheard.map(\.description).joined(separator: ", ")), who may have what it lost. "
+                + "\(missing.map(\.description).joined(separator: ", ")), who may have what it lost. "
                 + "If they never come back, start this node once with --accept-loss."
         case .notAdded:
             "\(settings.node) is no member yet. At another node: \(settings.node.joinCommand)"
         case .noLeader: "There is no leader: a majority of the members must reach each other."
         case .noSession:
-            isOldCopy
+            isStaleDirectory
                 ? "\(settings.dataDirectory) is an older copy of this node's directory, or another copy of it runs. "
                     + "Stop this node, start it with an empty directory, and replace its old self."
                 : "This node has no session with the leader yet."
@@ -241,10 +241,10 @@ extension LiveNode {
     }
 
     /// True if the cluster knows a later boot of this directory.
-    private var isOldCopy: Bool {
-        guard let known = node.state.sessions.nodes[settings.node] else { return false }
-        return known.incarnation == node.configuration.incarnation
-            && known.boot > node.configuration.boot
+    private var isStaleDirectory: Bool {
+        guard let session = node.state.sessions.nodes[settings.node] else { return false }
+        return session.incarnation == node.configuration.incarnation
+            && session.boot > node.configuration.boot
     }
 
     private func cluster(_ request: HTTPRequest) -> HTTPResponse {
@@ -263,12 +263,13 @@ extension LiveNode {
             }
             writer.field("members", strings: node.members.map(\.description))
             writer.field(
-                "urls", strings: WelcomePages.addresses(settings.publicURLs, asking: request.host))
+                "urls",
+                strings: AllowedOrigins.addresses(settings.publicURLs, requestHost: request.host))
             writer.field("learners", strings: node.learners.map(\.description))
             // Omit nodes that are no longer connected, such as one that was started once without
             // its disk.
-            let here = node.newcomers.filter(node.connectedMembers.contains)
-            writer.field("newcomers", strings: here.map(\.description))
+            let connectedNewcomers = node.newcomers.filter(node.connectedMembers.contains)
+            writer.field("newcomers", strings: connectedNewcomers.map(\.description))
             writer.field("leavers", strings: node.leavers.map(\.description))
             writer.field("change_waits", node.memberObstacle.map(text(of:)))
             writer.field("missing_images", objects: node.missingImages) {
@@ -302,7 +303,7 @@ extension LiveNode {
                 .conflict, "There is a cluster", "\(settings.node) belongs to one already.")
         }
         guard !node.configuration.hasImages else {
-            return problem(.conflict, "There are images", hasImages)
+            return problem(.conflict, "There are images", leftoverImagesMessage)
         }
         step(.found)
         return .json { $0.field("status", "created") }

@@ -52,7 +52,7 @@ final class ImageStore: @unchecked Sendable {
             let reason = String(cString: strerror(errno))
             if directory >= 0 { Glibc.close(directory) }
             throw StartError(
-                "the directory of images \(path) cannot be used: \(reason) (SHARED_DIR)")
+                "the image directory \(path) cannot be used: \(reason) (SHARED_DIR)")
         }
         self.path = path
         self.loop = loop
@@ -91,12 +91,12 @@ final class ImageStore: @unchecked Sendable {
         while let steps = next() {
             for (number, step) in steps {
                 if case .write(let id, let offset, let bytes) = step {
-                    if hasRoom, let file = file(of: id, creates: true),
+                    if hasFreeSpace, let file = file(of: id, creates: true),
                         write(bytes, to: file, at: offset)
                     {
                         unsynced.append(number)
                     } else {
-                        noteFailure()
+                        recordFailure()
                         // Results must be reported in the order of the steps.
                         sync()
                         report([number], .failed)
@@ -125,7 +125,7 @@ final class ImageStore: @unchecked Sendable {
 
     /// Images must leave space for the log, which may be on the same disk. A node that cannot write
     /// its log stops, and the other nodes, which store the same images, would soon follow.
-    private var hasRoom: Bool {
+    private var hasFreeSpace: Bool {
         var disk = statvfs()
         guard fstatvfs(directory, &disk) == 0 else { return true }
         let reserve = min(Self.reserve, UInt64(disk.f_blocks) * UInt64(disk.f_frsize) / 20)
@@ -147,13 +147,13 @@ final class ImageStore: @unchecked Sendable {
 
     private func sync() {
         guard !unsynced.isEmpty, let open else { return }
-        let isDone = fdatasync(open.descriptor) == 0
-        if !isDone { noteFailure() }
-        report(unsynced, isDone ? .done : .failed)
+        let isSynced = fdatasync(open.descriptor) == 0
+        if !isSynced { recordFailure() }
+        report(unsynced, isSynced ? .done : .failed)
         unsynced = []
     }
 
-    private func noteFailure() {
+    private func recordFailure() {
         let code = errno
         monitor.locked { failure = code }
     }
@@ -166,11 +166,11 @@ final class ImageStore: @unchecked Sendable {
                 let bytes = read(Int(count), from: file, at: offset)
             else { return .failed }
             return .bytes(bytes, hash: sha256(bytes))
-        case .keep(let id, let name): return keep(id, name) ? .done : .failed
+        case .assignName(let id, let name): return assignName(id, name) ? .done : .failed
         case .remove(let id):
             if open?.id == id { closeFile() }
-            if let shown = names.removeValue(forKey: id) {
-                if let shown { unlink("\(path)/\(shown)") }
+            if let readableName = names.removeValue(forKey: id) {
+                if let readableName { unlink("\(path)/\(readableName)") }
                 unlink(file(of: id))
             }
             return .done
@@ -186,7 +186,7 @@ final class ImageStore: @unchecked Sendable {
         open = nil
     }
 
-    private func file(of id: String) -> String { "\(path)/\(ImageName.own(of: id))" }
+    private func file(of id: String) -> String { "\(path)/\(ImageName.internalName(of: id))" }
 
     private func file(of id: String, creates: Bool) -> Int32? {
         if let open, open.id == id { return open.descriptor }
@@ -206,38 +206,40 @@ final class ImageStore: @unchecked Sendable {
 
     private func write(_ bytes: [UInt8], to file: Int32, at offset: UInt64) -> Bool {
         bytes.withUnsafeBytes { bytes in
-            complete(bytes.count) {
+            transferAll(bytes.count) {
                 pwrite(file, bytes.baseAddress! + $0, bytes.count - $0, off_t(offset) + off_t($0))
             }
         }
     }
 
     private func read(_ count: Int, from file: Int32, at offset: UInt64) -> [UInt8]? {
-        var isWhole = false
+        var isComplete = false
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
-            isWhole = complete(count) {
+            isComplete = transferAll(count) {
                 pread(file, buffer.baseAddress! + $0, count - $0, off_t(offset) + off_t($0))
             }
-            filled = isWhole ? count : 0
+            filled = isComplete ? count : 0
         }
-        return isWhole ? bytes : nil
+        return isComplete ? bytes : nil
     }
 
     /// Hard-links a complete image under a human-readable name, with an extension that matches its
     /// content. On a file system without hard links the image gets no such name.
-    private func keep(_ id: String, _ name: String) -> Bool {
+    private func assignName(_ id: String, _ name: String) -> Bool {
         guard let file = file(of: id, creates: false) else { return false }
         // Fast path for the periodic scrub, which calls this for every image.
-        if let known = names[id] ?? nil, isSame(file, "\(path)/\(known)") { return true }
+        if let existing = names[id] ?? nil, isSameFile(file, "\(path)/\(existing)") { return true }
         let size = lseek(file, 0, SEEK_END)
         guard size >= 0 else { return false }
         let start = read(min(12, Int(size)), from: file, at: 0) ?? []
         let new = ImageName.file(of: id, name, startingWith: start)
-        let (own, shown) = (self.file(of: id), "\(path)/\(new)")
-        if link(own, shown) != 0, !isSame(file, shown) {
+        let (internalPath, readableName) = (self.file(of: id), "\(path)/\(new)")
+        if link(internalPath, readableName) != 0, !isSameFile(file, readableName) {
             // Copying a directory may have turned the two links into two files.
-            let part = "\(own).part"
-            guard isAsLong(file, shown), link(own, part) == 0, rename(part, shown) == 0 else {
+            let part = "\(internalPath).part"
+            guard hasSameSize(file, readableName), link(internalPath, part) == 0,
+                rename(part, readableName) == 0
+            else {
                 return false
             }
         }
@@ -245,18 +247,19 @@ final class ImageStore: @unchecked Sendable {
         return fsync(directory) == 0
     }
 
-    private func isAsLong(_ file: Int32, _ path: String) -> Bool {
-        var (own, other) = (stat(), stat())
-        return fstat(file, &own) == 0 && lstat(path, &other) == 0
-            && other.st_mode & S_IFMT == S_IFREG && own.st_size == other.st_size
+    private func hasSameSize(_ file: Int32, _ path: String) -> Bool {
+        var (fileStatus, other) = (stat(), stat())
+        return fstat(file, &fileStatus) == 0 && lstat(path, &other) == 0
+            && other.st_mode & S_IFMT == S_IFREG && fileStatus.st_size == other.st_size
     }
 
     /// True if both are the same file. Another node that shares the directory may have created the
     /// link.
-    private func isSame(_ file: Int32, _ path: String) -> Bool {
-        var (own, other) = (stat(), stat())
-        return fstat(file, &own) == 0 && stat(path, &other) == 0 && own.st_ino == other.st_ino
-            && own.st_dev == other.st_dev
+    private func isSameFile(_ file: Int32, _ path: String) -> Bool {
+        var (fileStatus, other) = (stat(), stat())
+        return fstat(file, &fileStatus) == 0 && stat(path, &other) == 0
+            && fileStatus.st_ino == other.st_ino
+            && fileStatus.st_dev == other.st_dev
     }
 
     /// True if the directory contains a node's image files.
@@ -280,11 +283,11 @@ final class ImageStore: @unchecked Sendable {
 
     /// Finds the node's image files and their human-readable links.
     private func findFiles() {
-        var own: [UInt: String] = [:]
+        var idsByInode: [UInt: String] = [:]
         var others: [(UInt, String)] = []
         for (file, name) in Self.files(in: path) {
             if let id = ImageName.id(of: name) {
-                own[file] = id
+                idsByInode[file] = id
                 names[id] = .some(nil)
             } else {
                 others.append((file, name))
@@ -292,7 +295,7 @@ final class ImageStore: @unchecked Sendable {
         }
         // The name must match as well: on some file systems all files have the same inode number.
         for (file, name) in others {
-            if let id = own[file], name.hasPrefix("\(id)_") { names[id] = name }
+            if let id = idsByInode[file], name.hasPrefix("\(id)_") { names[id] = name }
         }
     }
 }
@@ -300,7 +303,7 @@ final class ImageStore: @unchecked Sendable {
 /// The names of an image's files.
 public enum ImageName {
     /// The internal name, under which nodes read and write the image.
-    public static func own(of id: String) -> String { ".\(id).image" }
+    public static func internalName(of id: String) -> String { ".\(id).image" }
 
     /// The image ID in an internal name; nil for any other file.
     static func id(of name: String) -> String? {
@@ -310,40 +313,43 @@ public enum ImageName {
 
     /// The human-readable name, such as `3f2a_cat.png`. `start` is a prefix of the content.
     static func file(of id: String, _ name: String, startingWith start: [UInt8]) -> String {
-        "\(id)_\(safe(name, startingWith: Array(start.prefix(12))))"
+        "\(id)_\(sanitized(name, startingWith: Array(start.prefix(12))))"
     }
 
-    private static let endings: [(start: [UInt8], ending: String)] = [
+    private static let signatures: [(start: [UInt8], fileExtension: String)] = [
         ([0x89, 0x50, 0x4E, 0x47], "png"), ([0xFF, 0xD8, 0xFF], "jpg"),
         (Array("GIF8".utf8), "gif"), (Array("BM".utf8), "bmp"),
     ]
 
     /// The file extension for an image that begins with these bytes; nil if the format is unknown.
-    static func ending(startingWith start: [UInt8]) -> String? {
+    static func fileExtension(startingWith start: [UInt8]) -> String? {
         if start.starts(with: Array("RIFF".utf8)), start.suffix(4) == Array("WEBP".utf8)[...] {
             return "webp"
         }
-        return endings.first { start.starts(with: $0.start) }?.ending
+        return signatures.first { start.starts(with: $0.start) }?.fileExtension
     }
 
     /// Replaces the characters that are special to a shell or a file system. Corrects the extension
     /// to match the content, if the format is known.
-    static func safe(_ name: String, startingWith start: [UInt8]) -> String {
-        let plain = name.utf8.suffix(100).map { byte -> UInt8 in
+    static func sanitized(_ name: String, startingWith start: [UInt8]) -> String {
+        let replaced = name.utf8.suffix(100).map { byte -> UInt8 in
             switch byte {
             case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E: byte
             default: 0x5F
             }
         }
-        var stem = String(decoding: plain, as: UTF8.self)
+        var stem = String(decoding: replaced, as: UTF8.self)
         while stem.hasPrefix(".") || stem.hasPrefix("-") { stem.removeFirst() }
-        let ending = ending(startingWith: start)
+        let fileExtension = fileExtension(startingWith: start)
         let parts = stem.split(separator: ".", omittingEmptySubsequences: false)
-        let own = parts.count > 1 ? parts.last.map { $0.lowercased() } : nil
-        if let own, ending == nil || own == ending || own == "jpeg" && ending == "jpg" {
+        let currentExtension = parts.count > 1 ? parts.last.map { $0.lowercased() } : nil
+        if let currentExtension,
+            fileExtension == nil || currentExtension == fileExtension
+                || currentExtension == "jpeg" && fileExtension == "jpg"
+        {
             return stem
         }
         let base = parts.count > 1 ? parts.dropLast().joined(separator: ".") : stem
-        return "\(base.isEmpty ? "image" : base).\(ending ?? "bin")"
+        return "\(base.isEmpty ? "image" : base).\(fileExtension ?? "bin")"
     }
 }

@@ -4,7 +4,7 @@ extension LiveNode {
     private static let poolWarningInterval = Interval.seconds(60)
 
     private var pools: [PoolUsage] {
-        look { $0.pools + $0.servicePools } + [clients.budgets.usage, clients.connectionUsage]
+        withNode { $0.pools + $0.servicePools } + [clients.budgets.usage, clients.connectionUsage]
     }
 
     /// Logs each pool that is nearly exhausted, once a minute.

@@ -21,12 +21,12 @@ public final class LiveNode: PeerLinkOwner {
     var federation: FederationLinks!
     private(set) var clients: ClientLoops!
     /// The step count when the cluster view was last published to the client loops.
-    private var shownSteps: UInt64 = 0
+    private var publishedSteps: UInt64 = 0
     var counters = Counters()
     private var listeners: [Listener] = []
     private let admission: Admission
-    var rareLines = RareLines()
-    var hasWarnedOfKey = false
+    var logLimiter = LogRateLimiter()
+    var hasWarnedOfMissingKey = false
     var poolsCheckedAt = Instant.zero
     /// When the last warning about each pool was logged.
     var poolWarnings: [String: Instant] = [:]
@@ -34,28 +34,28 @@ public final class LiveNode: PeerLinkOwner {
     private var certificate: TLSContext?
     private var outbox = Outbox<NodeEffect>()
     /// Events raised while effects were being performed, to be stepped afterwards.
-    private var caused: [NodeEvent] = []
+    private var deferredEvents: [NodeEvent] = []
     private var isPerforming = false
-    private var wallSentAt = Instant.zero
+    private var wallClockSentAt = Instant.zero
     /// Log writes that are not durable yet, with their start times.
-    private var writing: [(token: PersistToken, since: Instant)] = []
+    private var pendingWrites: [(token: PersistToken, since: Instant)] = []
     private var recorder: Recorder?
     private var images: ImageStore!
     /// Copies the queues to Redis, if configured.
     private(set) var redis: RedisLink?
     private var manager: ServiceManager?
     /// Set once the process should exit.
-    public private(set) var ending: Ending?
+    public private(set) var exitReason: ExitReason?
 
     /// Why a node process exits.
-    public enum Ending: Equatable, Sendable {
+    public enum ExitReason: Equatable, Sendable {
         /// A graceful shutdown after draining. Exit status 0.
         case stopped
         /// An unrecoverable error; the message says what to do. Exit status 1.
         case failed(String)
         /// The node must not be restarted until an operator has followed the message. Exit status
         /// 2.
-        case misplaced(String)
+        case needsOperator(String)
         /// The node must restart under this ID, because its data directory is new.
         case renamed(NodeID)
     }
@@ -65,7 +65,7 @@ public final class LiveNode: PeerLinkOwner {
         self.loop = loop
         self.log = log
         admission = Admission(threads: settings.threads)
-        let starting = StartingNode(settings)
+        let starting = StartupServer(settings)
         defer { starting.stop() }
         let opened: OpenedStorage
         do {
@@ -76,9 +76,9 @@ public final class LiveNode: PeerLinkOwner {
             throw StartError("\(error)")
         }
         storage = opened.storage
-        let settings = settings.of(opened.identity.node)
+        let settings = settings.withNodeID(opened.identity.node)
         self.settings = settings
-        LiveNode.tell(of: opened, settings, log)
+        LiveNode.logRecovery(of: opened, settings, log)
         var configuration = NodeConfiguration(
             id: settings.node, members: settings.members.map(\.id),
             incarnation: opened.identity.incarnation, boot: opened.identity.boot,
@@ -99,7 +99,7 @@ public final class LiveNode: PeerLinkOwner {
             images = try ImageStore(
                 loop: loop, path: settings.imageDirectory,
                 onFailure: { [unowned self] in
-                    logRarely(
+                    logRateLimited(
                         .error, "images cannot be written: uploads are refused until this is fixed",
                         ["directory": .text(settings.imageDirectory), "reason": .text($0)],
                         count: "failures")
@@ -131,15 +131,16 @@ public final class LiveNode: PeerLinkOwner {
                 "members": .int(settings.members.count), "threads": .int(settings.threads),
                 "data_dir": .text(settings.dataDirectory),
             ])
-        noteDescriptors(admission)
-        noteAccess()
+        warnIfFewDescriptors(admission)
+        warnIfOpen()
         step(.wallClock(loop.wallTime))
         links.start()
         redis = settings.redis.map { RedisLink(self, $0) }
-        if ending == nil { manager = ServiceManager(loop: loop) { [unowned self] in summary } }
+        if exitReason == nil { manager = ServiceManager(loop: loop) { [unowned self] in summary } }
     }
 
-    private static func tell(of opened: OpenedStorage, _ settings: NodeSettings, _ log: Log) {
+    private static func logRecovery(of opened: OpenedStorage, _ settings: NodeSettings, _ log: Log)
+    {
         let directory: LogFields = ["data_dir": .text(settings.dataDirectory)]
         if Storage.machineBoot() == nil {
             log.warning(
@@ -147,15 +148,15 @@ public final class LiveNode: PeerLinkOwner {
                     + " for other members before it votes (systemd: remove ProcSubset=pid)")
         }
         if settings.lostTail == .accept {
-            log.warning("ACCEPT_LOSS is on: leave it out at the next start")
+            log.warning("ACCEPT_LOSS is on: remove it before the next start")
         }
         if opened.durable.mayLackTail {
             log.warning(
-                "the end of the log is damaged and may have held what was acknowledged: this node does not"
-                    + " vote until the other members have given it back", directory)
+                "the end of the log is damaged and may have held acknowledged entries: this node does not"
+                    + " vote until the other members have restored them", directory)
         } else if opened.tornTail {
             log.warning(
-                settings.lostTail == .askMembers
+                settings.lostTail == .repairFromPeers
                     ? "the end of the log was never acknowledged and is cut"
                     : "the end of the log is damaged and is cut; unless the machine lost power, it was never"
                         + " acknowledged", directory)
@@ -164,7 +165,7 @@ public final class LiveNode: PeerLinkOwner {
 
     private func attach() {
         storage.onPersisted = { [unowned self] in
-            noteDurable($0)
+            recordWriteLatency($0)
             step(.persisted($0))
         }
         storage.onSnapshotSaved = { [unowned self] in step(.snapshotSaved($0)) }
@@ -191,22 +192,22 @@ public final class LiveNode: PeerLinkOwner {
 
     private func startClients() {
         clients = ClientLoops(loop: loop, log: log, settings: settings, admission: admission)
-        loop.onMail { [unowned self] in
-            showCluster()
+        loop.onMessageExchange { [unowned self] in
+            publishClusterView()
             clients.exchange(with: self)
         }
     }
 
     /// Client loops need the cluster view to name the leader in answers and to reject revoked
     /// tokens.
-    private func showCluster() {
-        guard shownSteps != counters.steps else { return }
-        shownSteps = counters.steps
-        clients.show(ClusterView(of: &node))
+    private func publishClusterView() {
+        guard publishedSteps != counters.steps else { return }
+        publishedSteps = counters.steps
+        clients.publish(ClusterView(of: &node))
     }
 
     /// Reloads the certificate. Existing connections are not affected.
-    public func renewCertificate() {
+    public func reloadCertificate() {
         do throws(SettingError) {
             certificate = try settings.loadCertificate()
             if certificate != nil { log.info("certificate read again") }
@@ -217,7 +218,7 @@ public final class LiveNode: PeerLinkOwner {
 
     private func refuse(_ stream: Stream) {
         counters.connectionsRefused += 1
-        logRarely(
+        logRateLimited(
             .warning, "connections are refused: too few files may be open (ulimit -n)",
             ["allowed": .int(admission.descriptors)])
         stream.close()
@@ -225,11 +226,11 @@ public final class LiveNode: PeerLinkOwner {
 
     /// Logs an event that clients can trigger at will: at most once every ten seconds, with the
     /// total count so far.
-    func logRarely(
+    func logRateLimited(
         _ level: LogLevel, _ message: String, _ fields: @autoclosure () -> LogFields,
         count: StaticString = "refused"
     ) {
-        guard let number = rareLines.admit(message, loop.now)?.count, level >= log.level else {
+        guard let number = logLimiter.admit(message, loop.now)?.count, level >= log.level else {
             return
         }
         var fields = fields()
@@ -242,17 +243,17 @@ public final class LiveNode: PeerLinkOwner {
     /// Steps the node with an event and performs the effects.
     func step(_ event: NodeEvent) {
         guard !isPerforming else {
-            caused.append(event)
+            deferredEvents.append(event)
             return
         }
         isPerforming = true
         stepNow(event)
         var position = 0
-        while position < caused.count {
-            stepNow(caused[position])
+        while position < deferredEvents.count {
+            stepNow(deferredEvents[position])
             position += 1
         }
-        if position > 0 { caused.removeAll(keepingCapacity: true) }
+        if position > 0 { deferredEvents.removeAll(keepingCapacity: true) }
         isPerforming = false
         updateDeadline()
     }
@@ -268,43 +269,43 @@ public final class LiveNode: PeerLinkOwner {
         outbox.removeAll()
     }
 
-    private func noteDurable(_ token: PersistToken) {
+    private func recordWriteLatency(_ token: PersistToken) {
         let now = loop.now
         counters.syncs.add(storage.lastBatch)
         var done = 0
-        while done < writing.count, writing[done].token.sequence <= token.sequence {
-            counters.appends.add(now - writing[done].since)
+        while done < pendingWrites.count, pendingWrites[done].token.sequence <= token.sequence {
+            counters.appends.add(now - pendingWrites[done].since)
             done += 1
         }
-        writing.removeFirst(done)
+        pendingWrites.removeFirst(done)
     }
 
     /// Sends the wall-clock time to the node. Called before client events and once a second.
     func stepWallClock() {
         let now = loop.now
-        guard now - wallSentAt >= .milliseconds(5) else { return }
-        wallSentAt = now
+        guard now - wallClockSentAt >= .milliseconds(5) else { return }
+        wallClockSentAt = now
         step(.wallClock(loop.wallTime))
     }
 
     /// Passes the peers' current addresses to the links, because nodes may have moved.
-    func learnAddresses() {
-        links.know(
+    func updatePeerAddresses() {
+        links.updateAddresses(
             node.addresses.compactMap { PeerAddress(id: NodeID($0.id.number), $0.address) })
     }
 
     private func onDeadline(_ now: Instant) {
         if let due = node.deadline, due <= now {
             counters.lags.add(now - due)
-            if now - wallSentAt >= .seconds(1) {
+            if now - wallClockSentAt >= .seconds(1) {
                 stepWallClock()
-                learnAddresses()
+                updatePeerAddresses()
             }
             step(.tick)
             checkPools(now)
         }
         links.onDeadline(now)
-        if let recorder, recorder.deadline <= now { recorder.handOver(node, now) }
+        if let recorder, recorder.deadline <= now { recorder.flush(node, now) }
         updateDeadline()
     }
 
@@ -319,14 +320,14 @@ public final class LiveNode: PeerLinkOwner {
         switch effect {
         case .send(let peer, let message): links.send(message, to: peer)
         case .persist(let write, let token):
-            writing.append((token, loop.now))
+            pendingWrites.append((token, loop.now))
             storage.persist(write, token)
         case .saveSnapshot(let snapshot, let token): storage.saveSnapshot(snapshot, token)
         case .compactLog(let index): storage.compact(through: index)
         case .reply(let id, let message): reply(id, message)
         case .deliver(let receivers, let message):
             counters.deliveries += UInt64(receivers.count)
-            clients.deliver(message, to: receivers).forEach(dropSlow)
+            clients.deliver(message, to: receivers).forEach(dropSlowClient)
         case .close(let id, let reason): clients.onLoop(of: id) { $0[id]?.close(reason) }
         case .call(let id, let cluster, let call, let context):
             federation.call(id, cluster, call, context)
@@ -339,32 +340,34 @@ public final class LiveNode: PeerLinkOwner {
 
     private func reply(_ id: ConnectionID, _ message: ServerMessage) {
         report(message)
-        var facts = AnswerFacts(isAlone: outbox.marks.contains(.readAlone))
+        var info = AnswerInfo(isLocal: outbox.marks.contains(.readAlone))
         if case .answered(let answer) = message, let query = answer.indexedQuery {
-            facts.index = look { $0.state.fingerprint(of: query) }
+            info.index = withNode { $0.state.fingerprint(of: query) }
         }
-        guard clients.reply(id, message, facts) else { return dropSlow(id) }
+        guard clients.reply(id, message, info) else { return dropSlowClient(id) }
         // Hold back the next history batch until the loop has reported the client's backlog for
         // this one.
-        if message.isHistory, caused.last != .backlog(id, bytes: 1) { step(.backlog(id, bytes: 1)) }
+        if message.isHistory, deferredEvents.last != .backlog(id, bytes: 1) {
+            step(.backlog(id, bytes: 1))
+        }
     }
 
     /// Makes the node drop a slow client, by reporting a backlog above the limit.
-    private func dropSlow(_ id: ConnectionID) {
+    private func dropSlowClient(_ id: ConnectionID) {
         step(.backlog(id, bytes: settings.limits.clientBacklog + 1))
     }
 
     /// Reads computed properties of the node. Without `inout`, each access would first copy the
     /// node, which takes longer than most requests.
-    func look<Answer>(_ body: (inout Node) -> Answer) -> Answer { body(&node) }
+    func withNode<Answer>(_ body: (inout Node) -> Answer) -> Answer { body(&node) }
 
     // MARK: Exiting
 
     /// Explains why a node with leftover images refuses to bootstrap a new cluster.
-    var hasImages: String {
+    var leftoverImagesMessage: String {
         "\(settings.dataDirectory) is new, but \(settings.imageDirectory) has images, which a new cluster "
-            + "would remove. Is the disk of DATA_DIR mounted? If the cluster runs elsewhere, name its members "
-            + "in PEERS. Else restore a backup, or move the images away, and start the node again"
+            + "would remove. Is the disk of DATA_DIR mounted? If the cluster runs elsewhere, list its members "
+            + "in PEERS. Otherwise restore a backup, or move the images away, and start the node again"
     }
 
     private func halt(_ reason: HaltReason) {
@@ -374,7 +377,7 @@ public final class LiveNode: PeerLinkOwner {
         case .drained: return end(.stopped)
         case .renamed(let id):
             log.warning(
-                "the cluster knows \(node) with another data directory: this one is new, and goes on "
+                "the cluster knows \(node) with another data directory: this one is new, so the node continues "
                     + "as \(id)", ["data_dir": .text(directory)])
             return end(.renamed(id))
         case .diverged(let index):
@@ -383,24 +386,24 @@ public final class LiveNode: PeerLinkOwner {
                 + "\(directory) for examination, and replace this member"
         case .snapshotUnreadable(let index):
             line =
-                "the leader's snapshot at index \(index.rawValue) is of a later version: start "
+                "the leader's snapshot at index \(index.rawValue) is from a later version: start "
                 + "that version here"
         case .outdated(let version):
             line =
-                "the cluster speaks version \(version), which this program does not know: start "
+                "the cluster uses version \(version), which this program does not know: start "
                 + "the newer program here"
-        case .hasImages: line = hasImages
+        case .hasImages: line = leftoverImagesMessage
         case .removed:
             return end(
-                .misplaced(
+                .needsOperator(
                     "\(node) was removed from the cluster: to join again, start it with an empty data "
                         + "directory"))
         case .wiped where self.node.cluster != nil:
             return end(
-                .misplaced(
-                    "\(node) belongs to a cluster by another data directory than \(directory), with which "
-                        + "it has begun a second one: start it with an empty directory and all members in "
-                        + "PEERS, and it asks to join; or stop the other members, if this cluster is to stay"
+                .needsOperator(
+                    "\(node) belongs to a cluster with a data directory other than \(directory), with which "
+                        + "it has created a second one: start it with an empty directory and all members in "
+                        + "PEERS, and it asks to join; or stop the other members, to keep this cluster"
                 ))
         case .wiped:
             line =
@@ -414,23 +417,23 @@ public final class LiveNode: PeerLinkOwner {
 
     /// Transfers leadership, disconnects the clients, then stops.
     public func drain() {
-        guard ending == nil, !isDraining else { return }
+        guard exitReason == nil, !isDraining else { return }
         isDraining = true
         log.info(
-            "draining: handing over and closing clients with 1012",
+            "draining: transferring leadership and closing clients with 1012",
             ["connections": .int(clients.count)])
-        manager?.tell("STOPPING=1")
+        manager?.notify("STOPPING=1")
         for listener in listeners { listener.close() }
         listeners = []
         step(.drain)
     }
 
     /// Stops the loop. Output that is queued for clients is still sent.
-    public func end(_ reason: Ending) {
-        guard ending == nil else { return }
-        ending = reason
+    public func end(_ reason: ExitReason) {
+        guard exitReason == nil else { return }
+        exitReason = reason
         switch reason {
-        case .failed(let line), .misplaced(let line): log.error("\(line)")
+        case .failed(let line), .needsOperator(let line): log.error("\(line)")
         case .stopped, .renamed: break
         }
         loop.stop()
@@ -440,15 +443,15 @@ public final class LiveNode: PeerLinkOwner {
     public func shutDown() {
         for listener in listeners { listener.close() }
         // Give the last writes, such as close frames, a moment to be sent.
-        let patience = loop.now + .milliseconds(300)
-        while clients.count > 0, loop.now < patience { loop.runOnce(waiting: false) }
+        let deadline = loop.now + .milliseconds(300)
+        while clients.count > 0, loop.now < deadline { loop.runOnce(waiting: false) }
         clients.stop()
         links.close()
         federation.close()
         redis?.stop()
         manager?.stop()
         images.stop()
-        if let failure = storage.close(), ending == .stopped {
+        if let failure = storage.close(), exitReason == .stopped {
             log.error("\(failure)")
         }
         recorder?.close(node)
@@ -465,15 +468,15 @@ public struct StartError: Error, Equatable, Sendable, CustomStringConvertible {
         switch refusal {
         case .snapshotUnreadable(let error):
             description =
-                "\(directory): the snapshot is of a form that this version does not know (\(error)); "
+                "\(directory): the snapshot has a format that this version does not know (\(error)); "
                 + "start the version that wrote it"
         case .membershipUnreadable:
             description =
                 "\(directory): the log does not begin with a membership this version knows"
         case .outdatedDirectory:
             description =
-                "\(directory): the log has entries that an earlier build wrote and this one cannot take over: "
-                + "start that build again, or put back the copy from before the update"
+                "\(directory): the log has entries that an earlier build wrote and this one cannot migrate: "
+                + "start that build again, or restore the copy from before the upgrade"
         case .foreignDirectory:
             description =
                 "\(directory) is not the directory with which this member joined the cluster"

@@ -1,9 +1,9 @@
 /// A message from a client loop to the node.
-enum NodeLetter {
+enum NodeMessage {
     /// An event to step.
     case event(NodeEvent)
     /// The connection has closed or become a peer link, so its ID can be reused.
-    case gone(ConnectionID)
+    case closed(ConnectionID)
     /// The connection now belongs to this caller.
     case assigned(ConnectionID, caller: String?)
     /// Infrequent work to run on the node's thread.
@@ -11,9 +11,9 @@ enum NodeLetter {
 }
 
 /// A message from the node to a client loop.
-enum ClientLetter {
+enum LoopMessage {
     /// A reply to one client.
-    case reply(ConnectionID, ServerMessage, AnswerFacts)
+    case reply(ConnectionID, ServerMessage, AnswerInfo)
     /// The same message to many clients.
     case deliver([ConnectionID], ServerMessage)
     /// Infrequent work to run on the loop's thread.
@@ -21,26 +21,26 @@ enum ClientLetter {
 }
 
 /// Metadata of the node's answer, for the HTTP response.
-struct AnswerFacts {
+struct AnswerInfo {
     /// The node answered locally, without contacting another node.
-    var isAlone = false
-    /// See `AnswerContext.index`.
+    var isLocal = false
+    /// See `ResponseContext.index`.
     var index: UInt64 = 0
     /// What the connection is charged for the answer until its loop takes it.
     var chargedBytes = 0
 }
 
 /// An ordered batch of messages, with an estimate of their size in memory.
-struct Letters<Letter> {
-    private var all: [Letter] = []
+struct MessageBatch<Message> {
+    private var all: [Message] = []
     var bytes = 0
 
     var isEmpty: Bool { all.isEmpty }
 
-    mutating func append(_ letter: consuming Letter) { all.append(letter) }
+    mutating func append(_ message: consuming Message) { all.append(message) }
 
     /// Moves all of `others` to the end of this batch. Usually this only swaps the buffers.
-    fileprivate mutating func take(_ others: inout Letters) {
+    fileprivate mutating func takeAll(_ others: inout MessageBatch) {
         guard !all.isEmpty else { return swap(&self, &others) }
         all += others.all
         bytes += others.bytes
@@ -49,13 +49,13 @@ struct Letters<Letter> {
     }
 
     /// Reverses the messages, so that `next` can pop them from the end without copying.
-    fileprivate mutating func open() {
+    fileprivate mutating func prepareForReading() {
         all.reverse()
         bytes = 0
     }
 
     /// Removes and returns the oldest message of a collected batch.
-    mutating func next() -> Letter? {
+    mutating func next() -> Message? {
         // A burst must not pin its memory forever.
         if all.isEmpty, all.capacity > 8_192 { all = [] }
         return all.popLast()
@@ -78,9 +78,9 @@ final class Mailbox: @unchecked Sendable {
     static let capacity = 4 << 20
 
     // Guarded by the monitor.
-    private var forNode = Letters<NodeLetter>()
-    private var forClients = Letters<ClientLetter>()
-    private var isAwaited = false
+    private var forNode = MessageBatch<NodeMessage>()
+    private var forClients = MessageBatch<LoopMessage>()
+    private var isLoopWaiting = false
     private var isClosed = false
 
     private let monitor = Monitor()
@@ -89,7 +89,7 @@ final class Mailbox: @unchecked Sendable {
 
     init(node: Loop, clients: Loop) {
         func waker(of loop: Loop) -> () -> Void {
-            guard node !== clients else { return { loop.hasMail = true } }
+            guard node !== clients else { return { loop.hasPendingMessages = true } }
             let waker = loop.addWaker {}
             return { waker.wake() }
         }
@@ -100,23 +100,23 @@ final class Mailbox: @unchecked Sendable {
     // MARK: The node's side
 
     /// Returns the number of bytes waiting for the loop.
-    func post(_ letters: inout Letters<ClientLetter>) -> Int {
-        let isNews = !letters.isEmpty
+    func post(_ messages: inout MessageBatch<LoopMessage>) -> Int {
+        let hasMessages = !messages.isEmpty
         let bytes = monitor.locked {
-            if isNews { forClients.take(&letters) }
-            if isNews, isAwaited { monitor.signal() }
+            if hasMessages { forClients.takeAll(&messages) }
+            if hasMessages, isLoopWaiting { monitor.signal() }
             return forClients.bytes
         }
-        if isNews { wakeClients() }
+        if hasMessages { wakeClients() }
         return bytes
     }
 
     /// Moves the pending messages into `messages`, which must be empty.
-    func collect(into letters: inout Letters<NodeLetter>) {
-        defer { letters.open() }
+    func collect(into messages: inout MessageBatch<NodeMessage>) {
+        defer { messages.prepareForReading() }
         monitor.locked {
-            letters.take(&forNode)
-            if isAwaited { monitor.signal() }
+            messages.takeAll(&forNode)
+            if isLoopWaiting { monitor.signal() }
         }
     }
 
@@ -131,32 +131,32 @@ final class Mailbox: @unchecked Sendable {
     // MARK: The loop's side
 
     /// Returns true if the mailbox is full.
-    func post(_ letters: inout Letters<NodeLetter>) -> Bool {
-        guard !letters.isEmpty else {
-            letters.bytes = 0
+    func post(_ messages: inout MessageBatch<NodeMessage>) -> Bool {
+        guard !messages.isEmpty else {
+            messages.bytes = 0
             return false
         }
         defer { wakeNode() }
         return monitor.locked {
-            forNode.take(&letters)
+            forNode.takeAll(&messages)
             return forNode.bytes >= Self.capacity
         }
     }
 
     /// Moves the pending messages into `messages`, which must be empty.
-    func collect(into letters: inout Letters<ClientLetter>) {
-        defer { letters.open() }
-        monitor.locked { letters.take(&forClients) }
+    func collect(into messages: inout MessageBatch<LoopMessage>) {
+        defer { messages.prepareForReading() }
+        monitor.locked { messages.takeAll(&forClients) }
         // The node may have stopped reading because of these.
-        if letters.bytes >= Self.capacity { wakeNode() }
+        if messages.bytes >= Self.capacity { wakeNode() }
     }
 
     /// Blocks until the node has drained the loop's messages or has posted messages for it. Returns
     /// true if the mailbox is still full.
-    func awaitNode() -> Bool {
+    func waitForNode() -> Bool {
         monitor.locked {
-            isAwaited = true
-            defer { isAwaited = false }
+            isLoopWaiting = true
+            defer { isLoopWaiting = false }
             while forNode.bytes >= Self.capacity, !isClosed {
                 guard forClients.isEmpty else { return true }
                 monitor.wait()

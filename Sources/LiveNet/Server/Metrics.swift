@@ -11,7 +11,7 @@ extension LiveNode {
             body: Array(prometheusText.utf8))
     }
 
-    private struct Figure {
+    private struct Metric {
         let name: String
         let value: UInt64
         let help: String
@@ -26,72 +26,72 @@ extension LiveNode {
     /// The sum of the node's counters and those of all client loops.
     private var total: Counters { clients.counters.reduce(into: counters) { $0.add($1) } }
 
-    private var figures: [Figure] {
+    private var scalarMetrics: [Metric] {
         let counters = total
         return [
-            Figure("steps_total", counters.steps, "Events that the node has handled."),
-            Figure("connections_total", counters.connections, "WebSocket connections opened."),
-            Figure(
+            Metric("steps_total", counters.steps, "Events that the node has handled."),
+            Metric("connections_total", counters.connections, "WebSocket connections opened."),
+            Metric(
                 "connections_refused_total", counters.connectionsRefused,
                 "Connections closed at once, for want of descriptors."),
-            Figure("connections", clients.count, "Open connections of clients."),
-            Figure("client_requests_total", counters.requests, "Requests of clients."),
-            Figure("rpc_requests_total", counters.calls, "Requests over XML-RPC."),
-            Figure(
+            Metric("connections", clients.count, "Open connections of clients."),
+            Metric("client_requests_total", counters.requests, "Requests of clients."),
+            Metric("rpc_requests_total", counters.calls, "Requests over XML-RPC."),
+            Metric(
                 "unauthenticated_total", counters.unauthenticated,
                 "Requests refused for lack of a valid token."),
-            Figure("deliveries_total", counters.deliveries, "Chat messages handed to clients."),
-            Figure("pending_requests", node.pendingCount, "Requests without an answer yet."),
-            Figure("log_syncs_total", storage.syncs, "Times the disk was told to sync."),
-            Figure("log_batches_total", storage.batches, "Batches of the log that are durable."),
-            Figure("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
-            Figure("log_memory_bytes", node.raft.log.byteCount, "Entries held in memory."),
-            Figure("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
-            Figure(
+            Metric("deliveries_total", counters.deliveries, "Chat messages handed to clients."),
+            Metric("pending_requests", node.pendingCount, "Requests without an answer yet."),
+            Metric("log_syncs_total", storage.syncs, "Times the disk was told to sync."),
+            Metric("log_batches_total", storage.batches, "Batches of the log that are durable."),
+            Metric("log_written_bytes_total", storage.bytesWritten, "Bytes written to the log."),
+            Metric("log_memory_bytes", node.raft.log.byteCount, "Entries held in memory."),
+            Metric("state_bytes", node.state.byteCount, "An estimate of the replicated state."),
+            Metric(
                 "state_limit_bytes", settings.limits.stateBytes,
                 "How large it may become; then writes are refused."),
-            Figure("ready", node.isReady ? 1 : 0, "1 while the node serves."),
-            Figure("raft_term", node.raft.term.rawValue, "The term of consensus."),
-            Figure("raft_is_leader", node.raft.role == .leader ? 1 : 0, "1 on the leader."),
-            Figure(
+            Metric("ready", node.isReady ? 1 : 0, "1 while the node serves."),
+            Metric("raft_term", node.raft.term.rawValue, "The term of consensus."),
+            Metric("raft_is_leader", node.raft.role == .leader ? 1 : 0, "1 on the leader."),
+            Metric(
                 "raft_commit_index", node.raft.commitIndex.rawValue, "The last entry committed."),
-            Figure(
+            Metric(
                 "raft_applied_index", node.state.applied.index.rawValue, "The last entry applied."),
-            Figure(
+            Metric(
                 "raft_elections_total", counters[.campaigned],
                 "Elections that this node has begun."),
-            Figure(
+            Metric(
                 "cache_hits_total", counters[.readAlone],
                 "Reads that were answered without asking another node."),
-            Figure(
+            Metric(
                 "cache_misses_total", counters[.readAsked],
                 "Reads for which the leader had to be asked."),
-            Figure(
+            Metric(
                 "dead_letters", node.state.services.state(of: Queues.self)?.deadCount ?? 0,
                 "The dead letters of all queues."),
-            Figure("memory_bytes", Self.residentBytes, "Memory of the process."),
-        ] + redisFigures + olderFigures
+            Metric("memory_bytes", Self.residentBytes, "Memory of the process."),
+        ] + redisMetrics + legacyMetrics
     }
 
     /// Legacy names of the same metrics, for existing dashboards.
-    private var olderFigures: [Figure] {
+    private var legacyMetrics: [Metric] {
         [
-            Figure(
+            Metric(
                 "log_bytes_written_total", storage.bytesWritten, "See log_written_bytes_total."),
-            Figure("log_bytes_in_memory", node.raft.log.byteCount, "See log_memory_bytes."),
-            Figure(
+            Metric("log_bytes_in_memory", node.raft.log.byteCount, "See log_memory_bytes."),
+            Metric(
                 "log_last_batch_microseconds", storage.lastBatch.nanoseconds / 1_000,
                 "See log_sync_seconds."),
         ]
     }
 
-    private var redisFigures: [Figure] {
+    private var redisMetrics: [Metric] {
         guard let redis else { return [] }
         let copy = redis.copy
-        let age = loop.now - (copy.completeAt ?? redis.begunAt)
+        let age = loop.now - (copy.completeAt ?? redis.startedAt)
         return [
-            Figure("redis_connected", copy.isConnected ? 1 : 0, "1 while Redis is there."),
-            Figure(
+            Metric("redis_connected", copy.isConnected ? 1 : 0, "1 while Redis is there."),
+            Metric(
                 "redis_copy_age_seconds", age.milliseconds / 1_000,
                 "How far the copy of the queues in Redis may be behind."),
         ]
@@ -112,9 +112,9 @@ extension LiveNode {
         writer.field("S", cache?.count ?? 0)
         writer.endObject()
         writer.endObject()
-        for figure in figures {
-            writer.key(figure.name)
-            writer.value(figure.value)
+        for metric in scalarMetrics {
+            writer.key(metric.name)
+            writer.value(metric.value)
         }
         for service in node.state.services.sizes {
             writer.key(service.name + "_count")
@@ -147,7 +147,10 @@ extension LiveNode {
                 "log_append_seconds", counters.appends,
                 "From a write to the log until it is durable."
             ),
-            ("request_seconds", counters.answers, "From a request over HTTP to its answer."),
+            (
+                "request_seconds", counters.requestLatencies,
+                "From a request over HTTP to its answer."
+            ),
             ("loop_lag_seconds", counters.lags, "How late the event loop came to what was due."),
         ]
     }
@@ -157,9 +160,9 @@ extension LiveNode {
         func begin(_ name: String, _ kind: String, _ help: String) {
             text += "# HELP parley_\(name) \(help)\n# TYPE parley_\(name) \(kind)\n"
         }
-        for figure in figures {
-            begin(figure.name, figure.name.hasSuffix("_total") ? "counter" : "gauge", figure.help)
-            text += "parley_\(figure.name) \(figure.value)\n"
+        for metric in scalarMetrics {
+            begin(metric.name, metric.name.hasSuffix("_total") ? "counter" : "gauge", metric.help)
+            text += "parley_\(metric.name) \(metric.value)\n"
         }
         begin("service_items", "gauge", "Rooms, locks, queues and so on, by service.")
         for service in node.state.services.sizes {
@@ -172,7 +175,7 @@ extension LiveNode {
         text += poolMetrics
         let now = loop.now
         text += QueueMetrics.text { first in
-            look { $0.answer(.queues(.list, first), at: now) }?.answer(of: Queues.self)
+            withNode { $0.answer(.queues(.list, first), at: now) }?.answer(of: Queues.self)
         }
         for (name, histogram, help) in histograms {
             begin(name, "histogram", help)
@@ -213,8 +216,8 @@ struct Histogram {
     mutating func add(_ time: Interval) {
         count += 1
         sum += Double(time.nanoseconds) / 1e9
-        for place in buckets.indices where time <= .microseconds(Self.bounds[place]) {
-            buckets[place] += 1
+        for index in buckets.indices where time <= .microseconds(Self.bounds[index]) {
+            buckets[index] += 1
             return
         }
     }
@@ -222,16 +225,16 @@ struct Histogram {
     mutating func add(_ other: Histogram) {
         count += other.count
         sum += other.sum
-        for place in buckets.indices { buckets[place] += other.buckets[place] }
+        for index in buckets.indices { buckets[index] += other.buckets[index] }
     }
 
     /// The histogram in the Prometheus text format.
     func text(_ name: String) -> String {
         var text = ""
-        var below: UInt64 = 0
-        for (place, bound) in Self.bounds.enumerated() {
-            below += buckets[place]
-            text += "\(name)_bucket{le=\"\(Double(bound) / 1e6)\"} \(below)\n"
+        var cumulative: UInt64 = 0
+        for (index, bound) in Self.bounds.enumerated() {
+            cumulative += buckets[index]
+            text += "\(name)_bucket{le=\"\(Double(bound) / 1e6)\"} \(cumulative)\n"
         }
         return text + "\(name)_bucket{le=\"+Inf\"} \(count)\n\(name)_sum \(sum)\n"
             + "\(name)_count \(count)\n"

@@ -6,11 +6,11 @@ final class PeerLink: StreamHandler {
     let expected: NodeID?
     /// The authenticated peer; nil until it has proved that it has the key.
     private(set) var peer: NodeID?
-    var speaksTLS: Bool { channel.speaksTLS }
+    var usesTLS: Bool { channel.usesTLS }
     /// The remote address, for logging.
     let address: String
     let openedAt: Instant
-    private(set) var heardAt: Instant
+    private(set) var lastReceivedAt: Instant
     /// A newer link has replaced this one.
     private(set) var isReplaced = false
     private unowned let links: PeerLinks
@@ -20,7 +20,7 @@ final class PeerLink: StreamHandler {
     private let upgrade: Endpoint?
     /// The upgrade response received so far; `nil` if none is expected.
     private var reply: [UInt8]?
-    private var why: String?
+    private var closeReason: String?
 
     /// In the legacy chat system `PEER_NODES` lists independent nodes; here it lists the members of
     /// one cluster.
@@ -43,7 +43,7 @@ final class PeerLink: StreamHandler {
         self.upgrade = upgrade
         address = stream.peerAddress ?? "unknown"
         openedAt = server.loop.now
-        heardAt = openedAt
+        lastReceivedAt = openedAt
         channel = SecureChannel(
             role: role, key: server.settings.key, node: server.settings.node,
             random: randomBytes(32), payload: SecureChannel.tls, maximumFrame: Self.maximumFrame)
@@ -59,7 +59,7 @@ final class PeerLink: StreamHandler {
         } else {
             begin()
         }
-        if !leftover.isEmpty { leftover.withUnsafeBytes { take($0) } }
+        if !leftover.isEmpty { leftover.withUnsafeBytes { receive($0) } }
     }
 
     private func begin() {
@@ -69,7 +69,7 @@ final class PeerLink: StreamHandler {
     /// Encrypts and sends a message. Drops it if the handshake is not complete.
     func send(_ message: PeerMessage) {
         seal(message.encoded())
-        if stream.backlog > Self.backlogLimit { fail("the other end does not read") }
+        if stream.backlog > Self.backlogLimit { fail("the peer is not reading") }
     }
 
     func keepAlive() { seal([]) }
@@ -89,12 +89,12 @@ final class PeerLink: StreamHandler {
 
     /// Sends the messages buffered during this loop iteration.
     func flush() {
-        if channel.hasGathered { stream.write { channel.flush(into: &$0) } }
+        if channel.needsFlush { stream.write { channel.flush(into: &$0) } }
     }
 
     /// Closes the link. Only the first reason is kept.
-    func fail(_ why: String) {
-        self.why = self.why ?? why
+    func fail(_ reason: String) {
+        self.closeReason = self.closeReason ?? reason
         stream.close()
     }
 
@@ -107,38 +107,38 @@ final class PeerLink: StreamHandler {
     // MARK: Events
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
-        heardAt = server.loop.now
+        lastReceivedAt = server.loop.now
         guard let before = reply else {
-            take(bytes)
+            receive(bytes)
             return
         }
         let all = before + Array(bytes)
         reply = all
         do {
-            guard let answer = try UpgradeReply.read(all) else { return }
-            guard answer.status == .switchingProtocols else {
+            guard let response = try UpgradeReply.read(all) else { return }
+            guard response.status == .switchingProtocols else {
                 return fail(
-                    "the HTTP server there answers \(answer.status.code) and not 101" + Self.hint)
+                    "the HTTP server there answers \(response.status.code) and not 101" + Self.hint)
             }
             reply = nil
             begin()
-            answer.rest.withUnsafeBytes { take($0) }
+            response.rest.withUnsafeBytes { receive($0) }
         } catch {
             fail("the other side does not speak HTTP/1.1" + Self.hint)
         }
     }
 
-    private func take(_ bytes: UnsafeRawBufferPointer) {
-        var answer: [UInt8] = []
+    private func receive(_ bytes: UnsafeRawBufferPointer) {
+        var response: [UInt8] = []
         do {
-            let events = try channel.receive(bytes, into: &answer)
-            if !answer.isEmpty { stream.write(answer) }
-            for event in events where why == nil { try on(event) }
+            let events = try channel.receive(bytes, into: &response)
+            if !response.isEmpty { stream.write(response) }
+            for event in events where closeReason == nil { try on(event) }
         } catch let error as SecureChannelError {
             // Finish this side of the handshake, so that the peer can diagnose the failure too.
-            guard !answer.isEmpty else { return fail("\(error)") }
-            stream.write(answer)
-            why = why ?? "\(error)"
+            guard !response.isEmpty else { return fail("\(error)") }
+            stream.write(response)
+            closeReason = closeReason ?? "\(error)"
             stream.closeAfterFlush()
         } catch {
             fail("the other side sends messages that this version does not know (\(error))")
@@ -149,7 +149,7 @@ final class PeerLink: StreamHandler {
         switch event {
         case .established(let node, _):
             peer = node
-            links.isEstablished(self, with: node)
+            links.onEstablished(self, with: node)
         case .frame(let payload):
             guard let peer, !payload.isEmpty else { return }
             server.step(.peer(peer, try PeerMessage(decoding: payload)))
@@ -162,6 +162,6 @@ final class PeerLink: StreamHandler {
 
     func stream(_ stream: Stream, closed end: StreamEnd) {
         guard !isReplaced else { return }
-        links.isGone(self, why ?? "\(end)")
+        links.onClosed(self, closeReason ?? "\(end)")
     }
 }

@@ -16,30 +16,30 @@ protocol PeerLinkOwner: AnyObject {
 /// A broken link is redialed with jitter and an exponential backoff of up to one second.
 final class PeerLinks {
     private unowned let server: any PeerLinkOwner
-    private var refusals = RareLines()
+    private var refusalLimiter = LogRateLimiter()
     private var established: SortedMap<NodeID, PeerLink> = [:]
-    private var dialling: SortedMap<NodeID, Dial> = [:]
+    private var dialing: SortedMap<NodeID, Dial> = [:]
     /// Links whose handshake is not complete.
     private var handshaking: [PeerLink] = []
     private var keepAliveAt: Instant
     private var prng = Prng(seed: randomNumber())
 
     /// How often a keep-alive is sent over each link.
-    private static let keepAlive = Interval.seconds(1)
+    private static let keepAliveInterval = Interval.seconds(1)
     /// A link that has received nothing for this long is closed.
-    private static let silence = Interval.seconds(4)
+    private static let idleTimeout = Interval.seconds(4)
     /// The handshake timeout, and the maximum number of concurrent handshakes.
-    private static let handshakeTime = Interval.seconds(4)
+    private static let handshakeTimeout = Interval.seconds(4)
     private static let handshakeLimit = 64
 
     /// How long to wait for the node with the lower number to dial.
-    private static let courtesy = Interval.seconds(2)
+    private static let dialGracePeriod = Interval.seconds(2)
 
     private struct Dial {
         /// The peer's configured address, then the one that it advertises. Either may be wrong.
         var addresses: [PeerAddress]
         /// The index of the address to try next. It advances when an attempt fails.
-        private var place = 0
+        private var index = 0
         var failures = 0
         var retryAt: Instant?
         var isReported = false
@@ -49,60 +49,60 @@ final class PeerLinks {
             self.retryAt = retryAt
         }
 
-        var address: PeerAddress { addresses[place % addresses.count] }
-        mutating func tryNextAddress() { place = (place + 1) % addresses.count }
+        var address: PeerAddress { addresses[index % addresses.count] }
+        mutating func tryNextAddress() { index = (index + 1) % addresses.count }
     }
 
     init(_ server: any PeerLinkOwner) {
         self.server = server
-        keepAliveAt = server.loop.now + Self.keepAlive
+        keepAliveAt = server.loop.now + Self.keepAliveInterval
         // One iteration's messages share a TLS record, whose overhead exceeds the cost of a short
         // message.
-        server.loop.onTurnEnd { [weak self] in
+        server.loop.onIterationEnd { [weak self] in
             for link in self?.established.values ?? [] { link.flush() }
         }
     }
 
     /// The earliest time at which `onDeadline` has something to do.
     var deadline: Instant {
-        dialling.values.reduce(keepAliveAt) { min($0, $1.retryAt ?? $0) }
+        dialing.values.reduce(keepAliveAt) { min($0, $1.retryAt ?? $0) }
     }
 
     /// Dials the peers with higher numbers now, and the others after the grace period.
-    func start() { know([]) }
+    func start() { updateAddresses([]) }
 
     /// Updates the addresses that the peers advertise. If a peer's configured address differs,
     /// dialing alternates between the two: the peer may have moved, or may not know how others
     /// reach it.
-    func know(_ learned: [PeerAddress]) {
-        let own = server.settings.node.number
-        let all = server.settings.members + learned
-        for number in Set(all.map(\.id.number)) where number != own {
+    func updateAddresses(_ advertised: [PeerAddress]) {
+        let localNumber = server.settings.node.number
+        let all = server.settings.members + advertised
+        for number in Set(all.map(\.id.number)) where number != localNumber {
             let addresses = all.filter { $0.id.number == number }
             let key = NodeID(number)
-            guard !dialling.contains(key) else {
-                dialling.update(key) { $0.addresses = addresses }
+            guard !dialing.contains(key) else {
+                dialing.update(key) { $0.addresses = addresses }
                 continue
             }
-            dialling[key] = Dial(
+            dialing[key] = Dial(
                 addresses: addresses,
-                retryAt: server.loop.now + (number < own ? Self.courtesy : .zero))
+                retryAt: server.loop.now + (number < localNumber ? Self.dialGracePeriod : .zero))
         }
         server.updateDeadline()
     }
 
     func onDeadline(_ now: Instant) {
-        for (peer, dial) in dialling {
+        for (peer, dial) in dialing {
             if let time = dial.retryAt, time <= now { self.dial(peer) }
         }
         guard now >= keepAliveAt else { return }
-        keepAliveAt = now + Self.keepAlive
-        for link in handshaking where now - link.openedAt > Self.handshakeTime {
-            link.fail("the handshake took over \(Self.handshakeTime.milliseconds / 1000) s")
+        keepAliveAt = now + Self.keepAliveInterval
+        for link in handshaking where now - link.openedAt > Self.handshakeTimeout {
+            link.fail("the handshake took over \(Self.handshakeTimeout.milliseconds / 1000) s")
         }
         for link in established.values {
-            if now - link.heardAt > Self.silence {
-                link.fail("nothing was heard for \(Self.silence.milliseconds / 1000) s")
+            if now - link.lastReceivedAt > Self.idleTimeout {
+                link.fail("nothing was heard for \(Self.idleTimeout.milliseconds / 1000) s")
             } else {
                 link.keepAlive()
             }
@@ -121,24 +121,24 @@ final class PeerLinks {
             let oldest = handshaking.first(where: { $0.role == .acceptor })
         {
             handshaking.removeAll { $0 === oldest }
-            oldest.fail("too many connections that do not show who they are")
+            oldest.fail("too many unauthenticated connections")
         }
         begin(PeerLink(self, server, stream, role: .acceptor), leftover: leftover)
     }
 
     private func dial(_ peer: NodeID) {
-        guard let address = dialling[peer]?.address else { return }
+        guard let address = dialing[peer]?.address else { return }
         guard !established.contains(where: { $0.key.number == peer.number }) else {
             // The other side has opened a link.
-            dialling.update(peer) { $0.retryAt = server.loop.now + Self.courtesy }
+            dialing.update(peer) { $0.retryAt = server.loop.now + Self.dialGracePeriod }
             return
         }
-        dialling.update(peer) { $0.retryAt = nil }
+        dialing.update(peer) { $0.retryAt = nil }
         Connector(
             loop: server.loop, host: address.endpoint.host, port: address.endpoint.port,
-            limitMilliseconds: 2_000,
+            timeoutMilliseconds: 2_000,
             // Each unresponsive name server delays a lookup by 5 s.
-            lookupMilliseconds: 12_000
+            lookupTimeoutMilliseconds: 12_000
         ) { [weak self] result in
             guard let self else { return }
             switch result {
@@ -148,7 +148,7 @@ final class PeerLinks {
                         self, server, stream, role: .initiator, expected: peer,
                         upgrade: address.transport == .upgrade ? address.endpoint : nil))
             case .failure(let error):
-                dialling.update(peer) { $0.tryNextAddress() }
+                dialing.update(peer) { $0.tryNextAddress() }
                 retry(peer, "\(error)")
             }
         }
@@ -159,17 +159,17 @@ final class PeerLinks {
         link.start(leftover: leftover)
     }
 
-    private func retry(_ peer: NodeID, _ why: String) {
-        guard let dial = dialling[peer] else { return }
+    private func retry(_ peer: NodeID, _ reason: String) {
+        guard let dial = dialing[peer] else { return }
         if !dial.isReported {
-            server.log.info("link down", ["peer": "\(peer)", "why": .text(why)])
+            server.log.info("link down", ["peer": "\(peer)", "why": .text(reason)])
         }
-        let isOthers = peer.number < server.settings.node.number
+        let isPeerTheDialer = peer.number < server.settings.node.number
         let wait =
-            isOthers
-            ? Self.courtesy : .milliseconds(min(1_000, 50 << Int64(min(dial.failures, 5))))
+            isPeerTheDialer
+            ? Self.dialGracePeriod : .milliseconds(min(1_000, 50 << Int64(min(dial.failures, 5))))
         let jittered = wait + prng.interval(from: .zero, to: wait / 4)
-        dialling.update(peer) {
+        dialing.update(peer) {
             $0.failures += 1
             $0.isReported = true
             $0.retryAt = server.loop.now + jittered
@@ -180,7 +180,7 @@ final class PeerLinks {
     // MARK: Link events
 
     /// The handshake is complete: the other end has the key and identifies itself as `peer`.
-    func isEstablished(_ link: PeerLink, with peer: NodeID) {
+    func onEstablished(_ link: PeerLink, with peer: NodeID) {
         handshaking.removeAll { $0 === link }
         guard peer.number != server.settings.node.number,
             link.expected?.number ?? peer.number == peer.number
@@ -190,50 +190,51 @@ final class PeerLinks {
         }
         if let old = established[peer] {
             // Both nodes have dialed. The link opened by the node with the lower number wins.
-            let isOthers = (link.role == .initiator) == (peer.number < server.settings.node.number)
-            guard !isOthers else { return link.replace() }
+            let isFromHigherNode =
+                (link.role == .initiator) == (peer.number < server.settings.node.number)
+            guard !isFromHigherNode else { return link.replace() }
             established[peer] = nil
             server.step(.peerDown(peer))
             old.replace()
         }
         established[peer] = link
-        dialling.update(NodeID(peer.number)) {
+        dialing.update(NodeID(peer.number)) {
             $0.failures = 0
             $0.isReported = false
         }
         server.log.info(
-            "link up", ["peer": "\(peer)", "tls": .text(link.speaksTLS ? "yes" : "no")])
+            "link up", ["peer": "\(peer)", "tls": .text(link.usesTLS ? "yes" : "no")])
         server.step(.peerUp(peer))
     }
 
     /// The link's stream has closed.
-    func isGone(_ link: PeerLink, _ why: String) {
+    func onClosed(_ link: PeerLink, _ reason: String) {
         handshaking.removeAll { $0 === link }
         if let peer = link.peer, established[peer] === link {
             established[peer] = nil
-            server.log.info("link down", ["peer": "\(peer)", "why": .text(why)])
-            dialling.update(NodeID(peer.number)) { $0.isReported = true }
+            server.log.info("link down", ["peer": "\(peer)", "why": .text(reason)])
+            dialing.update(NodeID(peer.number)) { $0.isReported = true }
             server.step(.peerDown(peer))
         } else {
             // Rate-limit all unauthenticated connections together, because each comes from a new
             // port.
             let from = link.expected.map(\.description)
-            if let line = refusals.admit(from ?? "strangers", server.loop.now) {
+            if let line = refusalLimiter.admit(from ?? "strangers", server.loop.now) {
                 server.log.warning(
                     "link refused",
                     [
-                        "peer": .text(from ?? link.address), "why": .text(why),
+                        "peer": .text(from ?? link.address), "why": .text(reason),
                         "refused": .int(line.count),
                     ])
             }
             // Another program may be listening on this address.
-            if let peer = link.expected { dialling.update(peer) { $0.tryNextAddress() } }
+            if let peer = link.expected { dialing.update(peer) { $0.tryNextAddress() } }
         }
-        if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), why) }
+        if let peer = link.expected ?? link.peer { retry(NodeID(peer.number), reason) }
     }
 
     func close() {
-        dialling = [:]
+        dialing = [:]
         for link in established.values + handshaking { link.replace() }
         established = [:]
         handshaking = []

@@ -1,18 +1,18 @@
 /// Per-queue metrics. Clients choose the names, and each name costs Prometheus memory, so only a
 /// few queues are exported.
 enum QueueMetrics {
-    private static let mostShown = 100
+    private static let maxExported = 100
     /// Bounded because the node serves no requests during the scan.
-    private static let mostCompared = 10_000
+    private static let maxScanned = 10_000
 
     /// The metrics in the Prometheus text format. `list` returns a page of queues starting at a
     /// name.
     static func text(_ list: (String) -> QueueAnswer?) -> String {
-        let shown = fullest(list).map { (label($0.name), $0.view) }
+        let exported = largestQueues(list).map { (label($0.name), $0.view) }
         var text = ""
         func gauge(_ name: String, _ help: String, _ value: (QueueView) -> some Numeric) {
             text += "# HELP parley_queue_\(name) \(help)\n# TYPE parley_queue_\(name) gauge\n"
-            for (label, view) in shown {
+            for (label, view) in exported {
                 text += "parley_queue_\(name){queue=\"\(label)\"} \(value(view))\n"
             }
         }
@@ -28,19 +28,19 @@ enum QueueMetrics {
     }
 
     /// The queues with the most dead letters, with ties broken by the number of messages.
-    private static func fullest(_ list: (String) -> QueueAnswer?) -> ArraySlice<NamedQueue> {
+    private static func largestQueues(_ list: (String) -> QueueAnswer?) -> ArraySlice<NamedQueue> {
         var found: [NamedQueue] = []
         var next: String? = ""
-        while let name = next, found.count < mostCompared,
+        while let name = next, found.count < maxScanned,
             case .list(let page, let rest)? = list(name)
         {
             found += page
             next = rest
         }
-        func weight(_ view: QueueView) -> (Int, Int) {
+        func rank(_ view: QueueView) -> (Int, Int) {
             (view.dead, view.ready + view.taken + view.delayed)
         }
-        return found.sorted { weight($0.view) > weight($1.view) }.prefix(mostShown)
+        return found.sorted { rank($0.view) > rank($1.view) }.prefix(maxExported)
     }
 
     /// Escapes a label value for the text format. Stored names may contain line breaks.

@@ -13,11 +13,11 @@ public struct RPCAddress: Equatable, Sendable, CustomStringConvertible {
         let rest = text.dropFirst(7)
         let end = rest.firstIndex(of: "/") ?? rest.endIndex
         var authority = rest[..<end]
-        if let mark = authority.lastIndex(of: "@") {
-            let named = try? HTTPTarget("/" + authority[..<mark]).segments.first
-            guard let named, named.contains(":") else { return nil }
-            credentials = named
-            authority = authority[authority.index(after: mark)...]
+        if let separator = authority.lastIndex(of: "@") {
+            let userInfo = try? HTTPTarget("/" + authority[..<separator]).segments.first
+            guard let userInfo, userInfo.contains(":") else { return nil }
+            credentials = userInfo
+            authority = authority[authority.index(after: separator)...]
         }
         guard let endpoint = Endpoint(authority) ?? Endpoint("\(authority):80") else { return nil }
         let path = String(rest[end...])
@@ -39,7 +39,7 @@ public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
     /// The connection closed before the first byte of the response.
     case closedWithoutAnswer
     /// Bytes arrived while no call was in flight.
-    case unasked
+    case unsolicitedBytes
     case notHTTP(HTTP1Error)
     /// The response's status is not 200.
     case status(UInt16)
@@ -51,7 +51,7 @@ public enum RPCFailure: Error, Equatable, Sendable, CustomStringConvertible {
         switch self {
         case .noConnection(let error): "\(error)"
         case .closedWithoutAnswer: "closed without an answer"
-        case .unasked: "bytes came that nobody asked for"
+        case .unsolicitedBytes: "received unsolicited bytes"
         case .notHTTP(let error): "the answer is not valid HTTP: \(error.explanation)"
         case .status(let code): "the answer has the HTTP status \(code)"
         case .encoded: "the answer is compressed"
@@ -102,7 +102,7 @@ public final class RPCConnection: StreamHandler {
         self.onEvent = onEvent
         let connector = Connector(
             loop: loop, host: address.endpoint.host, port: address.endpoint.port,
-            limitMilliseconds: connectMilliseconds
+            timeoutMilliseconds: connectMilliseconds
         ) { [weak self] result in
             guard let self else { return }
             switch result {
@@ -166,13 +166,13 @@ public final class RPCConnection: StreamHandler {
     public func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         switch state {
         case .calling: break
-        case .idle: return end(.unasked)
+        case .idle: return end(.unsolicitedBytes)
         case .connecting, .ended: return
         }
         parser.feed(Array(bytes))
         do {
             guard let response = try parser.next() else { return }
-            take(response)
+            handle(response)
         } catch {
             end(.notHTTP(error))
         }
@@ -194,13 +194,13 @@ public final class RPCConnection: StreamHandler {
         }
         do {
             guard let response = try parser.end() else { return end(.closedWithoutAnswer) }
-            take(response)
+            handle(response)
         } catch {
             end(.notHTTP(error))
         }
     }
 
-    private func take(_ response: HTTPResponse) {
+    private func handle(_ response: HTTPResponse) {
         guard case .calling(let stream) = state else { return }
         guard response.status == .ok else { return end(.status(response.status.code)) }
         if let coding = response.fields["content-encoding"], coding.lowercased() != "identity" {

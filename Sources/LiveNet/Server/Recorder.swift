@@ -14,16 +14,16 @@ import Glibc
 /// written, and its last event is the one that caused the trap.
 final class Recorder {
     /// How long events accumulate in a block. `kill -9` may lose that much.
-    private static let pause = Interval.milliseconds(20)
+    private static let flushInterval = Interval.milliseconds(20)
     /// How often the whole state is checked, if it is small.
-    private static let wholePeriod = Interval.seconds(5)
+    private static let fullCheckInterval = Interval.seconds(5)
 
     private let log: Log
     private let thread: RecorderThread
     private var writer: RecordingWriter
-    private var handedAt: Instant
-    private var completeAt: Instant
-    private var isOver = false
+    private var flushedAt: Instant
+    private var fullCheckAt: Instant
+    private var isStopped = false
 
     /// Starts recording a node created at `now`. Returns `nil` if recording is off, or after
     /// logging why it cannot start.
@@ -71,8 +71,8 @@ final class Recorder {
         self.log = log
         thread = RecorderThread(files)
         writer = RecordingWriter(startingAt: now)
-        handedAt = now
-        completeAt = now
+        flushedAt = now
+        fullCheckAt = now
     }
 
     // MARK: Steps
@@ -80,60 +80,61 @@ final class Recorder {
     /// Records an event. Call it before its step, with the same time.
     @inline(__always)
     func record(_ event: NodeEvent, at now: Instant) {
-        if !isOver { writer.write(event, at: now) }
+        if !isStopped { writer.write(event, at: now) }
     }
 
     /// Records the effects of the step. Returns true if `endBlock` is due.
     @inline(__always)
     func stepped(_ effects: [NodeEffect]) -> Bool {
-        guard !isOver else { return false }
-        writer.take(effects)
+        guard !isStopped else { return false }
+        writer.addEffects(effects)
         return writer.isCheckDue || writer.isBlockFull
     }
 
     /// Adds a check to the block, and hands the block to the thread if it is full.
     func endBlock(_ node: Node) {
         writer.check(node)
-        if writer.isBlockFull { hand() }
+        if writer.isBlockFull { pushBlock() }
     }
 
     /// When `flush` is due.
     var deadline: Instant {
-        !isOver && writer.hasRecords ? handedAt + Recorder.pause : .distantFuture
+        !isStopped && writer.hasRecords ? flushedAt + Recorder.flushInterval : .distantFuture
     }
 
     /// Adds a check to the block and hands the block to the thread.
-    func handOver(_ node: Node, _ now: Instant) {
-        if now - completeAt >= Recorder.wholePeriod, node.contentBytes <= RecordingWriter.cheapState
+    func flush(_ node: Node, _ now: Instant) {
+        if now - fullCheckAt >= Recorder.fullCheckInterval,
+            node.contentBytes <= RecordingWriter.cheapCheckBytes
         {
-            completeAt = now
-            writer.checkWhole(node)
+            fullCheckAt = now
+            writer.fullCheck(node)
         } else {
             writer.check(node)
         }
-        handedAt = now
-        hand()
+        flushedAt = now
+        pushBlock()
     }
 
-    private func hand() {
+    private func pushBlock() {
         switch thread.push(writer.takeBlock()) {
-        case .taken: break
-        case .behind:
-            isOver = true
+        case .accepted: break
+        case .queueFull:
+            isStopped = true
             log.warning(
-                "recording stopped: its disk does not keep up", ["events": .int(writer.steps)])
-        case .over(let outcome): report(outcome)
+                "recording stopped: the disk is too slow", ["events": .int(writer.steps)])
+        case .stopped(let outcome): report(outcome)
         }
     }
 
     private func report(_ outcome: RecordingFiles.Outcome) {
-        isOver = true
+        isStopped = true
         let fields: LogFields = ["events": .int(writer.steps)]
         switch outcome {
         case .written: break
         case .full:
             log.warning(
-                "recording stopped: it is full; a larger RECORD_LIMIT, or a restart, makes room",
+                "recording stopped: it is full; raise RECORD_LIMIT or restart the node",
                 fields)
         case .failed(let line): log.warning("recording stopped: \(line)", fields)
         }
@@ -142,19 +143,19 @@ final class Recorder {
     /// Writes the last check and the end of the recording. Call it when the node stops.
     func close(_ node: Node) {
         CrashFlush.disarm()
-        if !isOver {
-            writer.checkWhole(node)
+        if !isStopped {
+            writer.fullCheck(node)
             writer.end(.stopped)
             _ = thread.push(writer.takeBlock())
-            isOver = true
+            isStopped = true
         }
         thread.stop()
     }
 
     /// Writes the block that is in memory. Called when the loop's thread traps.
     fileprivate func flushFromTrap() {
-        guard !isOver, thread.waitUntilIdle() else { return }
-        isOver = true
+        guard !isStopped, thread.waitUntilIdle() else { return }
+        isStopped = true
         thread.appendNow(writer.takeBlock())
     }
 }
@@ -201,10 +202,10 @@ final class RecorderThread: @unchecked Sendable {
     private static let queueLimit = 32 << 20
 
     /// The result of `push`.
-    enum Answer {
-        case taken
-        case behind
-        case over(RecordingFiles.Outcome)
+    enum PushResult {
+        case accepted
+        case queueFull
+        case stopped(RecordingFiles.Outcome)
     }
 
     private let files: RecordingFiles
@@ -221,18 +222,18 @@ final class RecorderThread: @unchecked Sendable {
     func start() { thread = startThread("recorder") { self.run() } }
 
     /// Queues a block that is not sealed yet.
-    func push(_ block: [UInt8]) -> Answer {
-        let (answer, isAwaited) = monitor.locked { enqueue(block) }
+    func push(_ block: [UInt8]) -> PushResult {
+        let (result, isAwaited) = monitor.locked { enqueue(block) }
         if isAwaited { monitor.signal() }
-        return answer
+        return result
     }
 
-    private func enqueue(_ block: [UInt8]) -> (Answer, isAwaited: Bool) {
-        guard outcome == .written else { return (.over(outcome), false) }
-        guard queuedBytes + block.count <= Self.queueLimit else { return (.behind, false) }
+    private func enqueue(_ block: [UInt8]) -> (PushResult, isAwaited: Bool) {
+        guard outcome == .written else { return (.stopped(outcome), false) }
+        guard queuedBytes + block.count <= Self.queueLimit else { return (.queueFull, false) }
         queue.append(block)
         queuedBytes += block.count
-        return (.taken, queue.count == 1 && !isWriting)
+        return (.accepted, queue.count == 1 && !isWriting)
     }
 
     /// Lets the thread write what is queued, then joins it.

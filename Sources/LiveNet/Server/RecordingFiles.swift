@@ -8,9 +8,9 @@ import Glibc
 /// each as a whole. If the current recording alone reaches the limit, it stops.
 final class RecordingFiles {
     /// A new part begins after this many bytes.
-    static let usualPartLimit = 16 << 20
+    static let defaultPartLimit = 16 << 20
     /// The maximum number of recordings kept per node, including the new one.
-    static let kept = 8
+    static let maxRecordings = 8
 
     /// The result of writing a block.
     enum Outcome: Equatable {
@@ -21,7 +21,7 @@ final class RecordingFiles {
         case failed(String)
     }
 
-    private struct Older {
+    private struct OlderRecording {
         var names: [String]
         var bytes: Int
     }
@@ -31,7 +31,7 @@ final class RecordingFiles {
     private let id: UInt64
     private let limit: Int
     private let partLimit: Int
-    private var older: [Older] = []
+    private var older: [OlderRecording] = []
     private var descriptor: Int32 = -1
     private var part: UInt32 = 0
     private var partBytes = 0
@@ -40,25 +40,28 @@ final class RecordingFiles {
     /// Creates the directory if necessary, and deletes the oldest recordings.
     init(
         directory: String, node: NodeID, id: UInt64, limit: Int,
-        partLimit: Int = RecordingFiles.usualPartLimit
+        partLimit: Int = RecordingFiles.defaultPartLimit
     ) throws(RecordingFilesError) {
         self.directory = directory
         self.id = id
         self.limit = limit
         self.partLimit = partLimit
         guard mkdir(directory, 0o750) == 0 || errno == EEXIST else {
-            throw RecordingFilesError("RECORD=\(directory) cannot be made: \(reason(errno))")
+            throw RecordingFilesError(
+                "RECORD=\(directory) cannot be created: \(errnoMessage(errno))")
         }
         let files = try Self.list(directory, node)
         var serial = 0
         for (name, recording, size) in files {
-            if recording != serial || older.isEmpty { older.append(Older(names: [], bytes: 0)) }
+            if recording != serial || older.isEmpty {
+                older.append(OlderRecording(names: [], bytes: 0))
+            }
             serial = recording
             older[older.count - 1].names.append(name)
             older[older.count - 1].bytes += size
         }
         stem = "\(node)-" + Self.padded(serial + 1, 6)
-        while older.count >= Self.kept { removeOldest() }
+        while older.count >= Self.maxRecordings { removeOldest() }
         if let failure = openPart() { throw RecordingFilesError(failure) }
     }
 
@@ -105,18 +108,18 @@ final class RecordingFiles {
         part += 1
         partBytes = 0
         descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0o640)
-        guard descriptor >= 0 else { return "\(path) cannot be made: \(reason(errno))" }
+        guard descriptor >= 0 else { return "\(path) cannot be created: \(errnoMessage(errno))" }
         return write(Recording.partHeader(recording: id, number: part))
     }
 
     private func write(_ content: [UInt8]) -> String? {
         let isWritten = content.withUnsafeBytes { bytes in
-            complete(bytes.count) {
+            transferAll(bytes.count) {
                 Glibc.write(descriptor, bytes.baseAddress! + $0, bytes.count - $0)
             }
         }
         guard isWritten else {
-            let failure = "\(path) cannot be written: \(reason(errno))"
+            let failure = "\(path) cannot be written: \(errnoMessage(errno))"
             close()
             return failure
         }
@@ -139,7 +142,7 @@ final class RecordingFiles {
         _ directory: String, _ node: NodeID
     ) throws(RecordingFilesError) -> [(name: String, recording: Int, size: Int)] {
         guard let stream = opendir(directory) else {
-            throw RecordingFilesError("RECORD=\(directory) cannot be read: \(reason(errno))")
+            throw RecordingFilesError("RECORD=\(directory) cannot be read: \(errnoMessage(errno))")
         }
         defer { closedir(stream) }
         var files: [(name: String, recording: Int, size: Int)] = []

@@ -5,7 +5,7 @@ final class RedisCodec {
     private let reader: UnsafeMutablePointer<redisReader>
 
     init() {
-        guard let reader = redisReaderCreate() else { preconditionFailure("no memory") }
+        guard let reader = redisReaderCreate() else { preconditionFailure("out of memory") }
         self.reader = reader
     }
 
@@ -17,20 +17,20 @@ final class RedisCodec {
         let lengths = command.map(\.count)
         all.withUnsafeBytes { bytes in
             var start = 0
-            var words: [UnsafePointer<CChar>?] = lengths.map { length in
+            var arguments: [UnsafePointer<CChar>?] = lengths.map { length in
                 defer { start += length }
                 return bytes.baseAddress.map { ($0 + start).assumingMemoryBound(to: CChar.self) }
             }
             var text: UnsafeMutablePointer<CChar>?
-            let count = redisFormatCommandArgv(&text, Int32(command.count), &words, lengths)
-            guard count > 0, let text else { preconditionFailure("no memory") }
+            let count = redisFormatCommandArgv(&text, Int32(command.count), &arguments, lengths)
+            guard count > 0, let text else { preconditionFailure("out of memory") }
             out.append(contentsOf: UnsafeRawBufferPointer(start: text, count: Int(count)))
             redisFreeCommand(text)
         }
     }
 
     /// Consumes received bytes. Returns the complete replies, or nil on a protocol error.
-    func take(_ bytes: UnsafeRawBufferPointer) -> [RedisValue]? {
+    func decode(_ bytes: UnsafeRawBufferPointer) -> [RedisValue]? {
         let start = bytes.baseAddress?.assumingMemoryBound(to: CChar.self)
         guard redisReaderFeed(reader, start, bytes.count) == REDIS_OK else { return nil }
         var values: [RedisValue] = []
@@ -51,8 +51,8 @@ final class RedisCodec {
         case REDIS_REPLY_ERROR: return .error(String(decoding: text, as: UTF8.self))
         case REDIS_REPLY_ARRAY:
             return .list(
-                (0..<reply.pointee.elements).map { place in
-                    reply.pointee.element[place].map(value) ?? .missing
+                (0..<reply.pointee.elements).map { index in
+                    reply.pointee.element[index].map(value) ?? .missing
                 })
         default: return .missing
         }

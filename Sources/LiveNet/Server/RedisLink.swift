@@ -18,10 +18,10 @@ final class RedisLink: StreamHandler {
     private var stream: Stream?
     private var codec = RedisCodec()
     private var outbox = Outbox<QueueCopy.Effect>()
-    private var complaint: String?
+    private var lastError: String?
     /// The state that was logged last: whether the queues are copied, and since when.
-    private var said: (isCopied: Bool, since: Instant)?
-    let begunAt: Instant
+    private var loggedState: (isCopied: Bool, since: Instant)?
+    let startedAt: Instant
 
     init(_ server: LiveNode, _ settings: RedisSettings) {
         self.server = server
@@ -29,7 +29,7 @@ final class RedisLink: StreamHandler {
         copy = QueueCopy(
             node: server.settings.node, user: settings.user, password: settings.password)
         timer = Timer(loop: server.loop)
-        begunAt = server.loop.now
+        startedAt = server.loop.now
         arm()
     }
 
@@ -44,7 +44,7 @@ final class RedisLink: StreamHandler {
     private func arm() {
         let wait = (copy.deadline ?? .distantFuture) - server.loop.now
         timer.start(milliseconds: max(1, wait.milliseconds)) { [unowned self] in
-            step(.tick(QueueSight(server.node, live: server.node.liveMembers)))
+            step(.tick(QueueCopyInput(server.node, live: server.node.liveMembers)))
         }
     }
 
@@ -55,7 +55,7 @@ final class RedisLink: StreamHandler {
         outbox.removeAll()
         for effect in effects { perform(effect) }
         let isLost = wasConnected && !copy.isConnected
-        tell(copy.complaint ?? (isLost ? complaint ?? "connection closed" : nil))
+        logState(copy.lastError ?? (isLost ? lastError ?? "connection closed" : nil))
         arm()
     }
 
@@ -73,7 +73,7 @@ final class RedisLink: StreamHandler {
                     stream.start(self)
                     step(.connected)
                 case .failure(let error):
-                    tell("\(error)")
+                    logState("\(error)")
                     step(.closed)
                 }
             }
@@ -88,35 +88,36 @@ final class RedisLink: StreamHandler {
     }
 
     /// Logs one line when the copy fails, and one when it is complete again.
-    private func tell(_ trouble: String?) {
+    private func logState(_ failure: String?) {
         let address: LogFields = ["address": "\(settings.endpoint)"]
-        if let trouble {
-            guard said?.isCopied != false else { return }
-            said = (false, server.loop.now)
+        if let failure {
+            guard loggedState?.isCopied != false else { return }
+            loggedState = (false, server.loop.now)
             server.log.warning(
-                "the queues are not copied to Redis until this is over: \(trouble)", address)
-        } else if let whole = copy.completeAt, said?.isCopied != true, whole > said?.since ?? .zero
+                "the queues are not copied to Redis until this is fixed: \(failure)", address)
+        } else if let completedAt = copy.completeAt, loggedState?.isCopied != true,
+            completedAt > loggedState?.since ?? .zero
         {
-            said = (true, whole)
+            loggedState = (true, completedAt)
             server.log.info("queues are copied to Redis", address)
         }
     }
 
     func stream(_ stream: Stream, received bytes: UnsafeRawBufferPointer) {
         guard stream === self.stream else { return }
-        guard let values = codec.take(bytes) else {
-            complaint = "this is not Redis"
+        guard let values = codec.decode(bytes) else {
+            lastError = "this is not Redis"
             return stream.close()
         }
         for value in values where stream === self.stream {
             // Log the first error: later ones are often only its consequences.
-            if case .error(let text) = value { tell(text) }
+            if case .error(let text) = value { logState(text) }
             step(.answered(value))
         }
     }
 
     func streamReachedEnd(_ stream: Stream) {
-        complaint = "Redis has closed the connection"
+        lastError = "Redis has closed the connection"
         stream.close()
     }
 
@@ -125,7 +126,7 @@ final class RedisLink: StreamHandler {
     func stream(_ stream: Stream, closed end: StreamEnd) {
         guard stream === self.stream else { return }
         self.stream = nil
-        if end != .closedHere { complaint = "\(end)" }
+        if end != .closedLocally { lastError = "\(end)" }
         step(.closed)
     }
 }

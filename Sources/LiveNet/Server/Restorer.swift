@@ -2,7 +2,7 @@
 public enum Restorer {
     /// Writes the state into an empty directory. `images` holds the IDs of the images whose files
     /// exist. `round` distinguishes clusters restored from the same state.
-    public static func found(
+    public static func bootstrap(
         _ node: NodeID, of members: [NodeID], in path: String, with state: ReplicatedState,
         images: Set<String>, round: UInt64 = 1
     ) throws(StorageError) {
@@ -10,13 +10,13 @@ public enum Restorer {
         defer { loop.shutDown() }
         let opened = try Storage.open(
             loop: loop, path: path, node: node,
-            incarnation: state.newDirectory(of: node, round: round))
+            incarnation: state.newIncarnation(of: node, round: round))
         let storage = opened.storage
         guard opened.isNew else {
             storage.close()
             throw .notEmpty(path: path)
         }
-        let new = state.refounded(by: members, images: images, round: round)
+        let new = state.restoredAsNewCluster(by: members, images: images, round: round)
         let token = PersistToken(boot: opened.identity.boot, sequence: 1)
         var failure: StorageFailure?
         storage.onFailure = {
@@ -38,6 +38,6 @@ public enum Restorer {
         // higher boot than the lost one. Otherwise it could inherit that one's session, whose
         // request numbers are already used.
         let seconds = UInt64(max(0, WallTime.now.milliseconds / 1_000))
-        try Storage.change(path: path, boot: Boot(seconds))
+        try Storage.changeIdentity(path: path, boot: Boot(seconds))
     }
 }

@@ -21,17 +21,17 @@ final class ServiceManager {
         length = socklen_t(MemoryLayout<sa_family_t>.size + path.count)
         socket = Glibc.socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC | O_NONBLOCK, 0)
         timer = Timer(loop: loop)
-        tell("READY=1\nSTATUS=\(status())")
+        notify("READY=1\nSTATUS=\(status())")
         // Report twice as often as the supervisor requires.
-        let patience = getenv("WATCHDOG_USEC").flatMap { Int64(String(cString: $0)) }
-        let pause = patience.map { max(1, $0 / 2_000) } ?? 5_000
-        timer.start(milliseconds: pause, repeating: pause) { [unowned self] in
-            tell("WATCHDOG=1\nSTATUS=\(status())")
+        let watchdogTimeout = getenv("WATCHDOG_USEC").flatMap { Int64(String(cString: $0)) }
+        let interval = watchdogTimeout.map { max(1, $0 / 2_000) } ?? 5_000
+        timer.start(milliseconds: interval, repeating: interval) { [unowned self] in
+            notify("WATCHDOG=1\nSTATUS=\(status())")
         }
     }
 
     /// Sends a notification. It is lost if the supervisor is not listening.
-    func tell(_ text: String) {
+    func notify(_ text: String) {
         let text = Array(text.utf8)
         withUnsafePointer(to: address) {
             $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {

@@ -32,7 +32,7 @@ public final class Storage {
     private let executor: FileExecutor
     private let thread: StorageThread
     private var writer: LogWriter
-    private var waiting: [(write: LogWrite, token: PersistToken)] = []
+    private var pendingWrites: [(write: LogWrite, token: PersistToken)] = []
     private var inFlight: (end: LogPosition, token: PersistToken)?
     /// One completion for each unfinished background job of the storage thread, oldest first.
     private var completions: [() -> Void] = []
@@ -60,11 +60,12 @@ public final class Storage {
     /// operation, on the thread that performed it.
     public static func open(
         loop: Loop, path: String, node: NodeID,
-        segmentLimit: Int = LogWriter.usualSegmentLimit, lostTail: LostTail = .askMembers,
-        incarnation: Incarnation? = nil, watcher: (@Sendable (FileOperation) -> Void)? = nil
+        segmentLimit: Int = LogWriter.defaultSegmentLimit,
+        lostTail: LostTailPolicy = .repairFromPeers,
+        incarnation: Incarnation? = nil, observer: (@Sendable (FileOperation) -> Void)? = nil
     ) throws(StorageError) -> OpenedStorage {
         let executor = try FileExecutor(path: path)
-        executor.watcher = watcher
+        executor.observer = observer
         // The last run may have ended with a failed sync, so what is read here is synced before
         // use.
         let names = try executor.names()
@@ -82,14 +83,16 @@ public final class Storage {
             try perform(DataDirectory.format(incarnation: incarnation, node: node), executor)
             recovered = try recover(executor, path, node, segmentLimit, lostTail)
         }
-        if lostTail == .askMembers, let found = recovered, found.durable.mayLackTail,
-            isAlone(found)
+        if lostTail == .repairFromPeers, let found = recovered, found.durable.mayLackTail,
+            isSoleVoter(found)
         {
             // The settings list other members but the log has none, so no peer can resend the lost
             // tail.
             recovered = try recover(executor, path, node, segmentLimit, .refuse)
         }
-        guard let recovered else { preconditionFailure("a formatted directory is not empty") }
+        guard let recovered else {
+            preconditionFailure("a formatted directory must be recoverable")
+        }
         try perform(recovered.operations, executor)
         let storage = Storage(loop: loop, executor: executor, writer: recovered.writer)
         return OpenedStorage(
@@ -100,7 +103,7 @@ public final class Storage {
     /// Reads the state in the directory at `path`, whatever its node ID, without modifying its
     /// data.
     public static func read(path: String) throws(StorageError) -> DurableState {
-        let executor = try FileExecutor(path: path, isReader: true)
+        let executor = try FileExecutor(path: path, isReadOnly: true)
         defer { executor.close() }
         do {
             let found = try DataDirectory.recover(
@@ -115,7 +118,7 @@ public final class Storage {
 
     /// Changes the identity of the directory at `path`: its boot, or its node ID for a node that
     /// has lost an earlier directory.
-    public static func change(
+    public static func changeIdentity(
         path: String, node: NodeID? = nil, boot: Boot? = nil
     ) throws(StorageError) {
         let executor = try FileExecutor(path: path)
@@ -130,8 +133,8 @@ public final class Storage {
 
     private static func recover(
         _ executor: FileExecutor, _ path: String, _ node: NodeID, _ segmentLimit: Int,
-        _ lostTail: LostTail
-    ) throws(StorageError) -> Recovered? {
+        _ lostTail: LostTailPolicy
+    ) throws(StorageError) -> RecoveryResult? {
         let names = try executor.names()
         do {
             return try DataDirectory.recover(
@@ -146,7 +149,7 @@ public final class Storage {
     }
 
     /// True if the directory's own node is the only voter.
-    private static func isAlone(_ found: Recovered) -> Bool {
+    private static func isSoleVoter(_ found: RecoveryResult) -> Bool {
         let id = found.identity.node
         let configuration = NodeConfiguration(
             id: id, members: [id], incarnation: found.identity.incarnation, boot: found.boot,
@@ -185,7 +188,7 @@ public final class Storage {
         syncs = executor.syncs
         bytesWritten = executor.bytesWritten
         let waker = loop.addWaker { [weak self] in self?.onReport() }
-        loop.onTurnEnd { [weak self] in self?.beginBatch() }
+        loop.onIterationEnd { [weak self] in self?.beginBatch() }
         thread.start(waker: waker)
     }
 
@@ -195,7 +198,7 @@ public final class Storage {
     public func persist(_ write: LogWrite, _ token: PersistToken) {
         precondition(!isClosed)
         guard failure == nil else { return }
-        waiting.append((write, token))
+        pendingWrites.append((write, token))
     }
 
     /// Makes a snapshot durable. Log writes continue in the meantime.
@@ -254,32 +257,32 @@ public final class Storage {
     // MARK: - The log
 
     private func beginBatch() {
-        guard inFlight == nil, !waiting.isEmpty, failure == nil, !isClosed else { return }
+        guard inFlight == nil, !pendingWrites.isEmpty, failure == nil, !isClosed else { return }
         guard let operations = nextBatch() else { return }
         thread.performLog(operations)
     }
 
     /// Turns the oldest pending writes into one batch; `nil` if there are none.
     private func nextBatch() -> [FileOperation]? {
-        guard !waiting.isEmpty else { return nil }
+        guard !pendingWrites.isEmpty else { return nil }
         var count = 0
         var size = 0
-        while count < waiting.count, size < Self.batchLimit {
-            for entry in waiting[count].write.entries { size += entry.size }
+        while count < pendingWrites.count, size < Self.batchLimit {
+            for entry in pendingWrites[count].write.entries { size += entry.size }
             count += 1
         }
-        let token = waiting[count - 1].token
-        var operations = writer.append(waiting[..<count].map(\.write))
+        let token = pendingWrites[count - 1].token
+        var operations = writer.append(pendingWrites[..<count].map(\.write))
         // An empty batch is durable as soon as all earlier ones are.
         operations += writer.syncOperations
-        waiting.removeFirst(count)
+        pendingWrites.removeFirst(count)
         inFlight = (writer.end, token)
         return operations
     }
 
     private func completeBatch() {
         guard let (end, token) = inFlight else {
-            preconditionFailure("a batch is done that was not begun")
+            preconditionFailure("a batch completed that was never started")
         }
         inFlight = nil
         writer.synced(through: end)
@@ -295,15 +298,15 @@ public final class Storage {
         syncs = report.syncs
         bytesWritten = report.bytesWritten
         // Jobs that completed before a failure still count.
-        for _ in 0..<report.otherLists { completions.removeFirst()() }
-        if report.logLists > 0 {
-            precondition(report.logLists == 1, "one batch is under way at a time")
-            lastBatch = report.lastLogList
+        for _ in 0..<report.backgroundJobs { completions.removeFirst()() }
+        if report.logJobs > 0 {
+            precondition(report.logJobs == 1, "only one batch may be in flight")
+            lastBatch = report.lastLogJobDuration
             completeBatch()
         }
         if let failure = report.failure {
             self.failure = failure
-            waiting = []
+            pendingWrites = []
             onFailure?(failure)
         }
     }

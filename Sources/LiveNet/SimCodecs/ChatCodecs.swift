@@ -27,7 +27,7 @@ private let webSocketCodecs = ByteCodecs(
         return bytes
     },
     decodeMessage: { text in
-        do throws(ChatJSON.Unreadable) {
+        do throws(ChatJSON.DecodeError) {
             return try ChatJSON.message(parsing: text, with: JSONReader())
         } catch {
             return nil
@@ -44,27 +44,28 @@ private let httpCodecs = HTTPCodecs(
         }
         return request
     },
-    errand: { request in
-        let (errand, subject, _) = HTTPEntrance.errand(of: request, at: SimulatedHost())
+    route: { request in
+        let (action, subject, _) = HTTPRouter.action(of: request, at: SimulatedHost())
         // A real node gives a new image a random id and the current time. Replace both, to keep
         // runs deterministic.
-        guard case .ask(let asked) = errand, let id = request.fields[idField],
-            case .make(var new)? = asked.message.command(to: Images.self)
-        else { return (errand, subject) }
+        guard case .service(let serviceRequest) = action, let id = request.fields[idField],
+            case .make(var new)? = serviceRequest.message.command(to: Images.self)
+        else { return (action, subject) }
         new.at = WallTime(milliseconds: 0)
         let message = ServiceMessage.image(id, .make(new))
         return (
-            .ask(
+            .service(
                 ServiceRequest(
-                    message, service: asked.service, asked: .service(message, request: nil))),
+                    message, service: serviceRequest.service,
+                    nodeRequest: .service(message, request: nil))),
             subject
         )
     },
     response: { answer, request in
         request.response(
             answer,
-            in: AnswerContext(
-                request: request.message, isAlone: false, leader: nil, live: [], index: 0))
+            in: ResponseContext(
+                request: request.message, isLocalRead: false, leader: nil, live: [], index: 0))
     },
     problem: { $0.response },
     error: { response in
@@ -84,12 +85,12 @@ private struct SimulatedHost: HTTPHost {
     let reader = JSONReader()
 
     // The simulated node authorizes its clients itself.
-    let wantsTokens = false
-    let pages = WelcomePages.on(hosts: [])
-    func access(knownBy field: String) -> Access? { nil }
+    let requiresTokens = false
+    let allowedOrigins = AllowedOrigins.on(hosts: [])
+    func access(cachedFor field: String) -> Access? { nil }
     func access(by token: HTTPToken?) -> Access? { nil }
     func methods(at path: [String]) -> [HTTPMethod] { [] }
     func calls(in body: [UInt8]) -> RPCRequest {
-        RPCRequest(RPCPlan(reading: body), to: ClusterName("node1"), at: nil)
+        RPCRequest(RPCPlan(context: body), to: ClusterName("node1"), at: nil)
     }
 }

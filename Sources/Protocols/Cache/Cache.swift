@@ -9,37 +9,37 @@
 /// Each node holds all values in memory. To answer without contacting the leader, a node needs a
 /// read lease, which the leader grants for 200 ms at a time; see `Leases`.
 public struct Cache: TableService {
-    public var table = EndingTable<CachedValue>()
+    public var table = ExpiringTable<CachedValue>()
 
     public static let number: UInt8 = 5
     public static let name = "cache"
     public static let since: UInt32 = 3
     /// Nodes answer queries from their local copy.
-    public static let isReadAlone = true
-    public static let longestValue = 1 << 20
-    public static let shortestLife = Interval.milliseconds(100)
+    public static let allowsLocalReads = true
+    public static let maxValueBytes = 1 << 20
+    public static let minLifetime = Interval.milliseconds(100)
     /// Applies only to values that expire.
-    public static let longestLife = Interval.seconds(366 * 24 * 3_600)
+    public static let maxLifetime = Interval.seconds(366 * 24 * 3_600)
 
     public init() {}
 
     public subscript(key: String) -> CachedValue? { table[TextKey(key)] }
 
     /// Checks the bounds of the value's size and lifetime.
-    public static func isSound(_ command: CacheCommand, for key: String) -> Bool {
-        guard case .put(let bytes, _, let life) = command else { return true }
-        return bytes.count <= longestValue && life ?? longestLife <= longestLife
-            && life ?? longestLife > .zero
+    public static func isValid(_ command: CacheCommand, for key: String) -> Bool {
+        guard case .put(let bytes, _, let lifetime) = command else { return true }
+        return bytes.count <= maxValueBytes && lifetime ?? maxLifetime <= maxLifetime
+            && lifetime ?? maxLifetime > .zero
     }
 
     /// A value must be JSON, and live long enough to be read.
     public static func isAdmissible(_ command: CacheCommand, for key: String) -> Bool {
-        guard case .put(let bytes, _, let life) = command else { return true }
-        return life ?? shortestLife >= shortestLife && JSONSyntax.isValue(bytes)
+        guard case .put(let bytes, _, let lifetime) = command else { return true }
+        return lifetime ?? minLifetime >= minLifetime && JSONSyntax.isValue(bytes)
     }
 
     /// True if the value was written or removed.
-    public static func isDone(_ answer: CacheAnswer) -> Bool {
+    public static func isSuccess(_ answer: CacheAnswer) -> Bool {
         switch answer {
         case .written, .removed: true
         case .value, .absent, .changed, .current, .list: false
@@ -47,7 +47,7 @@ public struct Cache: TableService {
     }
 
     /// An unconditional `put` always succeeds; everything else depends on the value's version.
-    public func isSure(_ command: CacheCommand, of key: String, isFirst: Bool) -> Bool {
+    public func cannotFail(_ command: CacheCommand, of key: String, isFirst: Bool) -> Bool {
         if case .put(_, nil, _) = command { return true }
         let version = table.values.read(TextKey(key)) { $0.version } ?? 0
         if case .remove = command, version == 0 { return false }
@@ -56,23 +56,24 @@ public struct Cache: TableService {
 
     /// Removals are accepted even when the state is full.
     public static func traits(of command: CacheCommand) -> CommandTraits {
-        if case .put = command { CommandTraits() } else { CommandTraits(adds: false) }
+        if case .put = command { CommandTraits() } else { CommandTraits(growsState: false) }
     }
 
     /// Writes or removes a value, unless its version differs from the expected one.
     public mutating func apply(
-        _ command: CacheCommand, to key: String, _ entry: inout Applied
+        _ command: CacheCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<CacheAnswer> {
-        guard Cache.isSound(command, for: key) else { throw .malformed }
+        guard Cache.isValid(command, for: key) else { throw .malformed }
         let key = TextKey(key)
         let version = table.values.read(key) { $0.version } ?? 0
         if let expected = command.expected, expected != version {
             return .done(.changed(version: version))
         }
         switch command {
-        case .put(let bytes, _, let life):
+        case .put(let bytes, _, let lifetime):
             table.set(
-                key, CachedValue(bytes, version: entry.fence, end: life.map { entry.stamp + $0 }))
+                key,
+                CachedValue(bytes, version: entry.fence, end: lifetime.map { entry.stamp + $0 }))
             return .done(.written(version: entry.fence))
         case .remove:
             guard version > 0 else { return .done(.absent) }

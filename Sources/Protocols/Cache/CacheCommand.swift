@@ -87,7 +87,7 @@ public enum CacheAnswer: Wire {
 }
 
 /// A value with its version.
-public struct CachedValue: EndingValue {
+public struct CachedValue: ExpiringValue {
     public var bytes: [UInt8]
     /// Identifies the write. Every later write to the cache has a greater version, even after a
     /// removal.

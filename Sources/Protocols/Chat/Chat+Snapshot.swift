@@ -2,24 +2,24 @@
 
 extension Chat {
     private enum Part: UInt8 {
-        case head = 1
-        case room, seat
+        case header = 1
+        case room, memberships
         /// The owner of the preceding room. Rooms have owners from cluster version 11 on.
         case owner
     }
 
     /// The parts that are not yet written.
     public struct Parts: SnapshotParts {
-        fileprivate var head: Chat?
+        fileprivate var header: Chat?
         fileprivate var rooms: OrderedMap<UniqueID, Room>.Iterator
-        fileprivate var seats: OrderedMap<Rooms.Seat, [TextKey]>.Iterator
+        fileprivate var usersByKey: OrderedMap<Rooms.MembershipKey, [TextKey]>.Iterator
         fileprivate var pendingOwner: String?
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             func begin(_ part: Part) { writer.item { $0.write(byte: part.rawValue) } }
-            if let chat = head {
-                head = nil
-                begin(.head)
+            if let chat = header {
+                header = nil
+                begin(.header)
                 writer.item { $0.write(chat.rooms.historyCursor) }
                 writer.item { chat.historyLimits.write(to: &$0) }
                 chat.clusters.encode(into: &writer)
@@ -31,9 +31,9 @@ extension Chat {
                 begin(.room)
                 room.encode(into: &writer)
                 pendingOwner = room.owner
-            } else if let (seat, users) = seats.next() {
-                begin(.seat)
-                seat.encode(users, into: &writer)
+            } else if let (key, users) = usersByKey.next() {
+                begin(.memberships)
+                key.encode(users, into: &writer)
             } else {
                 return false
             }
@@ -44,20 +44,21 @@ extension Chat {
     /// The parts share the history blocks with the live state.
     public func makeParts() -> Parts {
         Parts(
-            head: self, rooms: rooms.table.makeIterator(), seats: rooms.seats.makeIterator())
+            header: self, rooms: rooms.table.makeIterator(),
+            usersByKey: rooms.usersByKey.makeIterator())
     }
 
     public mutating func restore(
         _ kind: UInt8, from reader: inout SnapshotReader, at stamp: ClusterTime
     ) throws(DecodeError) {
         switch Part(rawValue: kind) {
-        case .head?:
+        case .header?:
             guard rooms.table.isEmpty else { throw .malformed }
             rooms.historyCursor = try reader.stream.read()
             historyLimits = try reader.stream.read()
             clusters = try ForeignClusters(reading: &reader)
         case .room?: try rooms.readRoom(from: &reader, stamp: stamp)
-        case .seat?: try rooms.readSeat(from: &reader)
+        case .memberships?: try rooms.readMemberships(from: &reader)
         case .owner?:
             guard let (id, room) = rooms.table.last, room.owner == nil else { throw .malformed }
             rooms.setOwner(try reader.stream.string(), of: id)

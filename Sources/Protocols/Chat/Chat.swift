@@ -12,11 +12,11 @@ public struct Chat: Service {
     public static let number: UInt8 = 2
     public static let name = "chat"
     /// Clients cannot use chat through the generic service interface.
-    public static let scope = Need.everything
+    public static let scope = Permission.everything
     public static let since: UInt32 = 1
 
     /// Always false: only the agent creates chat commands, never a client.
-    public static func isSound(_ command: ChatCommand, for key: String) -> Bool { false }
+    public static func isValid(_ command: ChatCommand, for key: String) -> Bool { false }
 
     public init() {}
 
@@ -25,7 +25,7 @@ public struct Chat: Service {
     public var byteCount: Int { rooms.byteCount + clusters.byteCount }
 
     /// The limits that apply to an entry.
-    func limits(of entry: Applied) -> StateLimits {
+    func limits(of entry: AppliedEntry) -> StateLimits {
         var limits = entry.limits
         if let historyLimits { limits.history = historyLimits }
         if entry.version < 7 { limits.messageKeyCount = min(limits.messageKeyCount, 10_000) }
@@ -34,7 +34,7 @@ public struct Chat: Service {
 
     /// Executes a command. The key is not used, because the commands name their rooms.
     public mutating func apply(
-        _ command: ChatCommand, to key: String, _ entry: inout Applied
+        _ command: ChatCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ChatAnswer> {
         let session = entry.ticket.session
         func member(_ connection: ConnectionID) -> MemberConnection {
@@ -48,11 +48,11 @@ public struct Chat: Service {
                 try join(room, host: nil, user: user, via: member(connection), at: at, &entry))
         case .leave(let room, let user, let connection, let at):
             let member = member(connection)
-            forgetJoins { $0 == room && TextKey($1) == TextKey(user) && $2 == member }
+            clearJoinRequesters { $0 == room && TextKey($1) == TextKey(user) && $2 == member }
             return .done(try rooms.leave(room, user: user, via: member, at: at, &entry))
         case .disconnect(let connection, let reason, let at):
             let member = member(connection)
-            forgetJoins { $2 == member }
+            clearJoinRequesters { $2 == member }
             rooms.end(rooms.memberships(of: member), reason: reason, at: at, &entry)
         case .send(let submission):
             return .done(
@@ -75,16 +75,18 @@ public struct Chat: Service {
     }
 
     /// Ends the memberships of a session.
-    public mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied) {
-        forgetJoins { $2.session == session }
+    public mutating func endSession(
+        _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
+    ) {
+        clearJoinRequesters { $2.session == session }
         rooms.end(
-            rooms.memberships(of: session), reason: why.isNode ? .nodeUnreachable : .inactive,
-            at: why.at, &entry)
+            rooms.memberships(of: session), reason: reason.isNode ? .nodeUnreachable : .inactive,
+            at: reason.at, &entry)
     }
 
     /// Forwards the entry's events to other clusters, and sweeps some expired keys and messages.
-    public mutating func finish(_ entry: inout Applied) {
-        tellClusters(from: entry.firstEffect, &entry)
+    public mutating func finish(_ entry: inout AppliedEntry) {
+        notifyClusters(from: entry.firstEffect, &entry)
         let limits = limits(of: entry)
         rooms.sweepKeys(at: entry.stamp, limits: limits)
         if rooms.sweepHistories(at: entry.stamp, limits: limits) {
@@ -93,9 +95,9 @@ public struct Chat: Service {
     }
 }
 
-extension Applied {
+extension AppliedEntry {
     /// Emits an event to the chat agent of every node.
-    mutating func tell(_ news: ChatNews) { effects.append(.chat(news)) }
+    mutating func emit(_ roomEvent: RoomEvent) { effects.append(.chat(roomEvent)) }
 }
 
 extension Outcome {
@@ -106,7 +108,7 @@ extension Outcome {
         switch self {
         case .answered(let bytes):
             guard let answer = try? ChatAnswer(decoding: bytes) else {
-                preconditionFailure("chat cannot read its own answer")
+                preconditionFailure("chat cannot decode its own answer")
             }
             return .success(answer)
         case .refused(let refusal): return .failure(refusal)
@@ -116,11 +118,13 @@ extension Outcome {
 }
 
 extension StateEffect {
-    public static func chat(_ news: ChatNews) -> StateEffect { .service(AnyServiceEvent(news)) }
+    public static func chat(_ roomEvent: RoomEvent) -> StateEffect {
+        .service(AnyServiceEvent(roomEvent))
+    }
 
     /// Nil if the effect belongs to another service.
-    public var chatNews: ChatNews? {
+    public var roomEvent: RoomEvent? {
         guard case .service(let event) = self else { return nil }
-        return event.base as? ChatNews
+        return event.base as? RoomEvent
     }
 }

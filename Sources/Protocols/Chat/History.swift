@@ -55,7 +55,7 @@ struct HistoryBlock: Equatable, Sendable {
                 id: id, sequence: firstSequence + UInt64(position), user: try reader.string(),
                 content: try reader.string(), at: at)
         } catch {
-            preconditionFailure("a history block holds only what was encoded or checked: \(error)")
+            preconditionFailure("a validated history block failed to decode: \(error)")
         }
     }
 }
@@ -136,9 +136,9 @@ public struct History: Equatable, Sendable {
 
     private mutating func trim(_ limits: StateLimits) -> Bool {
         guard blocks.count > 1 else { return false }
-        var gone = 0
-        while gone < blocks.count - 1 {
-            let oldest = blocks[gone]
+        var dropped = 0
+        while dropped < blocks.count - 1 {
+            let oldest = blocks[dropped]
             let bytes = oldest.bytes.count + oldest.count * 4 + History.blockBytes
             guard
                 count - oldest.count >= limits.historyCount
@@ -146,22 +146,23 @@ public struct History: Equatable, Sendable {
             else { break }
             count -= oldest.count
             byteCount -= bytes
-            gone += 1
+            dropped += 1
         }
-        if gone > 0 { blocks.removeFirst(gone) }
-        return gone > 0
+        if dropped > 0 { blocks.removeFirst(dropped) }
+        return dropped > 0
     }
 
     /// Drops the blocks whose newest message is too old. Returns true if there were any.
     package mutating func expire(at stamp: ClusterTime, age: Interval) -> Bool {
-        var gone = 0
-        while gone < blocks.count, stamp - blocks[gone].lastStamp >= age {
-            count -= blocks[gone].count
-            byteCount -= blocks[gone].bytes.count + blocks[gone].count * 4 + History.blockBytes
-            gone += 1
+        var dropped = 0
+        while dropped < blocks.count, stamp - blocks[dropped].lastStamp >= age {
+            count -= blocks[dropped].count
+            byteCount -=
+                blocks[dropped].bytes.count + blocks[dropped].count * 4 + History.blockBytes
+            dropped += 1
         }
-        if gone > 0 { blocks.removeFirst(gone) }
-        return gone > 0
+        if dropped > 0 { blocks.removeFirst(dropped) }
+        return dropped > 0
     }
 
     /// Up to `limit` messages starting at `sequence`, oldest first.
@@ -170,14 +171,14 @@ public struct History: Equatable, Sendable {
         guard limit > 0, start <= lastSequence else { return [] }
         var messages: [ChatMessage] = []
         messages.reserveCapacity(min(limit, Int(lastSequence - start) + 1))
-        var number = blockNumber(of: start)
-        var position = Int(start - blocks[number].firstSequence)
-        while messages.count < limit, number < blocks.count {
-            if position < blocks[number].count {
-                messages.append(blocks[number].message(at: position))
+        var index = blockIndex(of: start)
+        var position = Int(start - blocks[index].firstSequence)
+        while messages.count < limit, index < blocks.count {
+            if position < blocks[index].count {
+                messages.append(blocks[index].message(at: position))
                 position += 1
             } else {
-                number += 1
+                index += 1
                 position = 0
             }
         }
@@ -196,8 +197,8 @@ public struct History: Equatable, Sendable {
         return messages(from: lastSequence + 1 - back, limit: limit)
     }
 
-    private func blockNumber(of sequence: UInt64) -> Int {
-        blocks.indices.firstReached { blocks[$0].endSequence > sequence }
+    private func blockIndex(of sequence: UInt64) -> Int {
+        blocks.indices.partitioningIndex { blocks[$0].endSequence > sequence }
     }
 
     /// Adds the next block of a snapshot.
@@ -217,24 +218,24 @@ public struct History: Equatable, Sendable {
     // MARK: Epochs
 
     /// Adds `step` to every sequence number.
-    mutating func raiseNumbers(by step: UInt64) {
+    mutating func shiftSequences(by step: UInt64) {
         lastSequence += step
-        for place in blocks.indices { blocks[place].firstSequence += step }
+        for index in blocks.indices { blocks[index].firstSequence += step }
     }
 
     /// A placeholder for the room's current epoch, used when a client's `since` names no epoch.
-    public static let presentEpoch: UInt64 = 1 << 24 - 1
+    public static let currentEpoch: UInt64 = 1 << 24 - 1
 
     /// The epoch part of a sequence number. It increases when the cluster is restored from a
     /// backup.
     public static func epoch(of sequence: UInt64) -> UInt64 { sequence >> 40 }
 
     /// A sequence number without its epoch, as clients display it.
-    public static func place(of sequence: UInt64) -> UInt64 { sequence & (1 << 40 - 1) }
+    public static func numberInEpoch(of sequence: UInt64) -> UInt64 { sequence & (1 << 40 - 1) }
 
     /// Combines a number within an epoch and the epoch into a sequence number.
-    public static func sequence(of place: UInt64, in epoch: UInt64) -> UInt64 {
-        epoch << 40 | place
+    public static func sequence(of numberInEpoch: UInt64, in epoch: UInt64) -> UInt64 {
+        epoch << 40 | numberInEpoch
     }
 
     /// The sequence number just before the first one of the same epoch.

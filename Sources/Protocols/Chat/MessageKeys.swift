@@ -1,7 +1,7 @@
 /// A message that was sent with a `client_message_id`. That id and the user form its key.
 package struct KeyedMessage: Equatable, Sendable {
     let user: TextKey
-    let name: TextKey
+    let clientMessageID: TextKey
     let id: UniqueID
     let sequence: UInt64
     let at: WallTime
@@ -25,7 +25,7 @@ package struct MessageKeys: Sendable {
     private(set) var byteCount = 0
 
     static let keyBytes = 144
-    static let twinLimit = 8
+    static let collisionLimit = 8
 
     struct IndexKey: Comparable, Sendable {
         let fingerprint: UInt64
@@ -37,9 +37,9 @@ package struct MessageKeys: Sendable {
         }
     }
 
-    static func fingerprint(user: String, name: String) -> UInt64 {
+    static func fingerprint(user: String, clientMessageID: String) -> UInt64 {
         var digest = Digest()
-        digest.combine(name)
+        digest.combine(clientMessageID)
         digest.combine(user)
         return digest.value
     }
@@ -51,40 +51,45 @@ package struct MessageKeys: Sendable {
     package var oldest: ClusterTime? { queue.first?.stamp }
 
     /// The result of `find`.
-    package struct Finding {
+    package struct Lookup {
         let fingerprint: UInt64
         /// The key's message, which may have expired.
         package var message: KeyedMessage?
         /// How many keys have the fingerprint.
-        var twins = 0
+        var collisions = 0
         /// The sequence number of the oldest of them.
-        var oldestTwin: UInt64 = 0
+        var oldestCollision: UInt64 = 0
     }
 
     /// Looks up a key.
-    package func find(user: TextKey, name: TextKey) -> Finding {
-        var finding = Finding(
-            fingerprint: MessageKeys.fingerprint(user: user.text, name: name.text))
-        let least = IndexKey(fingerprint: finding.fingerprint, sequence: 0)
-        for (key, _) in index.elements(from: least) {
-            guard key.fingerprint == finding.fingerprint else { break }
+    package func find(user: TextKey, clientMessageID: TextKey) -> Lookup {
+        var lookup = Lookup(
+            fingerprint: MessageKeys.fingerprint(
+                user: user.text, clientMessageID: clientMessageID.text))
+        let lowest = IndexKey(fingerprint: lookup.fingerprint, sequence: 0)
+        for (key, _) in index.elements(from: lowest) {
+            guard key.fingerprint == lookup.fingerprint else { break }
             guard let message = queue[key.sequence] else {
-                preconditionFailure("a key without message")
+                preconditionFailure("an indexed key has no message")
             }
-            if finding.twins == 0 { finding.oldestTwin = key.sequence }
-            finding.twins += 1
-            if message.name == name, message.user == user { finding.message = message }
+            if lookup.collisions == 0 { lookup.oldestCollision = key.sequence }
+            lookup.collisions += 1
+            if message.clientMessageID == clientMessageID, message.user == user {
+                lookup.message = message
+            }
         }
-        return finding
+        return lookup
     }
 
     /// Adds the newest message, for which `find` returned no match. Evicts the oldest keys if there
     /// are too many.
-    mutating func insert(_ message: KeyedMessage, after finding: Finding, limit: Int) {
+    mutating func insert(_ message: KeyedMessage, after lookup: Lookup, limit: Int) {
         guard limit > 0 else { return }
         while index.count >= limit, let oldest = queue.first { remove(oldest) }
-        if finding.twins >= MessageKeys.twinLimit, let twin = queue[finding.oldestTwin] {
-            remove(twin)
+        if lookup.collisions >= MessageKeys.collisionLimit,
+            let colliding = queue[lookup.oldestCollision]
+        {
+            remove(colliding)
         }
         let key = IndexKey(fingerprint: message.fingerprint, sequence: message.sequence)
         index[key] = Nothing()
@@ -93,9 +98,9 @@ package struct MessageKeys: Sendable {
     }
 
     /// Removes up to `limit` expired keys.
-    package mutating func expire(at stamp: ClusterTime, life: Interval, limit: Int) {
+    package mutating func expire(at stamp: ClusterTime, lifetime: Interval, limit: Int) {
         for _ in 0..<limit {
-            guard let oldest = queue.first, stamp - oldest.stamp >= life else { return }
+            guard let oldest = queue.first, stamp - oldest.stamp >= lifetime else { return }
             remove(oldest)
         }
     }
@@ -108,21 +113,22 @@ package struct MessageKeys: Sendable {
     }
 
     /// Adds `step` to every sequence number.
-    mutating func raiseNumbers(by step: UInt64) {
+    mutating func shiftSequences(by step: UInt64) {
         var raised = MessageKeys()
         forEach { message in
             raised.insert(
                 KeyedMessage(
-                    user: message.user, name: message.name, id: message.id,
+                    user: message.user, clientMessageID: message.clientMessageID, id: message.id,
                     sequence: message.sequence + step, at: message.at, stamp: message.stamp,
                     fingerprint: message.fingerprint),
-                after: raised.find(user: message.user, name: message.name), limit: .max)
+                after: raised.find(user: message.user, clientMessageID: message.clientMessageID),
+                limit: .max)
         }
         self = raised
     }
 
     private static func bytes(of message: KeyedMessage) -> Int {
-        keyBytes + message.user.text.utf8.count + message.name.text.utf8.count
+        keyBytes + message.user.text.utf8.count + message.clientMessageID.text.utf8.count
     }
 
     /// The messages, oldest first.
@@ -155,38 +161,38 @@ private struct MessageQueue: Equatable, Sendable {
     }
 
     subscript(sequence: UInt64) -> KeyedMessage? {
-        place(of: sequence).map { blocks[$0.block][$0.offset] }
+        position(of: sequence).map { blocks[$0.block][$0.offset] }
     }
 
     mutating func remove(_ sequence: UInt64) {
-        guard let place = place(of: sequence) else { return }
-        if place.block == 0, place.offset == head {
+        guard let position = position(of: sequence) else { return }
+        if position.block == 0, position.offset == head {
             head += 1
         } else {
-            blocks[place.block].remove(at: place.offset)
+            blocks[position.block].remove(at: position.offset)
         }
-        if place.block == 0, head == blocks[0].count {
+        if position.block == 0, head == blocks[0].count {
             blocks.removeFirst()
             head = 0
-        } else if blocks[place.block].isEmpty {
-            blocks.remove(at: place.block)
+        } else if blocks[position.block].isEmpty {
+            blocks.remove(at: position.block)
         }
     }
 
-    private func place(of sequence: UInt64) -> (block: Int, offset: Int)? {
-        let number = blocks.indices.firstReached {
+    private func position(of sequence: UInt64) -> (block: Int, offset: Int)? {
+        let blockIndex = blocks.indices.partitioningIndex {
             blocks[$0][blocks[$0].count - 1].sequence >= sequence
         }
-        guard number < blocks.count else { return nil }
-        let held = (number == 0 ? head : 0)..<blocks[number].count
-        let offset = held.firstReached { blocks[number][$0].sequence >= sequence }
-        guard blocks[number][offset].sequence == sequence else { return nil }
-        return (number, offset)
+        guard blockIndex < blocks.count else { return nil }
+        let range = (blockIndex == 0 ? head : 0)..<blocks[blockIndex].count
+        let offset = range.partitioningIndex { blocks[blockIndex][$0].sequence >= sequence }
+        guard blocks[blockIndex][offset].sequence == sequence else { return nil }
+        return (blockIndex, offset)
     }
 
     func forEach(_ body: (KeyedMessage) -> Void) {
-        for (number, block) in blocks.enumerated() {
-            for message in block[(number == 0 ? head : 0)...] { body(message) }
+        for (blockIndex, block) in blocks.enumerated() {
+            for message in block[(blockIndex == 0 ? head : 0)...] { body(message) }
         }
     }
 
@@ -201,7 +207,7 @@ extension Range<Int> {
     /// Binary search for the first index at which `isReached` is true; `upperBound` if there is
     /// none.
     @inline(__always)
-    func firstReached(_ isReached: (Int) -> Bool) -> Int {
+    func partitioningIndex(_ isReached: (Int) -> Bool) -> Int {
         var (low, high) = (lowerBound, upperBound)
         while low < high {
             let middle = (low + high) >> 1

@@ -11,7 +11,7 @@ public struct Room: Equatable, Sendable {
     /// When it was requested, for display.
     public let createdAt: WallTime
     /// The log entry that created the room. Lists are sorted by it, because wall clocks disagree.
-    public let madeAt: LogIndex
+    public let creationIndex: LogIndex
     /// The other cluster that hosts it; `nil` for a room of this cluster. A room with a host is a mirror.
     public let host: ClusterName?
     /// For each member, the number of its connections to the room. For mirrors, see
@@ -20,7 +20,7 @@ public struct Room: Equatable, Sendable {
     public package(set) var history = History()
     /// In a mirror: the newest sequence number that the host has reported. The mirror may not have
     /// that message yet.
-    package var lastAtHost: UInt64 = 0
+    package var hostLastSequence: UInt64 = 0
     /// The deletion in progress, if any.
     public package(set) var deletion: Deletion?
     /// In a mirror: the deletion for which this cluster has voted.
@@ -37,8 +37,8 @@ public struct Room: Equatable, Sendable {
     /// In a mirror's `members`: the user left locally, and the host has not yet reported it.
     static let leaving = -1
 
-    package init(_ creation: RoomCreation, madeAt: LogIndex, host: ClusterName? = nil) {
-        self.madeAt = madeAt
+    package init(_ creation: RoomCreation, creationIndex: LogIndex, host: ClusterName? = nil) {
+        self.creationIndex = creationIndex
         self.host = host
         id = creation.id
         name = creation.name
@@ -51,13 +51,13 @@ public struct Room: Equatable, Sendable {
     public var memberCount: Int { members.count }
 
     /// Estimated memory use, without members, messages and keys.
-    var ownBytes: Int {
+    var baseBytes: Int {
         Room.roomBytes + 2 * name.utf8.count + creator.utf8.count + description.utf8.count
             + (owner?.utf8.count ?? 0)
     }
 
     /// The sort key in room lists.
-    package var position: RoomPosition { RoomPosition(madeAt, id) }
+    package var position: RoomPosition { RoomPosition(creationIndex, id) }
 
     static func bytes(ofMember user: TextKey) -> Int { memberBytes + user.text.utf8.count }
 
@@ -67,15 +67,15 @@ public struct Room: Equatable, Sendable {
         limits: StateLimits
     ) -> Result<Sent, Refusal> {
         let user = TextKey(submission.user)
-        let name = submission.clientMessageID.map { TextKey($0) }
-        let finding = name.map { keys.find(user: user, name: $0) }
+        let clientMessageID = submission.clientMessageID.map { TextKey($0) }
+        let lookup = clientMessageID.map { keys.find(user: user, clientMessageID: $0) }
         var message = ChatMessage(
             id: submission.id, sequence: 0, user: submission.user, content: submission.content,
             at: submission.at)
-        if let first = finding?.message {
+        if let first = lookup?.message {
             if stamp - first.stamp < limits.messageKeyLife {
-                let said = history[first.sequence]
-                if version >= 8, said?.id == first.id, said?.content != message.content {
+                let original = history[first.sequence]
+                if version >= 8, original?.id == first.id, original?.content != message.content {
                     return .failure(.nameTaken)
                 }
                 (message.id, message.sequence, message.at) = (first.id, first.sequence, first.at)
@@ -86,11 +86,12 @@ public struct Room: Equatable, Sendable {
         guard History.fits(message) else { return .failure(.malformed) }
         let isTrimmed: Bool
         (message.sequence, isTrimmed) = history.append(message, stamp: stamp, limits: limits)
-        if let name, let finding {
+        if let clientMessageID, let lookup {
             let keyed = KeyedMessage(
-                user: user, name: name, id: message.id, sequence: message.sequence, at: message.at,
-                stamp: stamp, fingerprint: finding.fingerprint)
-            keys.insert(keyed, after: finding, limit: limits.messageKeyCount)
+                user: user, clientMessageID: clientMessageID, id: message.id,
+                sequence: message.sequence, at: message.at,
+                stamp: stamp, fingerprint: lookup.fingerprint)
+            keys.insert(keyed, after: lookup, limit: limits.messageKeyCount)
         }
         return .success(Sent(message: message, isTrimmed: isTrimmed))
     }

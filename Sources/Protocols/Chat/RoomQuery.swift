@@ -31,7 +31,7 @@ public struct RoomQuery: Wire {
     /// The fields whose values are invalid, by their names in the protocol.
     public var invalidFields: [String] {
         var fields: [String] = []
-        if let name, !TextRules.isLabel(name) { fields.append("name") }
+        if let name, !TextRules.hasValidNameLength(name) { fields.append("name") }
         if let after, RoomCursor(after) == nil { fields.append("after") }
         if limit == 0 { fields.append("limit") }
         return fields
@@ -44,9 +44,9 @@ package typealias RoomPosition = Pair<LogIndex, UniqueID>
 /// Where a page ended. A cursor is valid on every node, even after its rooms are deleted.
 package struct RoomCursor: CustomStringConvertible {
     /// The last room of this cluster that was listed.
-    package var hosted = RoomPosition(.zero, .least)
+    package var hosted = RoomPosition(.zero, .minimum)
     /// The greatest id of a room of another cluster that was listed.
-    package var foreign = UniqueID.least
+    package var foreign = UniqueID.minimum
 
     /// The cursor before the first page.
     package init() {}

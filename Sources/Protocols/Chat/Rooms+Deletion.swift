@@ -35,7 +35,7 @@ public struct Deletion: Equatable, Sendable {
     public let transaction: UniqueID
     /// The requesting user.
     public let user: String
-    public let asked: MemberConnection
+    public let requester: MemberConnection
     /// When it began.
     public let since: ClusterTime
     /// The other clusters that vote on it, ascending.
@@ -55,23 +55,24 @@ extension Rooms {
     /// Begins to delete a room. Without other participants, the room is deleted immediately.
     mutating func beginDeletion(
         _ request: RoomDeletion, via session: SessionID,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
-        let asked = MemberConnection(session: session, connection: request.connection)
+        let requester = MemberConnection(session: session, connection: request.connection)
         guard let room = table[request.room] else { throw .roomNotFound }
         guard room.host == nil, room.deletion == nil else { throw .invalidState }
         guard TextKey(room.creator) == TextKey(request.user) else {
             throw .unauthorized
         }
-        entry.tell(
+        entry.emit(
             .deletionBegun(
-                room: request.room, transaction: request.transaction, by: asked,
+                room: request.room, transaction: request.transaction, by: requester,
                 user: request.user))
         let deletion = Deletion(
-            transaction: request.transaction, user: request.user, asked: asked, since: entry.stamp,
+            transaction: request.transaction, user: request.user, requester: requester,
+            since: entry.stamp,
             participants: request.participants)
         table.update(request.room) { $0.deletion = deletion }
-        noteDeletion(of: request.room)
+        trackDeletion(of: request.room)
         if request.participants.isEmpty {
             decideDeletion(
                 of: request.room, request.transaction, .commit(without: []), &entry)
@@ -83,7 +84,7 @@ extension Rooms {
     @discardableResult
     mutating func decideDeletion(
         of id: UniqueID, _ transaction: UniqueID, _ verdict: DeletionVerdict,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) -> Deletion? {
         guard let room = table[id], let deletion = room.deletion,
             deletion.transaction == transaction
@@ -93,14 +94,15 @@ extension Rooms {
         switch verdict {
         case .commit(let without):
             remove(id)
-            entry.tell(
+            entry.emit(
                 .roomDeleted(
-                    room: id, name: room.name, transaction: transaction, asked: deletion.asked,
+                    room: id, name: room.name, transaction: transaction,
+                    requester: deletion.requester,
                     without: without))
         case .abort(let by, let reason):
-            entry.tell(
+            entry.emit(
                 .deletionAborted(
-                    room: id, transaction: transaction, asked: deletion.asked, by: by,
+                    room: id, transaction: transaction, requester: deletion.requester, by: by,
                     reason: reason))
         }
         return deletion
@@ -113,14 +115,14 @@ extension Rooms {
         positions[room.position] = nil
         countByOwner.add(-1, to: room.owner)
         keyExpiry.cancel(id)
-        byteCount -= room.ownBytes + room.history.byteCount + room.keys.byteCount
+        byteCount -= room.baseBytes + room.history.byteCount + room.keys.byteCount
         for (user, _) in room.members { byteCount -= Room.bytes(ofMember: user) }
-        removeSeats(in: id)
+        removeMemberships(in: id)
     }
 
-    mutating func noteDeletion(of id: UniqueID) {
-        let place = deleting.firstIndex { !($0 < id) } ?? deleting.count
-        if place == deleting.count || deleting[place] != id { deleting.insert(id, at: place) }
+    mutating func trackDeletion(of id: UniqueID) {
+        let index = deleting.firstIndex { !($0 < id) } ?? deleting.count
+        if index == deleting.count || deleting[index] != id { deleting.insert(id, at: index) }
     }
 }
 
@@ -128,7 +130,7 @@ extension Rooms {
 
 extension Deletion: Wire {
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: transaction, user, asked, since, participants)
+        writer.write(fields: transaction, user, requester, since, participants)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {

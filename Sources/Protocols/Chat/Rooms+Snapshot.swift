@@ -10,17 +10,17 @@ extension Rooms {
     }
 
     /// Reads the users of the next connection in a room. The room must already be restored.
-    mutating func readSeat(from reader: inout SnapshotReader) throws(DecodeError) {
-        let seat = Seat(try reader.stream.read(), try reader.stream.read())
-        if let last = seats.last, !(last.key < seat) { throw .malformed }
-        guard table.contains(seat.room) else { throw .malformed }
+    mutating func readMemberships(from reader: inout SnapshotReader) throws(DecodeError) {
+        let key = MembershipKey(try reader.stream.read(), try reader.stream.read())
+        if let last = usersByKey.last, !(last.key < key) { throw .malformed }
+        guard table.contains(key.room) else { throw .malformed }
         let total = try reader.count()
         guard total > 0 else { throw .malformed }
         var last: TextKey?
         for _ in 0..<total {
             let user = TextKey(try reader.stream.string())
             if let last, !(last < user) { throw .malformed }
-            self.seat(user, at: seat)
+            self.addMembership(user, at: key)
             last = user
         }
     }
@@ -28,20 +28,20 @@ extension Rooms {
 
 extension Chat {
     /// Adds `step` to the sequence numbers of all rooms hosted here.
-    package mutating func raiseNumbers(by step: UInt64) {
+    package mutating func shiftSequences(by step: UInt64) {
         for (id, room) in rooms.table where room.host == nil {
             rooms.table.update(id) { room in
-                room.history.raiseNumbers(by: step)
-                room.keys.raiseNumbers(by: step)
+                room.history.shiftSequences(by: step)
+                room.keys.shiftSequences(by: step)
             }
         }
-        for (name, _) in clusters.table {
-            clusters.table.update(name) { $0.outbox.raiseNumbers(by: step) }
+        for (clientMessageID, _) in clusters.table {
+            clusters.table.update(clientMessageID) { $0.outbox.shiftSequences(by: step) }
         }
     }
 }
 
-extension Rooms.Seat {
+extension Rooms.MembershipKey {
     func encode(_ users: [TextKey], into writer: inout SnapshotWriter) {
         writer.item { $0.write(fields: member, room, users.map(\.text)) }
     }
@@ -51,7 +51,8 @@ extension Room {
     func encode(into writer: inout SnapshotWriter) {
         writer.item { stream in
             stream.write(
-                fields: id, name, creator, description, admin, createdAt, madeAt.rawValue, host)
+                fields: id, name, creator, description, admin, createdAt, creationIndex.rawValue,
+                host)
             stream.write(fields: deletion, prepared)
             encodeRemoteMembers(into: &stream)
         }
@@ -63,7 +64,8 @@ extension Room {
         keys.forEach { message in
             writer.item {
                 $0.write(
-                    fields: message.user.text, message.name.text, message.id, message.sequence,
+                    fields: message.user.text, message.clientMessageID.text, message.id,
+                    message.sequence,
                     message.at, message.stamp)
             }
         }
@@ -75,7 +77,7 @@ extension Room {
             creator: try reader.stream.string(), description: try reader.stream.string(),
             admin: try reader.stream.read(), at: try reader.stream.read())
         self.init(
-            creation, madeAt: LogIndex(try reader.stream.number()),
+            creation, creationIndex: LogIndex(try reader.stream.number()),
             host: try reader.stream.read())
         deletion = try reader.stream.read()
         prepared = try reader.stream.read()
@@ -87,16 +89,16 @@ extension Room {
         var last = (sequence: 0 as UInt64, stamp: ClusterTime.zero)
         for _ in 0..<total {
             let user = TextKey(try reader.stream.string())
-            let name = TextKey(try reader.stream.string())
-            let finding = keys.find(user: user, name: name)
+            let clientMessageID = TextKey(try reader.stream.string())
+            let lookup = keys.find(user: user, clientMessageID: clientMessageID)
             let message = KeyedMessage(
-                user: user, name: name, id: try reader.stream.uniqueID(),
+                user: user, clientMessageID: clientMessageID, id: try reader.stream.uniqueID(),
                 sequence: try reader.stream.number(), at: try reader.stream.read(),
-                stamp: try reader.stream.read(), fingerprint: finding.fingerprint)
+                stamp: try reader.stream.read(), fingerprint: lookup.fingerprint)
             guard message.sequence > last.sequence, message.sequence <= history.lastSequence,
-                message.stamp >= last.stamp, message.stamp <= stamp, finding.message == nil
+                message.stamp >= last.stamp, message.stamp <= stamp, lookup.message == nil
             else { throw .malformed }
-            keys.insert(message, after: finding, limit: .max)
+            keys.insert(message, after: lookup, limit: .max)
             last = (message.sequence, message.stamp)
         }
         guard keys.count == total else { throw .malformed }
@@ -108,12 +110,12 @@ extension Room {
     /// memberships.
     private func encodeRemoteMembers(into writer: inout ByteWriter) {
         guard host != nil else { return }
-        writer.write(lastAtHost)
+        writer.write(hostLastSequence)
         let remote = members.filter { $0.value <= 0 }
         writer.write(count: remote.count)
-        for (user, seats) in remote {
+        for (user, connectionCount) in remote {
             writer.write(user.text)
-            writer.write(seats == Room.leaving)
+            writer.write(connectionCount == Room.leaving)
         }
     }
 
@@ -121,8 +123,8 @@ extension Room {
         from reader: inout ByteReader
     ) throws(DecodeError) {
         guard host != nil else { return }
-        lastAtHost = try reader.number()
-        guard lastAtHost <= Rooms.numbers.upperBound else { throw .malformed }
+        hostLastSequence = try reader.number()
+        guard hostLastSequence <= Rooms.validSequences.upperBound else { throw .malformed }
         for _ in 0..<(try reader.count(limit: reader.remaining)) {
             let user = TextKey(try reader.string())
             if let last = members.last, !(last.key < user) { throw .malformed }

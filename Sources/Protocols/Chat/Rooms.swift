@@ -24,19 +24,19 @@ public struct Rooms: Equatable, Sendable {
     /// Rooms with an undecided deletion, ascending.
     package var deleting: [UniqueID] = []
     /// The users, ascending, that each connection has in each room.
-    private(set) var seats = OrderedMap<Seat, [TextKey]>()
+    private(set) var usersByKey = OrderedMap<MembershipKey, [TextKey]>()
     /// The connections in each room.
     private var connections = OrderedMap<Pair<UniqueID, MemberConnection>, Nothing>()
     private(set) var membershipCount = 0
     /// The room at which the next sweep for old messages begins.
-    var historyCursor = UniqueID.least
+    var historyCursor = UniqueID.minimum
     /// Rooms with message keys, by the time of their next sweep.
     var keyExpiry = TimerHeap<ClusterTime, UniqueID>()
 
     package init() {}
 
     /// A connection in a room; ordered by session, connection, room.
-    struct Seat: Comparable, Sendable {
+    struct MembershipKey: Comparable, Sendable {
         let session: SessionID
         let connection: ConnectionID
         let room: UniqueID
@@ -52,20 +52,20 @@ public struct Rooms: Equatable, Sendable {
         }
 
         @inline(__always)
-        static func < (a: Seat, b: Seat) -> Bool {
+        static func < (a: MembershipKey, b: MembershipKey) -> Bool {
             if a.session != b.session { return a.session < b.session }
             if a.connection != b.connection { return a.connection < b.connection }
             return a.room < b.room
         }
     }
 
-    static let seatBytes = 112
+    static let membershipBytes = 112
 
     // MARK: - Queries
 
     /// Named counts of the state kept for clients and deletions.
     package var holdings: [(name: StaticString, count: Int)] {
-        [("seats", seats.count), ("undecided deletions", deleting.count)]
+        [("memberships", usersByKey.count), ("undecided deletions", deleting.count)]
     }
 
     public func room(named name: String) -> UniqueID? { names[TextKey(name)] }
@@ -79,43 +79,45 @@ public struct Rooms: Equatable, Sendable {
     public func isMember(_ user: String, of room: UniqueID, via connection: MemberConnection)
         -> Bool
     {
-        seats.read(Seat(connection, room)) { $0.contains(TextKey(user)) } ?? false
+        usersByKey.read(MembershipKey(connection, room)) { $0.contains(TextKey(user)) } ?? false
     }
 
     /// The memberships of one connection, ordered by room and user.
     public func memberships(of connection: MemberConnection) -> [Membership] {
-        collect(from: Seat(connection, .least)) { $0.member == connection }
+        collect(from: MembershipKey(connection, .minimum)) { $0.member == connection }
     }
 
     /// The memberships of one session, ordered by connection, room and user.
     public func memberships(of session: SessionID) -> [Membership] {
-        let least = MemberConnection(
+        let lowest = MemberConnection(
             session: session, connection: ConnectionID(slot: 0, generation: 0))
-        return collect(from: Seat(least, .least)) { $0.session == session }
+        return collect(from: MembershipKey(lowest, .minimum)) { $0.session == session }
     }
 
-    private func collect(from start: Seat, while belongs: (Seat) -> Bool) -> [Membership] {
+    private func collect(from start: MembershipKey, while belongs: (MembershipKey) -> Bool)
+        -> [Membership]
+    {
         var found: [Membership] = []
-        for (seat, users) in seats.elements(from: start) {
-            guard belongs(seat) else { break }
+        for (key, users) in usersByKey.elements(from: start) {
+            guard belongs(key) else { break }
             for user in users {
                 found.append(
-                    Membership(connection: seat.member, room: seat.room, user: user.text))
+                    Membership(connection: key.member, room: key.room, user: user.text))
             }
         }
         return found
     }
 
     /// True when any user is in the room through this connection.
-    package func hasSeat(_ connection: MemberConnection, in room: UniqueID) -> Bool {
-        seats.contains(Seat(connection, room))
+    package func hasMembership(_ connection: MemberConnection, in room: UniqueID) -> Bool {
+        usersByKey.contains(MembershipKey(connection, room))
     }
 
     /// The keys of one room, ordered by session and connection.
-    func seats(in room: UniqueID) -> [Seat] {
-        let least = MemberConnection(
+    func keys(in room: UniqueID) -> [MembershipKey] {
+        let lowest = MemberConnection(
             session: SessionID(0), connection: ConnectionID(slot: 0, generation: 0))
-        return connections.partners(of: room, from: least).map { Seat($0, room) }
+        return connections.secondKeys(of: room, from: lowest).map { MembershipKey($0, room) }
     }
 
     // MARK: - Operations
@@ -129,7 +131,7 @@ public struct Rooms: Equatable, Sendable {
             return .roomCreated(existing)
         }
         guard !table.contains(creation.id) else { throw .malformed }
-        insert(Room(creation, madeAt: index))
+        insert(Room(creation, creationIndex: index))
         if let owner { setOwner(owner, of: creation.id) }
         return .roomCreated(creation.id)
     }
@@ -144,56 +146,57 @@ public struct Rooms: Equatable, Sendable {
     /// Adds a user to a room through a connection.
     mutating func join(
         _ room: UniqueID, user: String, via connection: MemberConnection, at: WallTime,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
         let user = TextKey(user)
         guard let lastSequence = table.read(room, { $0.history.lastSequence }) else {
             throw .roomNotFound
         }
-        if seat(user, at: Seat(connection, room)) {
+        if addMembership(user, at: MembershipKey(connection, room)) {
             let memberCount = table.update(room) { $0.memberCount } ?? 0
             let event = MemberEvent(
                 kind: .joined, user: user.text, memberCount: memberCount, at: at)
-            entry.tell(.member(room: room, event, by: connection))
+            entry.emit(.member(room: room, event, by: connection))
         }
         return .joined(room: room, lastSequence: lastSequence)
     }
 
     mutating func leave(
         _ room: UniqueID, user: String, via connection: MemberConnection,
-        reason: LeaveReason = .requested, at: WallTime, _ entry: inout Applied
+        reason: LeaveReason = .requested, at: WallTime, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
         guard table.contains(room) else { throw .roomNotFound }
         let user = TextKey(user)
-        let seat = Seat(connection, room)
-        let isLast = seats.update(seat) { users -> Bool? in
-            guard let place = users.firstIndex(of: user) else { return nil }
-            users.remove(at: place)
+        let key = MembershipKey(connection, room)
+        let isLast = usersByKey.update(key) { users -> Bool? in
+            guard let index = users.firstIndex(of: user) else { return nil }
+            users.remove(at: index)
             return users.isEmpty
         }
         guard let isLast = isLast ?? nil else { throw .notMember }
-        if isLast { removeSeat(seat) }
-        unseat(user, from: room, reason: reason, at: at, &entry)
+        if isLast { removeKey(key) }
+        didRemoveMembership(user, from: room, reason: reason, at: at, &entry)
         return .left(room: room)
     }
 
     mutating func end(
-        _ memberships: [Membership], reason: LeaveReason, at: WallTime, _ entry: inout Applied
+        _ memberships: [Membership], reason: LeaveReason, at: WallTime, _ entry: inout AppliedEntry
     ) {
         // Sorting by room makes events for the same clients adjacent, so a node can send them
         // together.
         let memberships =
             entry.version < 7 ? memberships : memberships.sorted { $0.room < $1.room }
         for membership in memberships {
-            removeSeat(Seat(membership.connection, membership.room))
-            unseat(TextKey(membership.user), from: membership.room, reason: reason, at: at, &entry)
+            removeKey(MembershipKey(membership.connection, membership.room))
+            didRemoveMembership(
+                TextKey(membership.user), from: membership.room, reason: reason, at: at, &entry)
         }
     }
 
     /// Appends a member's message to a room's history.
     mutating func send(
         _ submission: MessageSubmission, via session: SessionID, limits: StateLimits,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
         let connection = MemberConnection(session: session, connection: submission.connection)
         let room = submission.room
@@ -201,24 +204,24 @@ public struct Rooms: Equatable, Sendable {
             throw table.contains(room) ? .notMember : .roomNotFound
         }
         var sweepAt: ClusterTime?
-        let sending = change(room) { held -> Result<Room.Sent, Refusal> in
+        let sending = change(room) { stored -> Result<Room.Sent, Refusal> in
             // Messages to a mirror go to the room's host.
-            guard held.host == nil else { return .failure(.hostUnavailable) }
-            let sending = held.send(
+            guard stored.host == nil else { return .failure(.hostUnavailable) }
+            let sending = stored.send(
                 submission, at: entry.stamp, version: entry.version, limits: limits)
-            if held.sweepAt == nil, let oldest = held.keys.oldest {
+            if stored.sweepAt == nil, let oldest = stored.keys.oldest {
                 sweepAt = oldest + limits.messageKeyLife
-                held.sweepAt = sweepAt
+                stored.sweepAt = sweepAt
             }
             return sending
         }
-        guard let sending else { preconditionFailure("a membership of no room") }
+        guard let sending else { preconditionFailure("a membership refers to a missing room") }
         if let sweepAt { keyExpiry.schedule(room, at: sweepAt) }
         let sent = try sending.get()
         let message = sent.message
         if sent.isTrimmed { entry.marks.insert(.historyTrimmed) }
         if sent.isNew {
-            entry.tell(.message(room: room, message))
+            entry.emit(.message(room: room, message))
         } else {
             entry.marks.insert(.retryByMessageID)
         }
@@ -231,16 +234,16 @@ public struct Rooms: Equatable, Sendable {
     /// sweeps several, so the sweep keeps up.
     mutating func sweepKeys(at stamp: ClusterTime, limits: StateLimits) {
         guard let (room, _) = keyExpiry.popFirst(through: stamp) else { return }
-        let next = change(room) { held -> ClusterTime? in
-            held.keys.expire(at: stamp, life: limits.messageKeyLife, limit: 8)
-            held.sweepAt = held.keys.oldest.map { $0 + limits.messageKeyLife }
-            return held.sweepAt
+        let next = change(room) { stored -> ClusterTime? in
+            stored.keys.expire(at: stamp, lifetime: limits.messageKeyLife, limit: 8)
+            stored.sweepAt = stored.keys.oldest.map { $0 + limits.messageKeyLife }
+            return stored.sweepAt
         }
         if let next, let next { keyExpiry.schedule(room, at: next) }
     }
 
     /// How many rooms each entry sweeps for old messages.
-    static let sweptRooms = 4
+    static let roomsPerSweep = 4
 
     /// Drops old messages in the next few rooms. Returns true if there were any.
     mutating func sweepHistories(at stamp: ClusterTime, limits: StateLimits) -> Bool {
@@ -248,17 +251,17 @@ public struct Rooms: Equatable, Sendable {
         var swept: [UniqueID] = []
         for (room, _) in table.elements(from: historyCursor) {
             swept.append(room)
-            if swept.count > Rooms.sweptRooms { break }
+            if swept.count > Rooms.roomsPerSweep { break }
         }
         // The extra room is not swept now; the next sweep begins there.
-        historyCursor = swept.count > Rooms.sweptRooms ? swept.removeLast() : .least
-        var isAny = false
+        historyCursor = swept.count > Rooms.roomsPerSweep ? swept.removeLast() : .minimum
+        var didDrop = false
         for room in swept {
             change(room) { room in
-                if room.history.expire(at: stamp, age: limits.historyAge) { isAny = true }
+                if room.history.expire(at: stamp, age: limits.historyAge) { didDrop = true }
             }
         }
-        return isAny
+        return didDrop
     }
 
     /// Changes the history or message keys of a room, and keeps `byteCount` up to date.
@@ -279,18 +282,18 @@ public struct Rooms: Equatable, Sendable {
 
     /// Adds a membership in an existing room. Returns true if the user was not a member before.
     @discardableResult
-    mutating func seat(_ user: TextKey, at seat: Seat) -> Bool {
-        let isNew = seats.update(seat, default: []) { users -> Bool in
-            let place = users.firstIndex { !($0 < user) } ?? users.count
-            guard place == users.count || users[place] != user else { return false }
-            users.insert(user, at: place)
+    mutating func addMembership(_ user: TextKey, at key: MembershipKey) -> Bool {
+        let isNew = usersByKey.update(key, default: []) { users -> Bool in
+            let index = users.firstIndex { !($0 < user) } ?? users.count
+            guard index == users.count || users[index] != user else { return false }
+            users.insert(user, at: index)
             return true
         }
         guard isNew else { return false }
-        connections[Pair(seat.room, seat.member)] = Nothing()
+        connections[Pair(key.room, key.member)] = Nothing()
         membershipCount += 1
-        byteCount += Rooms.seatBytes + user.text.utf8.count
-        let isFirst = table.update(seat.room) { room -> Bool in
+        byteCount += Rooms.membershipBytes + user.text.utf8.count
+        let isFirst = table.update(key.room) { room -> Bool in
             // The host may have reported the user already.
             let isKnown = room.host != nil && room.members.contains(user)
             return room.members.update(user, default: 0) { connections -> Bool in
@@ -302,57 +305,58 @@ public struct Rooms: Equatable, Sendable {
         return isFirst == true
     }
 
-    private mutating func removeSeat(_ seat: Seat) {
-        seats.removeValue(forKey: seat)
-        connections.removeValue(forKey: Pair(seat.room, seat.member))
+    private mutating func removeKey(_ key: MembershipKey) {
+        usersByKey.removeValue(forKey: key)
+        connections.removeValue(forKey: Pair(key.room, key.member))
     }
 
     /// Ends all memberships in a deleted room.
-    mutating func removeSeats(in room: UniqueID) {
-        for seat in seats(in: room) {
-            for user in seats[seat] ?? [] {
+    mutating func removeMemberships(in room: UniqueID) {
+        for key in keys(in: room) {
+            for user in usersByKey[key] ?? [] {
                 membershipCount -= 1
-                byteCount -= Rooms.seatBytes + user.text.utf8.count
+                byteCount -= Rooms.membershipBytes + user.text.utf8.count
             }
-            removeSeat(seat)
+            removeKey(key)
         }
     }
 
     /// Updates the counts after a membership was removed, and emits an event if it was the user's
     /// last one in the room.
-    private mutating func unseat(
+    private mutating func didRemoveMembership(
         _ user: TextKey, from room: UniqueID, reason: LeaveReason, at: WallTime,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) {
         membershipCount -= 1
-        byteCount -= Rooms.seatBytes + user.text.utf8.count
+        byteCount -= Rooms.membershipBytes + user.text.utf8.count
         let host = table.read(room) { $0.host } ?? nil
-        let remaining = table.update(room) { held -> Int? in
-            let connections = held.members.update(user) { connections -> Int in
+        let remaining = table.update(room) { stored -> Int? in
+            let connections = stored.members.update(user) { connections -> Int in
                 connections -= 1
                 return connections
             }
-            precondition(connections != nil, "a seat without a member")
+            precondition(
+                connections != nil, "a membership's user is missing from the room's members")
             guard connections == 0 else { return nil }
             guard host == nil else {
-                held.members[user] = Room.leaving
+                stored.members[user] = Room.leaving
                 return 0
             }
-            held.members.removeValue(forKey: user)
-            return held.memberCount
+            stored.members.removeValue(forKey: user)
+            return stored.memberCount
         }
         guard let remaining, let remaining else { return }
         if let host {
-            entry.tell(.guestLeft(room: room, host: host, user: user.text, reason: reason))
+            entry.emit(.guestLeft(room: room, host: host, user: user.text, reason: reason))
             // The host stops sending events to a cluster without users in the room, so the mirror
             // would go stale.
-            if seatedUser(in: room) == nil { remove(room) }
+            if anyLocalUser(in: room) == nil { remove(room) }
             return
         }
         byteCount -= Room.bytes(ofMember: user)
         let event = MemberEvent(
             kind: .left, user: user.text, memberCount: remaining, reason: reason, at: at)
-        entry.tell(.member(room: room, event))
+        entry.emit(.member(room: room, event))
     }
 
     // MARK: - Snapshots
@@ -362,8 +366,8 @@ public struct Rooms: Equatable, Sendable {
         if room.host == nil { names[TextKey(room.name)] = room.id }
         if room.host == nil { positions[room.position] = Nothing() }
         countByOwner.add(1, to: room.owner)
-        if room.deletion != nil { noteDeletion(of: room.id) }
-        byteCount += room.ownBytes + room.history.byteCount + room.keys.byteCount
+        if room.deletion != nil { trackDeletion(of: room.id) }
+        byteCount += room.baseBytes + room.history.byteCount + room.keys.byteCount
         for (user, _) in room.members { byteCount += Room.bytes(ofMember: user) }
         if let sweepAt = room.sweepAt { keyExpiry.schedule(room.id, at: sweepAt) }
         table[room.id] = room
@@ -371,10 +375,10 @@ public struct Rooms: Equatable, Sendable {
 
     /// Compares the rooms, memberships and sweep cursor. Everything else is derived from them.
     public static func == (a: Rooms, b: Rooms) -> Bool {
-        a.table == b.table && a.seats == b.seats && a.historyCursor == b.historyCursor
+        a.table == b.table && a.usersByKey == b.usersByKey && a.historyCursor == b.historyCursor
     }
 }
 
 extension UniqueID {
-    package static let least = UniqueID(high: 0, low: 0)
+    package static let minimum = UniqueID(high: 0, low: 0)
 }

@@ -1,8 +1,8 @@
 // Turns command outcomes into replies, and delivers room events to members.
 extension ChatAgent {
     /// Notifies the room's local members of an event.
-    mutating func hear(_ news: ChatNews, _ node: inout NodeCore) {
-        switch news {
+    mutating func onRoomEvent(_ roomEvent: RoomEvent, _ node: inout NodeCore) {
+        switch roomEvent {
         case .message(let room, let message):
             fanOut.begin(with: message.sequence, in: room, node.now)
             node.deliver(
@@ -13,19 +13,19 @@ extension ChatAgent {
             if by.session == node.session { receivers.removeAll { $0 == by.connection } }
             node.deliver(ChatReply(event, in: room), to: receivers)
         case .deletionBegun(let room, _, let by, let user):
-            let asker = by.session == node.session ? by.connection : nil
+            let requester = by.session == node.session ? by.connection : nil
             node.deliver(
                 .deletionBegun(room: room, transaction: nil, initiator: user),
-                to: fanOut.receivers(in: room).filter { $0 != asker })
-        case .roomDeleted(let room, let name, let transaction, let asked, let without):
-            if let asked {
-                onDecided(room, transaction, asked, isCommitted: true, without: without, &node)
+                to: fanOut.receivers(in: room).filter { $0 != requester })
+        case .roomDeleted(let room, let name, let transaction, let requester, let without):
+            if let requester {
+                onDecided(room, transaction, requester, isCommitted: true, without: without, &node)
             }
             node.deliver(.roomDeleted(room: room, name: name), to: fanOut.receivers(in: room))
             fanOut.remove(room)
-        case .deletionAborted(let room, let transaction, let asked, let by, let reason):
+        case .deletionAborted(let room, let transaction, let requester, let by, let reason):
             onDecided(
-                room, transaction, asked, isCommitted: false,
+                room, transaction, requester, isCommitted: false,
                 reason: "\(by) voted against it: \(reason)", &node)
         case .foreignJoin(let by, let room, let user, let refused):
             onForeignJoin(by, room, user, refused, &node)
@@ -35,11 +35,13 @@ extension ChatAgent {
             // A client that waits for a message beyond the host's last one joined before the host
             // was restored from a backup. Disconnect it, so that it rejoins and learns the new
             // position.
-            let last = node.state.room(room).map { max($0.history.lastSequence, $0.lastAtHost) }
-            for place in fanOut.behind(in: room) where place.next > (last ?? 0) + 1 {
-                drop(place.connection, &node)
+            let last = node.state.room(room).map {
+                max($0.history.lastSequence, $0.hostLastSequence)
             }
-            node.upkeep.continueAt(node.now)
+            for cursor in fanOut.behind(in: room) where cursor.next > (last ?? 0) + 1 {
+                drop(cursor.connection, &node)
+            }
+            node.maintenance.scheduleResume(node.now)
         case .guestLeft(let room, _, _, _):
             // The mirror was removed along with its last local user. Drop its delivery state,
             // because a later mirror may start at another sequence number.
@@ -52,7 +54,7 @@ extension ChatAgent {
     private func others(
         in room: UniqueID, than user: String, _ node: NodeCore
     ) -> [ConnectionID] {
-        let receivers = fanOut.receivers(in: room, besidesEnding: user)
+        let receivers = fanOut.receivers(in: room, excludingExpiring: user)
         guard federation.host(of: room, node) != nil, let session = node.session else {
             return receivers
         }
@@ -65,17 +67,19 @@ extension ChatAgent {
     // MARK: Answers
 
     mutating func onAnswer(
-        _ result: Result<ChatAnswer, Refusal>, to asked: Asked, _ node: inout NodeCore
+        _ result: Result<ChatAnswer, Refusal>, to pending: PendingCommand, _ node: inout NodeCore
     ) {
-        if case .disconnect(let connection, let reason, let at) = asked.command,
+        if case .disconnect(let connection, let reason, let at) = pending.command,
             result == .success(.done)
         {
             return onMembershipsEnded(of: connection, reason, at, &node)
         }
-        guard let connection = asked.connection else {
+        guard let connection = pending.connection else {
             // The node removed a client that did not know about its membership. The client may have
             // rejoined since.
-            if case .leave(let room, _, _, _) = asked.command { dropStrangers(in: [room], &node) }
+            if case .leave(let room, _, _, _) = pending.command {
+                dropNonMembers(in: [room], &node)
+            }
             return
         }
         guard node.clients.touch(connection, node.now) else {
@@ -86,29 +90,30 @@ extension ChatAgent {
             }
             return
         }
-        answer(asked, result, connection, &node)
+        answer(pending, result, connection, &node)
     }
 
     private mutating func answer(
-        _ asked: Asked, _ result: Result<ChatAnswer, Refusal>, _ connection: ConnectionID,
+        _ pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>,
+        _ connection: ConnectionID,
         _ node: inout NodeCore
     ) {
-        switch (asked.command, result) {
+        switch (pending.command, result) {
         case (.join(let room, _, _, _), .failure(.roomNotFound)) where federation.isActive:
-            lookUp(room, for: asked, &node)
+            lookUp(room, for: pending, &node)
         case (.join, .success(.joinPending)):
             node.mark(.joinForeignAsked)
-            awaitJoin(asked, &node)
+            awaitJoin(pending, &node)
         case (.join(let id, _, _, _), .success(.joined)):
-            onJoined(id, asked, connection, &node)
+            onJoined(id, pending, connection, &node)
         case (.deleteRoom(let deletion), .success(.deletionBegun)):
-            if !asked.isLong { tellBegun(deletion, &node) }
+            if !pending.isOverdue { replyDeletionBegun(deletion, &node) }
             // The deletion is already decided if no other cluster votes, and may be after a
             // snapshot was installed.
-            tellDecision(on: deletion.room, deletion.transaction, to: connection, &node)
+            replyWithDecision(on: deletion.room, deletion.transaction, to: connection, &node)
         case (.deleteRoom(let deletion), .failure(.alreadyAcknowledged)):
             // The deletion was decided, and only the state still shows how.
-            tellDecision(on: deletion.room, deletion.transaction, to: connection, &node)
+            replyWithDecision(on: deletion.room, deletion.transaction, to: connection, &node)
         case (.leave(let id, let user, _, _), .success(.left)),
             (.leave(let id, let user, _, _), .failure(.notMember)),
             (.leave(let id, let user, _, _), .failure(.roomNotFound)):
@@ -122,7 +127,7 @@ extension ChatAgent {
             node.reply(connection, .left(room: id, user: user))
         case (.createRoom, .success(.roomCreated(let id))):
             guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
-                return fail(asked, .roomNotFound, &node)
+                return fail(pending, .roomNotFound, &node)
             }
             node.reply(
                 connection,
@@ -135,38 +140,39 @@ extension ChatAgent {
                 .messageSent(
                     room: room, id: id, sequence: sequence, at: at,
                     clientMessageID: submission.clientMessageID))
-        case (_, .failure(let refusal)): fail(asked, RequestError(refusal), &node)
+        case (_, .failure(let refusal)): fail(pending, RequestError(refusal), &node)
         case (_, .success(let answer)):
-            preconditionFailure("\(answer) is no answer to \(asked.command)")
+            preconditionFailure("\(answer) is not an answer to \(pending.command)")
         }
     }
 
     mutating func onJoined(
-        _ id: UniqueID, _ asked: Asked, _ connection: ConnectionID, _ node: inout NodeCore
+        _ id: UniqueID, _ pending: PendingCommand, _ connection: ConnectionID,
+        _ node: inout NodeCore
     ) {
         guard let room = node.state.room(id), let summary = node.state.summary(of: id) else {
-            return fail(asked, .roomNotFound, &node)
+            return fail(pending, .roomNotFound, &node)
         }
         // A mirror may still be catching up. A client that wants only the newest messages waits for
         // them.
-        let last = max(room.history.lastSequence, room.lastAtHost)
-        if asked.since != nil { node.mark(.rejoinSince) }
-        var since = asked.since ?? 0
-        if History.epoch(of: since) == History.presentEpoch {
-            since = History.origin(of: last) + History.place(of: since)
+        let last = max(room.history.lastSequence, room.hostLastSequence)
+        if pending.since != nil { node.mark(.rejoinSince) }
+        var since = pending.since ?? 0
+        if History.epoch(of: since) == History.currentEpoch {
+            since = History.origin(of: last) + History.numberInEpoch(of: since)
         }
         // A number above the last one dates from before a restore from a backup, and is
         // meaningless.
-        let isOfLostFuture = node.state.epoch > 0 && room.host == nil && since > last
-        var wanted = (isOfLostFuture ? 0 : min(since, last)) + 1
+        let predatesRestore = node.state.epoch > 0 && room.host == nil && since > last
+        var wanted = (predatesRestore ? 0 : min(since, last)) + 1
         // A number from an earlier epoch is below all current ones, so the client gets the entire
         // history.
         wanted = max(wanted, History.origin(of: last) + 1)
         let firstMissed = wanted
-        if let limit = asked.limit, limit < last { wanted = max(wanted, last - limit + 1) }
+        if let limit = pending.limit, limit < last { wanted = max(wanted, last - limit + 1) }
         let from = max(wanted, room.history.firstSequence)
         // A resuming client must be told if its limit has left a gap.
-        let isComplete = from == (asked.since == nil ? wanted : firstMissed)
+        let isComplete = from == (pending.since == nil ? wanted : firstMissed)
         let members = node.state.members(of: id)
         // Count the size of the member list: thousands may join a room of thousands at once, and
         // every member is notified of each join.
@@ -184,10 +190,11 @@ extension ChatAgent {
     /// Tells the client that its command failed or has an unknown outcome. `away` is the
     /// unreachable cluster, if any.
     mutating func fail(
-        _ asked: Asked, _ error: RequestError, away: ClusterName? = nil, _ node: inout NodeCore
+        _ pending: PendingCommand, _ error: RequestError, away: ClusterName? = nil,
+        _ node: inout NodeCore
     ) {
-        guard let connection = asked.connection, node.clients.isOpen(connection) else { return }
-        switch asked.command {
+        guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
+        switch pending.command {
         case .createRoom(let creation):
             let other = error == .nameTaken ? node.state.rooms.room(named: creation.name) : nil
             node.reply(connection, .createFailed(error, room: other))
@@ -203,11 +210,11 @@ extension ChatAgent {
                 .messageFailed(
                     room: submission.room, clientMessageID: submission.clientMessageID, error))
         case .deleteRoom(let deletion):
-            tellEnd(
+            replyDeletionEnded(
                 of: deletion.transaction, to: connection,
                 .deletionFailed(room: deletion.room, transaction: nil, error, reason: nil), &node)
         case .disconnect, .decideDeletion, .setHistoryLimits, .federation:
-            preconditionFailure("no client asks for \(asked.command)")
+            preconditionFailure("clients never request \(pending.command)")
         }
     }
 
@@ -216,49 +223,49 @@ extension ChatAgent {
     /// Sends the next batch of history to connections that are behind and ready for more.
     mutating func sendHistory(_ node: inout NodeCore) {
         // Keep each batch to a small fraction of the client's backlog limit.
-        let most = max(1, node.configuration.limits.clientBacklog / 32)
-        while fanOut.budget > 0, let place = fanOut.nextReader(node.now) {
+        let maxBytes = max(1, node.configuration.limits.clientBacklog / 32)
+        while fanOut.budget > 0, let cursor = fanOut.nextReader(node.now) {
             fanOut.budget -= 1
             // A client that has not read the last batch is woken when the driver next reports its
             // backlog.
-            guard node.clients.isReady(place.connection) else { continue }
-            guard let room = node.state.room(place.room) else {
+            guard node.clients.isReady(cursor.connection) else { continue }
+            guard let room = node.state.room(cursor.room) else {
                 // The room was deleted, and its members have been notified.
-                fanOut.unsubscribe(place.connection, from: place.room)
+                fanOut.unsubscribe(cursor.connection, from: cursor.room)
                 continue
             }
             // Messages that a mirror does not have yet are sent when they arrive.
-            guard place.next <= room.history.lastSequence + 1 else { continue }
-            if place.next < room.history.firstSequence {
+            guard cursor.next <= room.history.lastSequence + 1 else { continue }
+            if cursor.next < room.history.firstSequence {
                 // The missed messages were dropped from the history. The client finds out when it
                 // rejoins.
                 node.mark(.fanOutGapClosed)
-                drop(place.connection, &node)
+                drop(cursor.connection, &node)
                 continue
             }
-            var next = place.next
+            var next = cursor.next
             var bytes = 0
-            for message in room.history.messages(from: next, limit: FanOut.batchCount) {
-                guard bytes < most else { break }
+            for message in room.history.messages(from: next, limit: FanOut.messagesPerBatch) {
+                guard bytes < maxBytes else { break }
                 bytes += message.content.utf8.count
                 next = message.sequence + 1
                 fanOut.budget -= 1
-                node.reply(place.connection, .newMessage(room: place.room, message))
+                node.reply(cursor.connection, .newMessage(room: cursor.room, message))
             }
-            fanOut.advance(place, to: next, last: room.history.lastSequence, node.now)
+            fanOut.advance(cursor, to: next, last: room.history.lastSequence, node.now)
         }
-        if let next = fanOut.nextBatchAt { node.upkeep.continueAt(max(next, node.now)) }
+        if let next = fanOut.nextBatchAt { node.maintenance.scheduleResume(max(next, node.now)) }
     }
 
     /// Resumes the history of a client that has read everything sent to it.
-    public mutating func onTaken(by connection: ConnectionID, _ node: inout NodeCore) {
+    public mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore) {
         fanOut.wake(connection)
         sendHistory(&node)
     }
 
     /// Resumes sending histories, once per tick.
-    public mutating func goOn(_ node: inout NodeCore) {
-        fanOut.budget = FanOut.tickCount
+    public mutating func resume(_ node: inout NodeCore) {
+        fanOut.budget = FanOut.messagesPerTick
         sendHistory(&node)
     }
 
@@ -266,21 +273,21 @@ extension ChatAgent {
 
     /// A snapshot has skipped entries. Notifies clients of the joins, leaves and deletions among
     /// them, and makes clients catch up from the histories.
-    public mutating func beforeJump(from old: ReplicatedState, _ node: inout NodeCore) {
-        tellMembers(before: old, &node)
-        tellDeletions(before: old, &node)
+    public mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {
+        notifyMemberChanges(before: old, &node)
+        notifyDeletions(before: old, &node)
         if !fanOut.rooms.isEmpty { node.mark(.fanOutCaughtUp) }
         fanOut.fallBehind()
     }
 
     /// Answers the joins that the snapshot completed, and disconnects clients that are no longer
     /// members.
-    public mutating func afterJump(_ node: inout NodeCore) {
+    public mutating func afterStateReplaced(_ node: inout NodeCore) {
         answerJoinsInState(&node)
-        dropStrangers(in: fanOut.subscribedRooms, areIdleMeant: true, &node)
+        dropNonMembers(in: fanOut.subscribedRooms, includingIdle: true, &node)
     }
 
-    private func tellMembers(before: ReplicatedState, _ node: inout NodeCore) {
+    private func notifyMemberChanges(before: ReplicatedState, _ node: inout NodeCore) {
         for room in fanOut.subscribedRooms where node.state.room(room) != nil {
             let old = before.room(room)?.members ?? OrderedMap()
             let new = node.state.room(room)?.members ?? OrderedMap()
@@ -291,13 +298,13 @@ extension ChatAgent {
                     .memberLeft(
                         room: room, user: user.text, memberCount: new.count,
                         reason: .disconnected, at: node.wallTime),
-                    to: fanOut.receivers(in: room, besidesEnding: user.text))
+                    to: fanOut.receivers(in: room, excludingExpiring: user.text))
             }
             for (user, _) in new where !old.contains(user) {
                 node.deliver(
                     .memberJoined(
                         room: room, user: user.text, memberCount: new.count, at: node.wallTime),
-                    to: fanOut.receivers(in: room, besidesEnding: user.text))
+                    to: fanOut.receivers(in: room, excludingExpiring: user.text))
             }
         }
     }
@@ -307,7 +314,7 @@ extension ChatAgent {
     public mutating func forget(_ connection: ConnectionID) { _ = fanOut.close(connection) }
 
     /// Ends the memberships of a disconnected client, if it may have any.
-    public mutating func disconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
+    public mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
         if fanOut.close(connection) { endMemberships(of: connection, &node) }
     }
 
@@ -321,6 +328,6 @@ extension ChatAgent {
     /// Closes a connection, so that its client reconnects and rejoins.
     mutating func drop(_ connection: ConnectionID, _ node: inout NodeCore) {
         node.emit(.close(connection, .serviceRestart))
-        if node.close(connection) { disconnected(connection, &node) }
+        if node.close(connection) { onDisconnected(connection, &node) }
     }
 }

@@ -15,38 +15,39 @@ extension ChatAgent {
         submit(.deleteRoom(deletion), for: connection, &node)
     }
 
-    func tellBegun(_ deletion: RoomDeletion, _ node: inout NodeCore) {
+    func replyDeletionBegun(_ deletion: RoomDeletion, _ node: inout NodeCore) {
         node.reply(
             deletion.connection,
             .deletionBegun(room: deletion.room, transaction: deletion.transaction, initiator: nil))
     }
 
     /// Tells the requester how its deletion ended, unless it has already been told.
-    mutating func tellEnd(
+    mutating func replyDeletionEnded(
         of transaction: UniqueID, to connection: ConnectionID, _ end: ChatReply,
         _ node: inout NodeCore
     ) {
-        if fanOut.hearsEnd(of: transaction, connection) { node.reply(connection, end) }
+        if fanOut.stopAwaitingEnd(of: transaction, connection) { node.reply(connection, end) }
     }
 
     /// Records the decision on a deletion, and replies if the requester is a local client.
     mutating func onDecided(
-        _ room: UniqueID, _ transaction: UniqueID, _ asked: MemberConnection, isCommitted: Bool,
+        _ room: UniqueID, _ transaction: UniqueID, _ requester: MemberConnection, isCommitted: Bool,
         without: [ClusterName] = [], reason: String? = nil, _ node: inout NodeCore
     ) {
         node.mark(isCommitted ? .deletionCommitted : .deletionAborted)
         node.emit(.note(.deletionDecided(room: room, isCommitted: isCommitted, without: without)))
-        guard asked.session == node.session else { return }
-        tellEnd(
-            of: transaction, room, isCommitted: isCommitted, reason: reason, to: asked.connection,
+        guard requester.session == node.session else { return }
+        replyDeletionEnded(
+            of: transaction, room, isCommitted: isCommitted, reason: reason,
+            to: requester.connection,
             &node)
     }
 
-    private mutating func tellEnd(
+    private mutating func replyDeletionEnded(
         of transaction: UniqueID, _ room: UniqueID, isCommitted: Bool, reason: String? = nil,
         to connection: ConnectionID, _ node: inout NodeCore
     ) {
-        tellEnd(
+        replyDeletionEnded(
             of: transaction, to: connection,
             isCommitted
                 ? .deletionDone(room: room, transaction: transaction)
@@ -56,10 +57,11 @@ extension ChatAgent {
 
     /// Notifies clients of the rooms that were deleted and the deletions that ended within an
     /// installed snapshot.
-    mutating func tellDeletions(before: ReplicatedState, _ node: inout NodeCore) {
+    mutating func notifyDeletions(before: ReplicatedState, _ node: inout NodeCore) {
         for (room, deletion) in before.rooms.deletions
-        where deletion.asked.session == node.session {
-            tellDecision(on: room, deletion.transaction, to: deletion.asked.connection, &node)
+        where deletion.requester.session == node.session {
+            replyWithDecision(
+                on: room, deletion.transaction, to: deletion.requester.connection, &node)
         }
         for room in fanOut.subscribedRooms {
             guard node.state.room(room) == nil, let known = before.room(room) else { continue }
@@ -75,19 +77,19 @@ extension ChatAgent {
 
     /// True while this client has a pending request to leave the room.
     private func isLeaving(_ room: UniqueID, _ connection: ConnectionID) -> Bool {
-        asked.contains {
+        pendingCommands.contains {
             if case .leave(room, _, connection, _) = $0.value.command { true } else { false }
         }
     }
 
     /// Tells the requester how a deletion ended, unless the state shows that it is still in
     /// progress.
-    mutating func tellDecision(
+    mutating func replyWithDecision(
         on room: UniqueID, _ transaction: UniqueID, to connection: ConnectionID,
         _ node: inout NodeCore
     ) {
         let known = node.state.room(room)
         guard known?.deletion?.transaction != transaction else { return }
-        tellEnd(of: transaction, room, isCommitted: known == nil, to: connection, &node)
+        replyDeletionEnded(of: transaction, room, isCommitted: known == nil, to: connection, &node)
     }
 }

@@ -6,7 +6,7 @@ extension ChatAgent: ServiceAgent {
     // MARK: Requests
 
     /// Calls from other clusters have their own limits.
-    public mutating func acceptsBeyondLimits(
+    public mutating func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool {
@@ -15,9 +15,9 @@ extension ChatAgent: ServiceAgent {
         return true
     }
 
-    public func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
+    public func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
         guard case .chat(let request) = request else { return nil }
-        var facts = RequestFacts(fault: request.fault)
+        var facts = RequestInfo(validationError: request.validationError)
         switch request {
         // The cost of a list grows with the number of rooms.
         case .listRooms, .discoverRooms, .findRooms:
@@ -25,7 +25,7 @@ extension ChatAgent: ServiceAgent {
             let limit = query?.name == nil ? Int(clamping: query?.limit ?? .max) : 1
             facts.cost += min(node.state.rooms.table.count, limit, ChatAgent.maximumList) / 100
         case .createRoom: facts.growth = .full
-        case .sendMessage: facts.growth = isSent(request, node) ? .none : .full
+        case .sendMessage: facts.growth = isDuplicateSend(request, node) ? .none : .full
         case .joinRoom: facts.growth = .small
         case .leaveRoom, .deleteRoom, .call: break
         }
@@ -33,17 +33,18 @@ extension ChatAgent: ServiceAgent {
     }
 
     /// True if the state is nearly full and already has this message, so the retry needs no space.
-    private func isSent(_ request: ChatRequest, _ node: NodeCore) -> Bool {
+    private func isDuplicateSend(_ request: ChatRequest, _ node: NodeCore) -> Bool {
         guard
             node.state.byteCount >= StateLedger.start(limit: node.configuration.limits.stateBytes),
-            case .sendMessage(let room, let user, _, let name?) = request
+            case .sendMessage(let room, let user, _, let clientMessageID?) = request
         else { return false }
         let keys = node.state.room(room)?.keys
-        return keys?.find(user: TextKey(user), name: TextKey(name)).message != nil
+        return keys?.find(user: TextKey(user), clientMessageID: TextKey(clientMessageID)).message
+            != nil
     }
 
     public func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
         guard case .chat(let request) = request else { return nil }
@@ -54,15 +55,15 @@ extension ChatAgent: ServiceAgent {
 
     /// Lists the rooms that this node knows when there is no leader to confirm that the list is
     /// current.
-    public mutating func answersRefused(
+    public mutating func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> Bool {
         guard refusal == .unavailable, case .chat(let request) = request,
             let query = request.roomQuery, query.isGlobal,
-            node.clients.lists(of: connection) < ChatAgent.openLists
+            node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
         else { return false }
-        node.clients.countLists(1, of: connection)
+        node.clients.adjustPendingLists(1, of: connection)
         listKnownRooms(query, for: connection, &node)
         return true
     }
@@ -81,13 +82,13 @@ extension ChatAgent: ServiceAgent {
         if case .called(let id, let result) = event { onCalled(id, result, &node) }
     }
 
-    public mutating func onNews(_ news: StateEffect, _ node: inout NodeCore) {
-        if let news = news.chatNews { hear(news, &node) }
+    public mutating func onStateEvent(_ event: StateEffect, _ node: inout NodeCore) {
+        if let event = event.roomEvent { onRoomEvent(event, &node) }
     }
 
     // MARK: Inspection
 
-    public func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    public func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
         [
             ("members", fanOut.members.count),
             ("subscriptions", fanOut.subscribedRooms.count),
@@ -104,11 +105,11 @@ extension ChatAgent: ServiceAgent {
     }
 
     public func abstractDigest(into digest: inout Digest) {
-        for (number, asked) in asked {
+        for (number, pending) in pendingCommands {
             digest.combine(number)
-            digest.combine(asked.since ?? .max)
-            asked.connection.digest(into: &digest)
+            digest.combine(pending.since ?? .max)
+            pending.connection.digest(into: &digest)
         }
-        for (number, _) in federation.asked { digest.combine(number) }
+        for (number, _) in federation.pendingCommands { digest.combine(number) }
     }
 }

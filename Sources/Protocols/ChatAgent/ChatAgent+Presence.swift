@@ -16,8 +16,8 @@ extension ChatAgent {
     mutating func removeIdleMembers(_ node: inout NodeCore) {
         let limits = node.configuration.limits
         let timeout = limits.inactivityTimeout
-        guard timeout > .zero, let session = node.session, !node.upkeep.isDraining,
-            node.now - cleanedAt >= limits.cleanupInterval
+        guard timeout > .zero, let session = node.session, !node.maintenance.isDraining,
+            node.now - idleCheckedAt >= limits.cleanupInterval
         else { return }
         let time = node.now - timeout
         let idle = fanOut.idle(limit: ChatAgent.idleBatch) { connection in
@@ -26,10 +26,10 @@ extension ChatAgent {
                 && !node.memberships(of: connection, session).isEmpty
         }
         // After a full batch, check again in the next period.
-        if idle.count < ChatAgent.idleBatch { cleanedAt = node.now }
+        if idle.count < ChatAgent.idleBatch { idleCheckedAt = node.now }
         for connection in idle {
             node.mark(.idleMemberRemoved)
-            fanOut.beginEnding(node.memberships(of: connection, session), of: connection)
+            fanOut.beginExpiring(node.memberships(of: connection, session), of: connection)
             endMemberships(of: connection, because: .inactive, &node)
         }
     }
@@ -41,7 +41,7 @@ extension ChatAgent {
         _ node: inout NodeCore
     ) {
         guard reason == .inactive else { return }
-        for ended in fanOut.finishEnding(of: connection) {
+        for ended in fanOut.finishExpiring(of: connection) {
             node.reply(
                 connection,
                 .memberLeft(
@@ -55,15 +55,15 @@ extension ChatAgent {
     /// an abandoned leave is applied after all: the client was told that the outcome is unknown,
     /// and must start over. Clients that are being removed as idle get their own notification, and
     /// are skipped unless `includingIdle`.
-    mutating func dropStrangers(
-        in rooms: [UniqueID], areIdleMeant: Bool = false, _ node: inout NodeCore
+    mutating func dropNonMembers(
+        in rooms: [UniqueID], includingIdle: Bool = false, _ node: inout NodeCore
     ) {
         guard let session = node.session else { return }
         for room in rooms {
             for connection in fanOut.receivers(in: room)
-            where areIdleMeant || !fanOut.isEnding(connection) {
+            where includingIdle || !fanOut.isExpiring(connection) {
                 let member = MemberConnection(session: session, connection: connection)
-                guard !node.state.rooms.hasSeat(member, in: room) else { continue }
+                guard !node.state.rooms.hasMembership(member, in: room) else { continue }
                 node.mark(.lateLeaveClosed)
                 drop(connection, &node)
             }
@@ -72,9 +72,9 @@ extension ChatAgent {
 
     /// Logs the takeover if this node now administers the rooms of a member whose session has
     /// ended.
-    public func memberLeft(_ node: inout NodeCore) {
+    public func onPeerSessionEnded(_ node: inout NodeCore) {
         let state = node.state
-        guard node.session != nil, state.standIn == node.configuration.id else { return }
+        guard node.session != nil, state.fallbackAdmin == node.configuration.id else { return }
         var orphans = SortedMap<NodeID, Int>()
         for (_, room) in state.rooms.table where state.nodeSession(of: room.admin) == nil {
             orphans[room.admin] = (orphans[room.admin] ?? 0) + 1

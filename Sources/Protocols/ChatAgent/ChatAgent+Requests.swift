@@ -7,7 +7,7 @@ extension ChatAgent {
         let at = node.wallTime
         switch request {
         case .listRooms, .discoverRooms, .findRooms:
-            node.clients.countLists(1, of: connection)
+            node.clients.adjustPendingLists(1, of: connection)
             read(request.roomQuery ?? RoomQuery(), for: connection, &node)
         case .createRoom(let name, let creator, let description):
             let creation = RoomCreation(
@@ -33,7 +33,7 @@ extension ChatAgent {
                 room: room, user: user, connection: connection,
                 id: UniqueID(drawing: &node.prng), content: content, clientMessageID: name, at: at)
             submit(.send(submission), for: connection, &node)
-        case .call: preconditionFailure("a call of another cluster is no request of a client")
+        case .call: preconditionFailure("a call from another cluster is not a client request")
         }
     }
 
@@ -52,14 +52,15 @@ extension ChatAgent {
             else { return nil }
             return .roomLimit
         case .joinRoom(let room, let user, _, _):
-            if fanOut.isEnding(connection) { return .unavailable }
+            if fanOut.isExpiring(connection) { return .unavailable }
             // Joining a room of another cluster copies its history into the state.
             let isNew = node.state.room(room) == nil
             if isNew, node.state.byteCount >= limits.stateBytes { return .stateFull }
             return node.isFull(room, for: user) ? .roomFull : nil
-        case .leaveRoom, .sendMessage: return fanOut.isEnding(connection) ? .unavailable : nil
+        case .leaveRoom, .sendMessage: return fanOut.isExpiring(connection) ? .unavailable : nil
         case .listRooms, .discoverRooms, .findRooms:
-            return node.clients.lists(of: connection) < ChatAgent.openLists ? nil : .overloaded
+            return node.clients.pendingLists(of: connection) < ChatAgent.maxPendingLists
+                ? nil : .overloaded
         case .deleteRoom, .call: return nil
         }
     }
@@ -76,7 +77,7 @@ extension NodeCore {
 
 extension ChatRequest {
     /// The error for a request that is invalid regardless of the state.
-    var fault: RequestError? {
+    var validationError: RequestError? {
         switch self {
         case .listRooms, .discoverRooms, .call: break
         case .findRooms(let query):
@@ -88,12 +89,13 @@ extension ChatRequest {
         case .joinRoom(_, let user, _, _):
             guard TextRules.isName(user) else { return .invalidRequest }
         case .leaveRoom(_, let user), .deleteRoom(_, let user):
-            guard TextRules.isLabel(user) else { return .invalidRequest }
+            guard TextRules.hasValidNameLength(user) else { return .invalidRequest }
         case .sendMessage(_, let user, let content, let name):
-            guard TextRules.isLabel(user), name.map(TextRules.isLabel) ?? true else {
+            guard TextRules.hasValidNameLength(user), name.map(TextRules.hasValidNameLength) ?? true
+            else {
                 return .invalidRequest
             }
-            guard TextRules.fits(content), TextRules.isContent(content) else {
+            guard TextRules.fitsContentLimit(content), TextRules.isContent(content) else {
                 return .invalidContent
             }
         }

@@ -4,7 +4,7 @@ extension ChatAgent {
     func reserveRefusal(ofRoom name: String, _ node: NodeCore) -> RequestError? {
         let limit = node.configuration.limits.roomLimit
         guard limit > 0, node.configuration.access == .closed, let caller = node.caller,
-            node.state.spokenVersion >= Command.callerSince,
+            node.state.effectiveVersion >= Command.callerSince,
             node.state.rooms.room(named: name) == nil
         else { return nil }
         let used = node.state.rooms.table.count
@@ -16,8 +16,8 @@ extension ChatAgent {
         }
         guard admits(pending: 0) else { return .roomLimit }
         // Assume that the caller has as many pending requests at every other member.
-        let pending = asked.count { _, asked in
-            guard case .createRoom = asked.command, let connection = asked.connection else {
+        let pending = pendingCommands.count { _, request in
+            guard case .createRoom = request.command, let connection = request.connection else {
                 return false
             }
             // The caller of a closed connection is no longer known, so count its request too.

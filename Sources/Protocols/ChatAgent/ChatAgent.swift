@@ -2,7 +2,7 @@
 /// delivers room events to clients.
 public struct ChatAgent: Equatable, Sendable {
     /// A submitted command whose outcome is not yet known.
-    struct Asked: Equatable, Sendable {
+    struct PendingCommand: Equatable, Sendable {
         /// The client to answer; `nil` for the node's own commands.
         var connection: ConnectionID?
         var command: ChatCommand
@@ -10,13 +10,13 @@ public struct ChatAgent: Equatable, Sendable {
         var since: UInt64?
         var limit: UInt64?
         /// The request has timed out but continues, and the client has been told so.
-        var isLong = false
+        var isOverdue = false
         /// For a leave: the lists that the client requested after it.
         var lists: [RoomQuery] = []
     }
 
     /// A read that waits for the leader's confirmation.
-    struct AskedRead: Equatable, Sendable {
+    struct PendingRead: Equatable, Sendable {
         var connection: ConnectionID
         var query: RoomQuery
     }
@@ -24,20 +24,20 @@ public struct ChatAgent: Equatable, Sendable {
     var fanOut = FanOut()
     var federation: Federation
     var lists = RoomLists()
-    private(set) var asked = OrderedMap<UInt64, Asked>()
-    private var reads = OrderedMap<UInt64, AskedRead>()
+    private(set) var pendingCommands = OrderedMap<UInt64, PendingCommand>()
+    private var reads = OrderedMap<UInt64, PendingRead>()
     /// The rooms of abandoned leaves that may still be applied.
     private var lateLeaves = OrderedMap<UInt64, UniqueID>()
     /// When the node last checked for idle members.
-    var cleanedAt: Instant
+    var idleCheckedAt: Instant
     /// When the node last proposed new history limits.
-    private var limitsAskedAt: Instant?
+    private var limitsProposedAt: Instant?
 
     private static let lateLeaveLimit = 1_024
 
     public init(_ configuration: NodeConfiguration, _ now: Instant) {
         federation = Federation(configuration.federation, now)
-        cleanedAt = now
+        idleCheckedAt = now
     }
 
     // MARK: Pending requests
@@ -49,11 +49,11 @@ public struct ChatAgent: Equatable, Sendable {
             || reads.contains { $0.value.connection == connection }
     }
 
-    var commandCount: Int { asked.count + federation.asked.count }
+    var commandCount: Int { pendingCommands.count + federation.pendingCommands.count }
 
     /// True while a command of this client waits for its outcome.
     func hasCommand(of connection: ConnectionID) -> Bool {
-        asked.contains { $0.value.connection == connection }
+        pendingCommands.contains { $0.value.connection == connection }
     }
 
     // MARK: Commands and reads
@@ -62,13 +62,16 @@ public struct ChatAgent: Equatable, Sendable {
         _ command: ChatCommand, since: UInt64? = nil, limit: UInt64? = nil,
         for connection: ConnectionID? = nil, _ node: inout NodeCore
     ) {
-        let asked = Asked(connection: connection, command: command, since: since, limit: limit)
-        submit(command, for: asked, &node)
+        let pending = PendingCommand(
+            connection: connection, command: command, since: since, limit: limit)
+        submit(command, for: pending, &node)
     }
 
     /// Submits a command on behalf of `pending`, whose original command may be a different one.
-    mutating func submit(_ command: ChatCommand, for asked: Asked, _ node: inout NodeCore) {
-        self.asked[node.submit(.chat(command))] = asked
+    mutating func submit(
+        _ command: ChatCommand, for pending: PendingCommand, _ node: inout NodeCore
+    ) {
+        self.pendingCommands[node.submit(.chat(command))] = pending
     }
 
     mutating func read(
@@ -77,29 +80,29 @@ public struct ChatAgent: Equatable, Sendable {
         // The legacy client leaves a room, immediately requests a list, and expects the answers in
         // that order.
         var leave: UInt64?
-        for (number, asked) in asked where asked.connection == connection {
-            if case .leave = asked.command { leave = number }
+        for (number, pending) in pendingCommands where pending.connection == connection {
+            if case .leave = pending.command { leave = number }
         }
         if let leave {
-            asked.update(leave) { $0.lists.append(query) }
+            pendingCommands.update(leave) { $0.lists.append(query) }
             return
         }
-        reads[node.submitRead()] = AskedRead(connection: connection, query: query)
+        reads[node.submitRead()] = PendingRead(connection: connection, query: query)
     }
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
-        guard let asked = asked.removeValue(forKey: number) else {
+        guard let pending = pendingCommands.removeValue(forKey: number) else {
             return federation.onOutcome(outcome, of: number, &node)
         }
-        onAnswer(outcome.ofChat, to: asked, &node)
-        readLists(after: asked, &node)
+        onAnswer(outcome.ofChat, to: pending, &node)
+        readLists(after: pending, &node)
     }
 
     /// Starts the list reads that were deferred until the leave was answered.
-    private mutating func readLists(after asked: Asked, _ node: inout NodeCore) {
-        guard let connection = asked.connection, node.clients.isOpen(connection) else { return }
-        for query in asked.lists {
-            reads[node.submitRead()] = AskedRead(connection: connection, query: query)
+    private mutating func readLists(after pending: PendingCommand, _ node: inout NodeCore) {
+        guard let connection = pending.connection, node.clients.isOpen(connection) else { return }
+        for query in pending.lists {
+            reads[node.submitRead()] = PendingRead(connection: connection, query: query)
         }
     }
 
@@ -112,38 +115,38 @@ public struct ChatAgent: Equatable, Sendable {
         }
         // Include idle clients: until their removal, they would get events of a room that they have
         // left.
-        dropStrangers(in: [room], areIdleMeant: true, &node)
+        dropNonMembers(in: [room], includingIdle: true, &node)
     }
 
     /// Returns true to keep waiting for a command that has timed out. A proposed deletion may still
     /// be applied, so it must not be reported as failed.
-    public mutating func goesOn(
+    public mutating func shouldKeepRetrying(
         _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
     ) -> Bool {
-        guard mayHaveHappened, let asked = asked[number],
-            case .deleteRoom(let deletion) = asked.command,
+        guard mayHaveHappened, let pending = pendingCommands[number],
+            case .deleteRoom(let deletion) = pending.command,
             node.clients.isOpen(deletion.connection)
         else { return false }
-        self.asked.update(number) { $0.isLong = true }
-        tellBegun(deletion, &node)
+        self.pendingCommands.update(number) { $0.isOverdue = true }
+        replyDeletionBegun(deletion, &node)
         return true
     }
 
     /// Fails a command whose outcome the node no longer waits for.
-    public mutating func onGivenUp(
+    public mutating func onAbandoned(
         _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
     ) {
-        guard let asked = asked.removeValue(forKey: number) else {
-            return federation.onGivenUp(number, mayHaveHappened, &node)
+        guard let pending = pendingCommands.removeValue(forKey: number) else {
+            return federation.onAbandoned(number, mayHaveHappened, &node)
         }
         // Without a session, it is unknown whether a deletion failed. Its connection is closed
         // without an answer.
-        if case .deleteRoom = asked.command, node.session == nil, mayHaveHappened { return }
-        fail(asked, mayHaveHappened ? .outcomeUnknown : .unavailable, &node)
-        readLists(after: asked, &node)
+        if case .deleteRoom = pending.command, node.session == nil, mayHaveHappened { return }
+        fail(pending, mayHaveHappened ? .outcomeUnknown : .unavailable, &node)
+        readLists(after: pending, &node)
         // A membership without a client must end, however long that takes. Retry under a new
         // command number, which also prevents an older join from being applied afterward.
-        switch asked.command {
+        switch pending.command {
         case .disconnect(let connection, let reason, _):
             endMemberships(of: connection, because: reason, &node)
         case .join(_, _, let connection, _):
@@ -156,9 +159,9 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// Performs a read, now that everything committed before it has been applied.
-    public mutating func mayRead(_ number: UInt64, _ node: inout NodeCore) {
+    public mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
-            return federation.mayRead(number, &node)
+            return federation.onReadReady(number, &node)
         }
         guard node.clients.isOpen(read.connection) else { return }
         let request = RoomLists.Request(connection: read.connection, query: read.query)
@@ -170,35 +173,35 @@ public struct ChatAgent: Equatable, Sendable {
     }
 
     /// No leader confirmed the read in time.
-    public mutating func cannotRead(_ number: UInt64, _ node: inout NodeCore) {
+    public mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
         guard let read = reads.removeValue(forKey: number) else {
-            return federation.cannotRead(number, &node)
+            return federation.onReadFailed(number, &node)
         }
         guard node.clients.isOpen(read.connection) else { return }
         if read.query.isGlobal { return listKnownRooms(read.query, for: read.connection, &node) }
-        node.clients.countLists(-1, of: read.connection)
+        node.clients.adjustPendingLists(-1, of: read.connection)
         node.emit(.reply(read.connection, .failed(.unavailable)))
     }
 
     // MARK: Maintenance
 
-    public mutating func act(_ node: inout NodeCore) {
+    public mutating func afterStep(_ node: inout NodeCore) {
         federate(&node)
         sendLists(&node)
     }
 
     /// Periodically removes idle members. The leader also proposes its history limits if the log
     /// has different ones.
-    public mutating func tidy(_ node: inout NodeCore) {
+    public mutating func runPeriodicWork(_ node: inout NodeCore) {
         removeIdleMembers(&node)
         guard node.raft.role == .leader, node.session != nil,
-            let told = node.configuration.limits.history,
-            told != node.state.historyLimits
+            let configured = node.configuration.limits.history,
+            configured != node.state.historyLimits
         else { return }
         let pause = node.configuration.limits.proposalRetry
-        if let time = limitsAskedAt, node.now - time < pause { return }
-        limitsAskedAt = node.now
-        submit(.setHistoryLimits(told), &node)
+        if let time = limitsProposedAt, node.now - time < pause { return }
+        limitsProposedAt = node.now
+        submit(.setHistoryLimits(configured), &node)
     }
 
     /// The maximum number of rooms and bytes in one list. The legacy client uses Python's
@@ -207,17 +210,17 @@ public struct ChatAgent: Equatable, Sendable {
     static let maximumList = 10_000
     static let maximumListBytes = 1_000_000
     /// The maximum number of list requests that one client may have pending.
-    static let openLists = 8
+    static let maxPendingLists = 8
 
     /// The longest prefix of `rooms` that fits in one list.
-    static func fitting(
-        _ rooms: [RoomSummary], within most: Int = maximumListBytes
+    static func truncated(
+        _ rooms: [RoomSummary], within maxBytes: Int = maximumListBytes
     ) -> [RoomSummary] {
         var bytes = 0
         return Array(
             rooms.prefix(maximumList).prefix { room in
                 bytes += room.listedBytes
-                return bytes <= most
+                return bytes <= maxBytes
             })
     }
 }
@@ -228,7 +231,7 @@ extension NodeCore {
     }
 
     /// Sends the same reply to several clients.
-    mutating func deliver(_ news: ChatReply, to receivers: [ConnectionID]) {
-        if !receivers.isEmpty { emit(.deliver(receivers, .chat(news))) }
+    mutating func deliver(_ notification: ChatReply, to receivers: [ConnectionID]) {
+        if !receivers.isEmpty { emit(.deliver(receivers, .chat(notification))) }
     }
 }

@@ -5,50 +5,52 @@ extension FanOut {
         var found: [ConnectionID] = []
         for (connection, member) in members {
             guard found.count < limit else { break }
-            guard member.mayBeSeated, member.ending.isEmpty, isIdle(connection) else { continue }
+            guard member.mayHaveMemberships, member.expiring.isEmpty, isIdle(connection) else {
+                continue
+            }
             found.append(connection)
         }
         return found
     }
 
     /// Records that the node has proposed to end all memberships of a connection.
-    mutating func beginEnding(_ memberships: [Membership], of connection: ConnectionID) {
-        guard !memberships.isEmpty, !isEnding(connection),
-            members.update(connection, { $0.ending = memberships }) != nil
+    mutating func beginExpiring(_ memberships: [Membership], of connection: ConnectionID) {
+        guard !memberships.isEmpty, !isExpiring(connection),
+            members.update(connection, { $0.expiring = memberships }) != nil
         else { return }
-        endingCount += 1
+        expiringCount += 1
     }
 
     /// True while the node is ending a connection's memberships.
-    func isEnding(_ connection: ConnectionID) -> Bool {
-        members.read(connection) { !$0.ending.isEmpty } ?? false
+    func isExpiring(_ connection: ConnectionID) -> Bool {
+        members.read(connection) { !$0.expiring.isEmpty } ?? false
     }
 
     /// The connections to notify when a user joins or leaves. Excludes connections whose membership
     /// as this user is expiring; they are notified separately.
-    func receivers(in room: UniqueID, besidesEnding user: String) -> [ConnectionID] {
+    func receivers(in room: UniqueID, excludingExpiring user: String) -> [ConnectionID] {
         let all = receivers(in: room)
         // Fast path: when thousands leave at once, all their events share this array.
-        guard endingCount > 0 else { return all }
+        guard expiringCount > 0 else { return all }
         return all.filter { connection in
             members.read(connection) { client in
-                !client.ending.contains { $0.room == room && $0.user == user }
+                !client.expiring.contains { $0.room == room && $0.user == user }
             } ?? false
         }
     }
 
     /// Unsubscribes the connection from the rooms whose memberships have expired. Returns those
     /// memberships, except in rooms that were deleted meanwhile.
-    mutating func finishEnding(of connection: ConnectionID) -> [Membership] {
-        let ended = members.read(connection) { $0.ending } ?? []
+    mutating func finishExpiring(of connection: ConnectionID) -> [Membership] {
+        let ended = members.read(connection) { $0.expiring } ?? []
         let known = members.read(connection) { $0.rooms } ?? []
         guard !ended.isEmpty else { return [] }
-        endingCount -= 1
+        expiringCount -= 1
         for membership in ended { unsubscribe(connection, from: membership.room) }
         members.update(connection) {
-            $0.ending = []
+            $0.expiring = []
             // An earlier join can no longer be applied, because a later command has been.
-            $0.mayBeSeated = false
+            $0.mayHaveMemberships = false
         }
         return ended.filter { known.contains($0.room) }
     }

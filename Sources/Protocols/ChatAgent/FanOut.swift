@@ -16,16 +16,16 @@ struct FanOut: Equatable, Sendable {
         /// Rooms in which the connection is live or behind.
         var rooms: [UniqueID] = []
         /// The connection asked to join a room, so the state may hold memberships of it.
-        var mayBeSeated = false
+        var mayHaveMemberships = false
         /// The memberships that the node is ending because the client is idle. Meanwhile, the
         /// client may not join, leave or send.
-        var ending: [Membership] = []
+        var expiring: [Membership] = []
         /// The client's deletions whose result it has not been told.
         var deletions: [UniqueID] = []
     }
 
     /// The position of a connection that is behind in a room's history.
-    struct Behind: Equatable, Sendable {
+    struct HistoryCursor: Equatable, Sendable {
         var connection: ConnectionID
         var room: UniqueID
         var next: UInt64
@@ -39,35 +39,35 @@ struct FanOut: Equatable, Sendable {
     private(set) var rooms: OrderedMap<UniqueID, Room> = OrderedMap()
     var members: OrderedMap<ConnectionID, Member> = OrderedMap()
     /// How many of `members` have `expiring` memberships.
-    var endingCount = 0
+    var expiringCount = 0
     /// By room and connection.
-    private(set) var behind = OrderedMap<Pair<UniqueID, ConnectionID>, Behind>()
+    private(set) var behind = OrderedMap<Pair<UniqueID, ConnectionID>, HistoryCursor>()
     /// The cursors that may get a batch, ordered by `notBefore` so that they are served
     /// round-robin.
     private var due = TimerHeap<Instant, Pair<UniqueID, ConnectionID>>()
     /// How many more history messages may be sent before the next tick.
-    var budget = FanOut.tickCount
+    var budget = FanOut.messagesPerTick
 
     /// The maximum number of messages in one batch of history.
-    static let batchCount = 128
+    static let messagesPerBatch = 128
     /// The approximate number of history messages sent per tick. The limit keeps a burst of joins
     /// from starving traffic to the other nodes.
-    static let tickCount = 2_000
+    static let messagesPerTick = 2_000
     /// The time between two batches.
     static let batchPause = Interval.milliseconds(1)
 
     /// Records that a connection has asked to join a room.
     mutating func expectMembership(of connection: ConnectionID) {
-        members.update(connection, default: Member()) { $0.mayBeSeated = true }
+        members.update(connection, default: Member()) { $0.mayHaveMemberships = true }
     }
 
     /// Removes a connection. Returns true if the state may hold memberships for it.
     mutating func close(_ connection: ConnectionID) -> Bool {
         guard let member = members[connection] else { return false }
         for room in member.rooms { unsubscribe(connection, from: room) }
-        if !member.ending.isEmpty { endingCount -= 1 }
+        if !member.expiring.isEmpty { expiringCount -= 1 }
         members[connection] = nil
-        return member.mayBeSeated
+        return member.mayHaveMemberships
     }
 
     /// Records that a client waits for the result of its deletion.
@@ -76,10 +76,10 @@ struct FanOut: Equatable, Sendable {
     }
 
     /// Stops waiting for the result of this deletion. Returns true if the client was waiting.
-    mutating func hearsEnd(of deletion: UniqueID, _ connection: ConnectionID) -> Bool {
+    mutating func stopAwaitingEnd(of deletion: UniqueID, _ connection: ConnectionID) -> Bool {
         members.update(connection) { client in
-            guard let place = client.deletions.firstIndex(of: deletion) else { return false }
-            client.deletions.remove(at: place)
+            guard let index = client.deletions.firstIndex(of: deletion) else { return false }
+            client.deletions.remove(at: index)
             return true
         } ?? false
     }
@@ -91,12 +91,12 @@ struct FanOut: Equatable, Sendable {
     ) {
         unsubscribe(connection, from: room)
         members.update(connection, default: Member()) { $0.rooms.append(room) }
-        wait(Behind(connection: connection, room: room, next: next, notBefore: now))
+        wait(HistoryCursor(connection: connection, room: room, next: next, notBefore: now))
     }
 
-    private mutating func wait(_ place: Behind) {
-        behind[place.id] = place
-        due.schedule(place.id, at: place.notBefore)
+    private mutating func wait(_ cursor: HistoryCursor) {
+        behind[cursor.id] = cursor
+        due.schedule(cursor.id, at: cursor.notBefore)
     }
 
     mutating func unsubscribe(_ connection: ConnectionID, from room: UniqueID) {
@@ -121,16 +121,16 @@ struct FanOut: Equatable, Sendable {
     /// Makes the connections live that were waiting for this message. They cannot rely on the
     /// history, because a mirror may drop the message immediately.
     mutating func begin(with sequence: UInt64, in room: UniqueID, _ now: Instant) {
-        for place in behind(in: room) where place.next == sequence {
-            advance(place, to: sequence, last: sequence - 1, now)
+        for cursor in behind(in: room) where cursor.next == sequence {
+            advance(cursor, to: sequence, last: sequence - 1, now)
         }
     }
 
     /// The connections that are behind in a room, ascending.
-    func behind(in room: UniqueID) -> [Behind] {
+    func behind(in room: UniqueID) -> [HistoryCursor] {
         guard !behind.isEmpty else { return [] }
-        let least = Pair(room, ConnectionID(slot: 0, generation: 0))
-        return behind.elements(from: least).prefix { $0.key.first == room }.map(\.value)
+        let lowest = Pair(room, ConnectionID(slot: 0, generation: 0))
+        return behind.elements(from: lowest).prefix { $0.key.first == room }.map(\.value)
     }
 
     /// All subscribed connections, live or behind. They get the events that have no sequence
@@ -158,10 +158,10 @@ struct FanOut: Equatable, Sendable {
     /// Marks the live connections of a room as behind, because its history has skipped messages.
     mutating func fallBehind(in room: UniqueID) {
         // Messages that other connections were waiting for may be available now.
-        for place in behind(in: room) { due.schedule(place.id, at: place.notBefore) }
+        for cursor in behind(in: room) { due.schedule(cursor.id, at: cursor.notBefore) }
         guard let local = rooms.removeValue(forKey: room) else { return }
         for connection in local.live {
-            wait(Behind(connection: connection, room: room, next: local.delivered + 1))
+            wait(HistoryCursor(connection: connection, room: room, next: local.delivered + 1))
         }
     }
 
@@ -175,35 +175,35 @@ struct FanOut: Equatable, Sendable {
 
     /// Dequeues the cursor that has waited longest for a batch. `advance`, `wake` and `fallBehind`
     /// queue it again.
-    mutating func nextReader(_ now: Instant) -> Behind? {
+    mutating func nextReader(_ now: Instant) -> HistoryCursor? {
         due.popFirst(through: now).flatMap { behind[$0.id] }
     }
 
     /// Queues the cursors of a client that has read everything sent to it.
     mutating func wake(_ connection: ConnectionID) {
         for room in members.read(connection, { $0.rooms }) ?? [] {
-            guard let place = behind[Pair(room, connection)] else { continue }
-            due.schedule(place.id, at: place.notBefore)
+            guard let cursor = behind[Pair(room, connection)] else { continue }
+            due.schedule(cursor.id, at: cursor.notBefore)
         }
     }
 
     /// Moves the cursor to `next` after a batch. The connection becomes live at the end of the
     /// history.
-    mutating func advance(_ place: Behind, to next: UInt64, last: UInt64, _ now: Instant) {
-        guard behind.contains(place.id) else { return }
+    mutating func advance(_ cursor: HistoryCursor, to next: UInt64, last: UInt64, _ now: Instant) {
+        guard behind.contains(cursor.id) else { return }
         guard next > last else {
-            var place = place
-            place.next = next
-            place.notBefore = now + FanOut.batchPause
-            return wait(place)
+            var cursor = cursor
+            cursor.next = next
+            cursor.notBefore = now + FanOut.batchPause
+            return wait(cursor)
         }
-        behind.removeValue(forKey: place.id)
-        due.cancel(place.id)
-        if rooms[place.room] == nil { rooms[place.room] = Room() }
-        rooms.update(place.room) { local in
+        behind.removeValue(forKey: cursor.id)
+        due.cancel(cursor.id)
+        if rooms[cursor.room] == nil { rooms[cursor.room] = Room() }
+        rooms.update(cursor.room) { local in
             local.delivered = last
-            let at = local.live.firstIndex { $0 > place.connection } ?? local.live.count
-            local.live.insert(place.connection, at: at)
+            let index = local.live.firstIndex { $0 > cursor.connection } ?? local.live.count
+            local.live.insert(cursor.connection, at: index)
         }
     }
 
@@ -214,10 +214,10 @@ struct FanOut: Equatable, Sendable {
             for connection in local.live { digest.combine(UInt64(connection.slot)) }
         }
         digest.combine(members.count)
-        for (_, place) in behind {
-            digest.combine(UInt64(place.connection.slot))
-            digest.combine(place.next)
+        for (_, cursor) in behind {
+            digest.combine(UInt64(cursor.connection.slot))
+            digest.combine(cursor.next)
         }
-        for (_, member) in members { digest.combine(member.ending.count) }
+        for (_, member) in members { digest.combine(member.expiring.count) }
     }
 }

@@ -45,7 +45,7 @@ extension ChatAgent {
         if node.clients.isOpen(request.connection) {
             let filter = RoomFilter(of: request.connection, node)
             let page = RoomPage(request.query, filter, foreign: lists.foreign, node)
-            node.clients.countLists(-1, of: request.connection)
+            node.clients.adjustPendingLists(-1, of: request.connection)
             node.reply(request.connection, reply(with: page, to: request))
         }
         forgetForeignRooms()
@@ -69,7 +69,7 @@ extension ChatAgent {
     /// Answers a round of waiting clients, if the pause is over.
     mutating func sendLists(_ node: inout NodeCore) {
         guard lists.count > 0, node.halted == nil else { return }
-        guard lists.nextAt <= node.now else { return node.upkeep.continueAt(lists.nextAt) }
+        guard lists.nextAt <= node.now else { return node.maintenance.scheduleResume(lists.nextAt) }
         var pages: [SharedPage] = []
         var cost = 0
         var callers = OrderedMap<TextKey, Nothing>()
@@ -106,7 +106,7 @@ extension ChatAgent {
             }
         }
         for page in pages {
-            for receiver in page.receivers { node.clients.countLists(-1, of: receiver) }
+            for receiver in page.receivers { node.clients.adjustPendingLists(-1, of: receiver) }
             if page.receivers.count == 1 {
                 node.reply(page.receivers[0], page.reply)
             } else {
@@ -117,7 +117,7 @@ extension ChatAgent {
         cost += lists.count
         let pause = max(cost / RoomLists.roomsPerMillisecond, lists.count > 0 ? 1 : 0)
         lists.nextAt = node.now + .milliseconds(Int64(pause))
-        if lists.count > 0 { node.upkeep.continueAt(lists.nextAt) }
+        if lists.count > 0 { node.maintenance.scheduleResume(lists.nextAt) }
         forgetForeignRooms()
     }
 

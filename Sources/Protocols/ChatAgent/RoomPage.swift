@@ -7,7 +7,7 @@ enum RoomFilter: Equatable, Sendable {
     /// Rooms are hidden only when access is `closed`.
     init(of connection: ConnectionID, _ node: NodeCore) {
         let access = node.clients.access(of: connection)
-        let everyRoom = Need(ChatRequest.scope, nil, isWrite: false)
+        let everyRoom = Permission(ChatRequest.scope, nil, isWrite: false)
         if node.configuration.access != .closed || access?.allows(everyRoom) == true {
             self = .all
         } else {
@@ -18,7 +18,7 @@ enum RoomFilter: Equatable, Sendable {
 
     func includes(_ name: String) -> Bool {
         guard case .scopes(let scopes) = self else { return true }
-        return scopes.contains { $0.covers(Need(ChatRequest.scope, name, isWrite: false)) }
+        return scopes.contains { $0.covers(Permission(ChatRequest.scope, name, isWrite: false)) }
     }
 }
 
@@ -88,7 +88,7 @@ struct RoomPage {
         } else if case .scopes(let scopes) = filter {
             for scope in scopes {
                 for (name, id) in all.names.elements(from: TextKey(scope.name)) {
-                    let need = Need(ChatRequest.scope, name.text, isWrite: false)
+                    let need = Permission(ChatRequest.scope, name.text, isWrite: false)
                     guard scope.covers(need) else { break }
                     ids.append(id)
                 }
@@ -113,7 +113,7 @@ struct RoomPage {
     ) -> Bool {
         let byID = others.indices.sorted { others[$0].id < others[$1].id }
         let candidates = byID.prefix(limit - rooms.count).map { RoomSummary(others[$0]) }
-        let fitting = ChatAgent.fitting(candidates, within: bytes)
+        let fitting = ChatAgent.truncated(candidates, within: bytes)
         rooms += byID.prefix(fitting.count).sorted().map { RoomSummary(others[$0]) }
         guard let last = fitting.last else {
             // Skip a room that exceeds a message by itself, or paging would never end.

@@ -6,11 +6,11 @@ package struct Clients: Equatable, Sendable {
         /// The time of the last request or reply.
         package var lastActive: Instant
         /// The connection is about to be closed and accepts no more requests.
-        var isLeaving = false
+        var isClosing = false
         /// When its rate-limit bucket will be full again.
-        var spentUntil = Instant.zero
+        var bucketFullAt = Instant.zero
         /// The number of list requests in progress.
-        var lists = 0
+        var pendingLists = 0
         var access: Access?
     }
 
@@ -33,16 +33,16 @@ package struct Clients: Equatable, Sendable {
     }
 
     package mutating func setAccess(_ access: Access?, of connection: ConnectionID) {
-        let lists = lists(of: connection)
-        if lists > 0 { countLists(-lists, of: connection) }
+        let pendingLists = pendingLists(of: connection)
+        if pendingLists > 0 { adjustPendingLists(-pendingLists, of: connection) }
         table.update(connection) { $0.access = access }
-        if lists > 0 { countLists(lists, of: connection) }
+        if pendingLists > 0 { adjustPendingLists(pendingLists, of: connection) }
     }
 
     /// Returns false if the connection was not open.
     package mutating func close(_ connection: ConnectionID) -> Bool {
-        let lists = lists(of: connection)
-        if lists > 0 { countLists(-lists, of: connection) }
+        let pendingLists = pendingLists(of: connection)
+        if pendingLists > 0 { adjustPendingLists(-pendingLists, of: connection) }
         return table.removeValue(forKey: connection) != nil
     }
 
@@ -53,36 +53,36 @@ package struct Clients: Equatable, Sendable {
 
     /// Stops accepting requests from a connection that is about to be closed.
     package mutating func refuseRequests(of connection: ConnectionID) {
-        table.update(connection) { $0.isLeaving = true }
+        table.update(connection) { $0.isClosing = true }
     }
 
     package func refusesRequests(of connection: ConnectionID) -> Bool {
-        table.read(connection) { $0.isLeaving } ?? true
+        table.read(connection) { $0.isClosing } ?? true
     }
 
     /// Charges a request to the connection's rate limit. Returns false if the limit is exceeded.
     ///
     /// This is a token bucket of size `burst` that refills at `rate` tokens per second. A request
     /// takes `cost` tokens. The bucket is stored as the time at which it will be full again.
-    package mutating func spend(
+    package mutating func tryConsume(
         _ connection: ConnectionID, _ cost: Int = 1, rate: Int, burst: Int, _ now: Instant
     ) -> Bool {
         guard rate > 0 else { return true }
         let token = Interval.seconds(1) / Int64(rate)
         return table.update(connection) { client in
-            let full = max(client.spentUntil, now)
+            let full = max(client.bucketFullAt, now)
             guard full - now <= token * Int64(max(burst, 1) - 1) else { return false }
-            client.spentUntil = full + token * Int64(cost)
+            client.bucketFullAt = full + token * Int64(cost)
             return true
         } ?? false
     }
 
-    package func lists(of connection: ConnectionID) -> Int {
-        table.read(connection) { $0.lists } ?? 0
+    package func pendingLists(of connection: ConnectionID) -> Int {
+        table.read(connection) { $0.pendingLists } ?? 0
     }
 
-    package mutating func countLists(_ change: Int, of connection: ConnectionID) {
-        table.update(connection) { $0.lists += change }
+    package mutating func adjustPendingLists(_ change: Int, of connection: ConnectionID) {
+        table.update(connection) { $0.pendingLists += change }
         listLoads.change(access(of: connection)?.callerKey, pending: change)
     }
 

@@ -5,14 +5,16 @@
 /// message granted to them would be lost until its lease expires. A false suspicion only costs them
 /// a retry.
 package struct FailureDetector: Equatable, Sendable {
-    private var lastHeard = SortedMap<NodeID, Instant>()
+    private var lastContact = SortedMap<NodeID, Instant>()
 
-    package mutating func heard(from peer: NodeID, at now: Instant) { lastHeard[peer] = now }
+    package mutating func recordContact(from peer: NodeID, at now: Instant) {
+        lastContact[peer] = now
+    }
 
     /// How long a member has been silent. Without any contact yet, this counts from the first call.
     mutating func silence(of peer: NodeID, at now: Instant) -> Interval {
-        if let heard = lastHeard[peer] { return now - heard }
-        lastHeard[peer] = now
+        if let contact = lastContact[peer] { return now - contact }
+        lastContact[peer] = now
         return .zero
     }
 }
@@ -24,7 +26,9 @@ extension NodeCore {
         guard raft.role == .leader else {
             // Followers do not talk to each other, so only the leader's silence is tracked here.
             guard let leader = raft.leader else { return }
-            for peer in linked where peer != leader { failureDetector.heard(from: peer, at: now) }
+            for peer in linked where peer != leader {
+                failureDetector.recordContact(from: peer, at: now)
+            }
             return
         }
         let timeout = configuration.raft.electionUpper
@@ -38,7 +42,7 @@ extension NodeCore {
         // A leader that hears from too few voters was paused or is partitioned itself.
         let silentVoters = state.members.count { suspects.contains($0.id) }
         guard silentVoters * 2 < state.members.count,
-            state.spokenVersion >= Operation.withdrawSince
+            state.effectiveVersion >= Operation.withdrawSince
         else { return }
         for suspect in suspects {
             guard let session = state.nodeSession(of: suspect),
@@ -48,7 +52,7 @@ extension NodeCore {
             let command = Command(
                 session: SessionID(0), sequence: 0, acknowledgedBelow: 0,
                 operation: .withdrawWaits(of: session))
-            drive(.propose(.command, payload: command.encoded()))
+            stepRaft(.propose(.command, payload: command.encoded()))
         }
     }
 }

@@ -8,42 +8,43 @@ package struct Freshness: Equatable, Sendable {
     /// The state includes everything committed by this time; nil until the node first catches up.
     package private(set) var asOf: Instant?
     /// When the leader reported the target index, if that is not applied yet.
-    private var heardAt: Instant?
-    private var goal = LogIndex.zero
+    private var contactedAt: Instant?
+    private var targetIndex = LogIndex.zero
 
     /// Records that the leader has no committed entry after `last`.
-    mutating func heard(through last: LogIndex, at now: Instant) {
+    mutating func recordContact(through last: LogIndex, at now: Instant) {
         // A new leader may have truncated some of the old leader's entries.
-        goal = heardAt == nil ? last : min(goal, last)
-        heardAt = heardAt ?? now
+        targetIndex = contactedAt == nil ? last : min(targetIndex, last)
+        contactedAt = contactedAt ?? now
     }
 
     mutating func applied(through index: LogIndex) {
-        guard let time = heardAt, index >= goal else { return }
+        guard let time = contactedAt, index >= targetIndex else { return }
         asOf = time
-        heardAt = nil
+        contactedAt = nil
     }
 
     /// Records that the state includes everything committed by `time`.
-    mutating func isWhole(asOf time: Instant) {
+    mutating func markCurrent(asOf time: Instant) {
         asOf = time
-        heardAt = nil
+        contactedAt = nil
     }
 }
 
 extension NodeCore {
     /// Called after each step.
-    package mutating func noteFreshness() {
+    package mutating func updateFreshness() {
         if raft.role == .leader {
             guard state.applied.index == raft.commitIndex, state.applied.term == raft.term else {
                 return
             }
             // A leader hears from a majority at least this often.
-            freshness.isWhole(asOf: now - raft.configuration.electionLower)
+            freshness.markCurrent(asOf: now - raft.configuration.electionLower)
         } else {
             // A heartbeat alone does not reveal the leader's commit index.
             if raft.lastLeaderContact == now, raft.leaderCommit > .zero {
-                freshness.heard(through: max(raft.leaderCommit, raft.log.lastIndex), at: now)
+                freshness.recordContact(
+                    through: max(raft.leaderCommit, raft.log.lastIndex), at: now)
             }
             freshness.applied(through: state.applied.index)
         }

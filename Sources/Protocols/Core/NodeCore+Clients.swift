@@ -10,11 +10,11 @@ extension NodeCore {
     }
 
     /// Revokes what a command was or will be granted, because no client will receive the answer.
-    package mutating func takeBack(_ ticket: Ticket, _ pending: PendingCommand) {
-        for gift in pending.gifts {
+    package mutating func revokeGrants(_ ticket: Ticket, _ pending: PendingCommand) {
+        for grant in pending.grants {
             submit(
-                .cancel(sequence: ticket.sequence, service: gift.service, key: gift.key),
-                endsWait: pending.patience > .zero)
+                .cancel(sequence: ticket.sequence, service: grant.service, key: grant.key),
+                endsWait: pending.maxWait > .zero)
         }
     }
 }

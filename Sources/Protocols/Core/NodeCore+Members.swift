@@ -8,37 +8,42 @@ extension NodeCore {
     /// The members that are not marked for removal, or all members if those have no reachable
     /// majority. An upload must also reach a majority of these, so that a leaving member never
     /// holds the only copies.
-    package var stayers: [NodeID] {
+    package var remainingMembers: [NodeID] {
         let all = members
-        guard let wishes, all.contains(where: { wishes[$0]?.wish == .leaves }) else { return all }
-        let rest = all.filter { wishes[$0]?.wish != .leaves }
-        let reached = rest.count { $0 == configuration.id || peering.accepts($0) }
-        return reached > rest.count / 2 ? rest : all
+        guard let desiredMembers,
+            all.contains(where: { desiredMembers[$0]?.desiredState == .leaves })
+        else { return all }
+        let remaining = all.filter { desiredMembers[$0]?.desiredState != .leaves }
+        let reachable = remaining.count { $0 == configuration.id || peering.accepts($0) }
+        return reachable > remaining.count / 2 ? remaining : all
     }
 
     /// Nil until the cluster version supports `Members`.
-    package var wishes: Members? {
-        state.spokenVersion >= Members.since ? state.services.state(of: Members.self) : nil
+    package var desiredMembers: Members? {
+        state.effectiveVersion >= Members.since ? state.services.state(of: Members.self) : nil
     }
 
     /// The nodes that ask to join.
-    package func newcomers(_ wishes: Members) -> [NodeID] {
-        wishes.rows.filter { $0.wish == .none && state.directory(of: $0.id) == nil }.map(\.id)
+    package func newcomers(_ desiredMembers: Members) -> [NodeID] {
+        desiredMembers.rows.filter {
+            $0.desiredState == .none && state.incarnation(of: $0.id) == nil
+        }.map(\.id)
     }
 
     // MARK: Announcements
 
     /// Records this node's incarnation and address in the log, and the nodes that ask to join.
     package mutating func announceMembers() {
-        guard session != nil, let wishes else { return }
-        if let asked = upkeep.announcement, requests.commands.contains(asked) { return }
-        let (own, address) = (wishes[configuration.id], configuration.address)
+        guard session != nil, let desiredMembers else { return }
+        if let request = maintenance.announcement, requests.commands.contains(request) { return }
+        let (localRow, address) = (desiredMembers[configuration.id], configuration.address)
         // An empty address keeps the known one.
-        if own == nil || !address.isEmpty && own?.address != address {
+        if localRow == nil || !address.isEmpty && localRow?.address != address {
             return announce(configuration.id, configuration.incarnation, address)
         }
-        for (peer, hello) in peering.hellos where peering.accepts(peer) && wishes[peer] == nil {
-            if state.directory(of: peer) == nil { emit(.note(.asksToJoin(peer))) }
+        for (peer, hello) in peering.hellos
+        where peering.accepts(peer) && desiredMembers[peer] == nil {
+            if state.incarnation(of: peer) == nil { emit(.note(.asksToJoin(peer))) }
             return announce(peer, hello.incarnation, "")
         }
     }
@@ -46,7 +51,7 @@ extension NodeCore {
     private mutating func announce(
         _ id: NodeID, _ incarnation: Incarnation, _ address: String
     ) {
-        upkeep.announcement = submit(
+        maintenance.announcement = submit(
             .service(.member(id, .announce(incarnation, address: address))))
     }
 
@@ -54,50 +59,53 @@ extension NodeCore {
 
     /// Takes the next step toward the desired membership, if one is possible now.
     mutating func changeMembers() {
-        let caughtUp = upkeep.committedBefore
-        upkeep.committedBefore =
+        let caughtUp = maintenance.committedBefore
+        maintenance.committedBefore =
             raft.canChangeMembers
             ? SnapshotPoint(index: raft.commitIndex, term: raft.term) : .zero
-        guard let wishes, raft.canChangeMembers, raft.quorum.voters == state.members.map(\.id)
+        guard let desiredMembers, raft.canChangeMembers,
+            raft.quorum.voters == state.members.map(\.id)
         else {
             return
         }
         // Transfer requests from earlier terms were for an earlier leader.
-        let chosen = wishes.rows.first {
-            $0.leadsFrom > upkeep.handedOver
+        let transferTarget = desiredMembers.rows.first {
+            $0.leadsFrom > maintenance.lastTransferRequest
                 && raft.log.term(at: LogIndex($0.leadsFrom)) == raft.term
         }
-        if let chosen {
-            upkeep.handedOver = chosen.leadsFrom
-            if chosen.id != configuration.id { return handOver(to: chosen.id) }
+        if let transferTarget {
+            maintenance.lastTransferRequest = transferTarget.leadsFrom
+            if transferTarget.id != configuration.id {
+                return transferLeadership(to: transferTarget.id)
+            }
         }
-        upkeep.memberObstacle = nil
-        switch nextMembers(wishes, caughtUp) {
-        case .same: break
+        maintenance.memberObstacle = nil
+        switch nextMembers(desiredMembers, caughtUp) {
+        case .unchanged: break
         case .change(let next):
             if next.members.count > state.members.count { mark(.learnerPromoted) }
-            drive(.changeMembers(next))
-        case .handOver: handOver(to: nil)
-        case .wait(let obstacle): upkeep.memberObstacle = obstacle
+            stepRaft(.changeMembers(next))
+        case .transferLeadership: transferLeadership(to: nil)
+        case .wait(let obstacle): maintenance.memberObstacle = obstacle
         }
     }
 
     private enum MemberStep {
-        case same
+        case unchanged
         case change(MembershipPayload)
         /// This leader is being removed, which the next leader has to do.
-        case handOver
+        case transferLeadership
         case wait(MemberObstacle)
     }
 
     /// New nodes join as learners, so that a replaced member votes until its successor has caught
     /// up.
-    private func nextMembers(_ wishes: Members, _ caughtUp: SnapshotPoint) -> MemberStep {
-        func leaves(_ member: Member) -> Bool { wishes[member.id]?.wish == .leaves }
+    private func nextMembers(_ desiredMembers: Members, _ caughtUp: SnapshotPoint) -> MemberStep {
+        func leaves(_ member: Member) -> Bool { desiredMembers[member.id]?.desiredState == .leaves }
         var next = MembershipPayload(members: state.members, clusterVersion: state.clusterVersion)
         next.learners = state.learners
-        let newcomer = wishes.rows.first { row in
-            row.wish == .stays && state.directory(of: row.id) == nil
+        let newcomer = desiredMembers.rows.first { row in
+            row.desiredState == .stays && state.incarnation(of: row.id) == nil
         }
         if next.learners.contains(where: leaves) {
             next.learners.removeAll(where: leaves)
@@ -125,14 +133,14 @@ extension NodeCore {
             // Remove unreachable members first: the rest may need their successors before another
             // can leave.
             let obstacles = leavers.map { ($0, obstacle(toLeaving: $0.id)) }
-            let able = obstacles.filter { $0.1 == nil }.map(\.0)
+            let removable = obstacles.filter { $0.1 == nil }.map(\.0)
             // The leader goes last, because it cannot remove itself.
-            let others = able.filter { $0.id != configuration.id }
-            let gone = others.first { !peering.accepts($0.id) }
-            guard let leaver = gone ?? others.first ?? able.first else {
-                return obstacles.first?.1.map { .wait($0) } ?? .same
+            let others = removable.filter { $0.id != configuration.id }
+            let unreachable = others.first { !peering.accepts($0.id) }
+            guard let leaver = unreachable ?? others.first ?? removable.first else {
+                return obstacles.first?.1.map { .wait($0) } ?? .unchanged
             }
-            guard leaver.id != configuration.id else { return .handOver }
+            guard leaver.id != configuration.id else { return .transferLeadership }
             next.members.removeAll { $0 == leaver }
         }
         return .change(next)
@@ -141,18 +149,18 @@ extension NodeCore {
     /// Why a member cannot leave now. Other members may have failed since its removal was
     /// requested.
     private func obstacle(toLeaving leaver: NodeID) -> MemberObstacle? {
-        let rest = members.filter { $0 != leaver }
-        guard canDecide(without: leaver) else {
-            return .majority(leaver: leaver, missing: rest.filter { !isReached($0) })
+        let remaining = members.filter { $0 != leaver }
+        guard hasQuorum(without: leaver) else {
+            return .majority(leaver: leaver, missing: remaining.filter { !isReachable($0) })
         }
         // If the member is reachable, the others must first copy the data that only it has.
         guard peering.accepts(leaver) || leaver == configuration.id else { return nil }
-        return state.services.obstacle(toLeaving: leaver, others: rest)
+        return state.services.obstacle(toLeaving: leaver, others: remaining)
     }
 
-    private mutating func handOver(to member: NodeID?) {
+    private mutating func transferLeadership(to member: NodeID?) {
         mark(.leaderReplaced)
-        drive(.transfer(member))
+        stepRaft(.transfer(member))
     }
 
     // MARK: Applying changes
@@ -161,12 +169,12 @@ extension NodeCore {
     package mutating func membersChanged() {
         emit(.note(.membersChanged(members, learners: state.learners.map(\.id))))
         if state.isRemoved(configuration.id) { return halt(.removed) }
-        judgePeers()
-        for peer in peering.accepted where state.isRemoved(peer) { tellRemoved(peer) }
+        revalidatePeers()
+        for peer in peering.accepted where state.isRemoved(peer) { notifyRemoved(peer) }
     }
 
     /// Otherwise a removed node would request votes forever.
-    mutating func tellRemoved(_ peer: NodeID) {
+    mutating func notifyRemoved(_ peer: NodeID) {
         mark(.removedNodeTold)
         peering.forget(peer)
         emit(.send(peer, .removed))
@@ -174,30 +182,31 @@ extension NodeCore {
 
     /// True if a majority of the remaining members is reachable. An open link may work in one
     /// direction only, so a leader counts the members that respond.
-    package func canDecide(without leaver: NodeID) -> Bool {
-        let rest = members.filter { $0 != leaver }
-        return rest.count(where: isReached) > rest.count / 2
+    package func hasQuorum(without leaver: NodeID) -> Bool {
+        let remaining = members.filter { $0 != leaver }
+        return remaining.count(where: isReachable) > remaining.count / 2
     }
 
-    private func isReached(_ member: NodeID) -> Bool {
+    private func isReachable(_ member: NodeID) -> Bool {
         member == configuration.id
-            || peering.accepts(member) && (raft.role != .leader || raft.hasAnswered(member, now))
+            || peering.accepts(member)
+                && (raft.role != .leader || raft.isRecentlyActive(member, now))
     }
 }
 
 extension ReplicatedState {
     /// The incarnation of a voter or learner; nil for any other ID.
-    func directory(of id: NodeID) -> Incarnation? {
+    func incarnation(of id: NodeID) -> Incarnation? {
         (members + learners).first { $0.id == id }?.incarnation
     }
 
     /// The last known incarnation of an ID, even if it is not a member; nil if the ID is unknown.
-    package func lastDirectory(of id: NodeID) -> Incarnation? {
-        directory(of: id) ?? services.state(of: Members.self)?[id]?.incarnation
+    package func lastIncarnation(of id: NodeID) -> Incarnation? {
+        incarnation(of: id) ?? services.state(of: Members.self)?[id]?.incarnation
     }
 
     func isRemoved(_ id: NodeID) -> Bool {
-        services.state(of: Members.self)?[id]?.wish == .leaves && directory(of: id) == nil
+        services.state(of: Members.self)?[id]?.desiredState == .leaves && incarnation(of: id) == nil
     }
 
     /// An unused ID for a new data directory whose node connected under the ID of an older one.

@@ -4,16 +4,16 @@ extension NodeCore {
     @discardableResult
     package mutating func submit(
         _ operation: Operation, numbering: RequestNumbering? = nil,
-        for client: ConnectionID? = nil, _ facts: RequestFacts = RequestFacts(),
+        for client: ConnectionID? = nil, _ info: RequestInfo = RequestInfo(),
         endsWait: Bool = false
     ) -> UInt64 {
         // With an idempotency key or a sequence number, the client can retry at any node and get
         // the same answer, so its grants are not revoked.
-        let isAskedAgain = facts.name != nil || numbering != nil
+        let isRetryable = info.idempotencyKey != nil || numbering != nil
         let number = requests.add(
             PendingCommand(
                 client: client, operation: operation, caller: caller, numbering: numbering,
-                patience: facts.patience, gifts: isAskedAgain ? [] : facts.gifts,
+                maxWait: info.maxWait, grants: isRetryable ? [] : info.grants,
                 endsWait: endsWait,
                 deadline: now + configuration.limits.requestTimeout))
         propose(number)
@@ -38,7 +38,7 @@ extension NodeCore {
                 mark(.proposalHeldBack)
                 return
             }
-            upkeep.renewed(now)
+            maintenance.renewed(now)
         }
         if pending.mayHaveHappened { mark(.proposalRetried) }
         let numbering =
@@ -48,9 +48,9 @@ extension NodeCore {
         let command = Command(
             session: numbering.session, sequence: numbering.sequence,
             acknowledgedBelow: numbering.acknowledgedBelow, operation: pending.operation,
-            caller: state.spokenVersion >= Command.callerSince ? pending.caller?.text : nil)
+            caller: state.effectiveVersion >= Command.callerSince ? pending.caller?.text : nil)
         requests.proposed(number, at: now)
-        drive(.propose(.command, payload: command.encoded()))
+        stepRaft(.propose(.command, payload: command.encoded()))
     }
 
     /// Retries the proposals and reads last attempted at or before `before`.
@@ -59,7 +59,7 @@ extension NodeCore {
         if session != nil {
             for number in requests.commandsToPropose(before: before) { propose(number) }
         }
-        for number in requests.readsToAsk(before: before) { ask(number) }
+        for number in requests.readsToRetry(before: before) { requestReadIndex(number) }
     }
 
     /// Queues a linearizable read, which is answered once everything committed before it is
@@ -72,13 +72,13 @@ extension NodeCore {
             PendingRead(
                 client: client, caller: caller, query: query,
                 deadline: now + configuration.limits.requestTimeout))
-        ask(number)
+        requestReadIndex(number)
         return number
     }
 
     /// Handles a client's request again once everything committed before it is applied.
     package mutating func submitRead(for client: ConnectionID, then request: ClientRequest) {
-        ask(
+        requestReadIndex(
             requests.add(
                 PendingRead(
                     client: client, caller: caller, request: [request],
@@ -88,35 +88,35 @@ extension NodeCore {
     /// Delivers a late answer once everything committed before it is applied. The node may have
     /// been partitioned for a long time, and another client may hold the lock by now.
     package mutating func submitRead(for late: LateAnswer) {
-        ask(
+        requestReadIndex(
             requests.add(
                 PendingRead(
                     client: late.command.client, late: late,
                     deadline: now + configuration.limits.requestTimeout)))
     }
 
-    private mutating func ask(_ number: UInt64) {
+    private mutating func requestReadIndex(_ number: UInt64) {
         guard raft.leader != nil else { return }
-        requests.asked(number, at: now)
+        requests.readIndexRequested(number, at: now)
         let query = requests.reads.read(number) { $0.query?.service } ?? nil
-        drive(
+        stepRaft(
             .read(
                 ReadID(boot: configuration.boot, sequence: number),
-                alone: query.map(isReadAlone) ?? false))
+                alone: query.map(allowsLocalReads) ?? false))
     }
 
     /// True if both the service and the cluster version support local reads.
-    private func isReadAlone(_ service: UInt8) -> Bool {
-        state.services.type(of: service)?.isReadAlone == true && state.spokenVersion >= 3
+    private func allowsLocalReads(_ service: UInt8) -> Bool {
+        state.services.type(of: service)?.allowsLocalReads == true && state.effectiveVersion >= 3
     }
 
     /// Answers a query locally under a read lease if possible, and otherwise through the leader.
     package mutating func read(_ query: ServiceMessage, for connection: ConnectionID) {
-        guard isReadAlone(query.service) else {
+        guard allowsLocalReads(query.service) else {
             submitRead(query, for: connection)
             return
         }
-        if raft.mayReadAlone(at: state.applied.index, now) {
+        if raft.canReadLocally(at: state.applied.index, now) {
             mark(.readAlone)
             answer(query, to: connection)
         } else {
@@ -128,7 +128,7 @@ extension NodeCore {
     /// Answers a query from the local state.
     package mutating func answer(_ query: ServiceMessage, to connection: ConnectionID) {
         guard clients.isOpen(connection) else { return }
-        guard let answer = copied(query, at: now) else {
+        guard let answer = localAnswer(query, at: now) else {
             return refuse(query, .invalidRequest, to: connection)
         }
         answeredBytes += answer.body.count
@@ -137,10 +137,10 @@ extension NodeCore {
 
     /// If true, further answers wait for the next tick. The driver needs a chance to report slow
     /// readers and to deliver messages from other members.
-    public var hasAnsweredMuch: Bool { answeredBytes > 4 << 20 }
+    public var isReplyBudgetSpent: Bool { answeredBytes > 4 << 20 }
 
     /// Answers a query from the local state; nil if no service can decode it.
-    package func copied(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
+    package func localAnswer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
         state.services.answer(query, at: clusterTime(at: now)).map(query.answered)
     }
 
@@ -158,13 +158,13 @@ extension NodeCore {
     }
 
     /// Calibrates with the opening of the node's session, which it requested after it started.
-    package mutating func readClock() {
-        guard clock == nil, let asked = upkeep.firstOpeningAt else { return }
-        clock = ClockReading(stamp: state.stamp, at: asked)
+    package mutating func calibrateClock() {
+        guard clock == nil, let requestedAt = maintenance.firstSessionRequestedAt else { return }
+        clock = ClockReading(stamp: state.stamp, at: requestedAt)
     }
 
     /// Calibrates with a command of this node that was just applied.
-    package mutating func readClock(by command: PendingCommand) {
+    package mutating func calibrateClock(by command: PendingCommand) {
         // A client-numbered command may have been submitted earlier through another node.
         guard command.numbering == nil, command.deadline > now else { return }
         clock = ClockReading(
@@ -178,7 +178,7 @@ extension NodeCore {
         switch (pending.operation, outcome) {
         case (_, .refused(let refusal)): fail(pending, RequestError(refusal))
         case (.service(let command), .answered(let answer)):
-            let answer = state.services.told(
+            let answer = state.services.finalized(
                 command.answered(answer), at: latestClusterTime(at: now))
             answeredBytes += answer.body.count
             emit(.reply(connection, .answered(answer)))
@@ -214,10 +214,10 @@ extension NodeCore {
     /// Parks a command that its service will answer later, for up to its `maxWait`.
     package mutating func wait(_ ticket: Ticket, _ pending: PendingCommand) {
         guard let client = pending.client else {
-            preconditionFailure("agents ask for nothing that waits")
+            preconditionFailure("an agent's command must not wait")
         }
         requests.wait(
-            ticket, pending, until: now + configuration.limits.requestTimeout + pending.patience)
+            ticket, pending, until: now + configuration.limits.requestTimeout + pending.maxWait)
         // The client disconnected, or its token expired, while the command was in flight.
         guard !mayAnswer(pending, client) else { return }
         fail(pending, .unauthenticated)
@@ -225,23 +225,23 @@ extension NodeCore {
     }
 
     /// Sends a late answer to its client, or revokes the grant if the client is gone.
-    package mutating func tell(_ late: LateAnswer) {
+    package mutating func deliver(_ late: LateAnswer) {
         if let client = late.command.client, mayAnswer(late.command, client) {
             answer(late.command, late.outcome, to: client)
         } else {
             fail(late.command, .unauthenticated)
-            giveBack(late)
+            revokeUndelivered(late)
         }
     }
 
     /// Revokes the grant of a client that is gone. If the command's session has ended, the grant
     /// stays until its lease expires: the client may have learned of it through another node.
-    package mutating func giveBack(_ late: LateAnswer) {
-        if late.ticket.session == session { takeBack(late.ticket, late.command) }
+    package mutating func revokeUndelivered(_ late: LateAnswer) {
+        if late.ticket.session == session { revokeGrants(late.ticket, late.command) }
     }
 
     /// Stops waiting for this ticket's answer and cancels the command.
     package mutating func stopWaiting(_ ticket: Ticket) {
-        if let pending = requests.removeWaiting(ticket) { takeBack(ticket, pending) }
+        if let pending = requests.removeWaiting(ticket) { revokeGrants(ticket, pending) }
     }
 }

@@ -9,19 +9,19 @@ package struct Restoration: Equatable, Sendable {
 extension NodeCore {
     /// The minimum pause between two parts.
     private static let snapshotPause = Interval.milliseconds(1)
-    private static let longestPart = 8 << 20
+    private static let maxPartBytes = 8 << 20
 
     /// Encodes or restores the next part, if one is due.
-    package mutating func goOnWithSnapshot() {
-        guard let due = upkeep.snapshotAt, due <= now else { return }
-        upkeep.snapshotAt = nil
+    package mutating func resumeSnapshot() {
+        guard let due = maintenance.snapshotAt, due <= now else { return }
+        maintenance.snapshotAt = nil
         if !restoration.isEmpty {
             mark(.restoredInParts)
-            goOnRestoring()
+            resumeRestoring()
         }
         if !encoder.isEmpty {
             mark(.encodedInParts)
-            goOnEncoding()
+            resumeEncoding()
         }
     }
 
@@ -31,41 +31,45 @@ extension NodeCore {
     /// at most about twice as much as the log.
     package mutating func takeSnapshotIfDue() {
         // This runs after every event, and the first condition is usually false.
-        guard upkeep.logBytes >= max(configuration.limits.snapshotLogBytes, upkeep.snapshotBytes),
+        guard
+            maintenance.logBytes
+                >= max(configuration.limits.snapshotLogBytes, maintenance.snapshotBytes),
             encoder.isEmpty, restoration.isEmpty, raft.canTakeSnapshot
         else { return }
-        guard encoded == nil else { return saveEncoded() }
+        guard encodedSnapshot == nil else { return saveEncoded() }
         encoder = [StateEncoder(state)]
-        upkeep.encodedLogBytes = upkeep.logBytes
-        upkeep.partLogBytes = upkeep.logBytes
-        goOnEncoding()
+        maintenance.encodedLogBytes = maintenance.logBytes
+        maintenance.partLogBytes = maintenance.logBytes
+        resumeEncoding()
     }
 
-    private mutating func goOnEncoding() {
+    private mutating func resumeEncoding() {
         // Keep pace with the log, which stays in memory until the snapshot is done.
-        let grown = min(upkeep.logBytes - upkeep.partLogBytes, NodeCore.longestPart)
-        upkeep.partLogBytes = upkeep.logBytes
+        let grown = min(maintenance.logBytes - maintenance.partLogBytes, NodeCore.maxPartBytes)
+        maintenance.partLogBytes = maintenance.logBytes
         let isDone = encoder[0].encode(for: max(configuration.limits.snapshotPartBytes, grown))
-        guard isDone, let whole = encoder.popLast() else {
-            upkeep.snapshotAt = now + NodeCore.snapshotPause
+        guard isDone, let finished = encoder.popLast() else {
+            maintenance.snapshotAt = now + NodeCore.snapshotPause
             return
         }
-        encoded = Snapshot(point: whole.point, chunks: whole.finish())
+        encodedSnapshot = Snapshot(point: finished.point, chunks: finished.finish())
         saveEncoded()
     }
 
     /// Saves the encoded snapshot once the local log is durable up to its index. If the local disk
     /// is the slowest, the commit index is always ahead of it.
     private mutating func saveEncoded() {
-        guard let snapshot = encoded, snapshot.point.index <= raft.durableIndex else { return }
-        encoded = nil
+        guard let snapshot = encodedSnapshot, snapshot.point.index <= raft.durableIndex else {
+            return
+        }
+        encodedSnapshot = nil
         // A snapshot from the leader may be being saved. The log's size then decides again
         // afterwards.
         guard raft.canTakeSnapshot else { return }
-        upkeep.logBytes -= upkeep.encodedLogBytes
-        upkeep.snapshotBytes = snapshot.size
-        emit(.note(.snapshotTaken(snapshot.point, bytes: upkeep.snapshotBytes)))
-        drive(.snapshotTaken(snapshot))
+        maintenance.logBytes -= maintenance.encodedLogBytes
+        maintenance.snapshotBytes = snapshot.size
+        emit(.note(.snapshotTaken(snapshot.point, bytes: maintenance.snapshotBytes)))
+        stepRaft(.snapshotTaken(snapshot))
     }
 
     // MARK: Restoring
@@ -74,7 +78,7 @@ extension NodeCore {
     /// complete the node keeps its old state, as if it had received nothing newer.
     mutating func restore(_ snapshot: Snapshot) {
         encoder = []
-        encoded = nil
+        encodedSnapshot = nil
         do throws(DecodeError) {
             let decoder = try NodeCore.decoder(of: snapshot, state.services, configuration)
             // The node may become leader before the state is restored.
@@ -88,26 +92,26 @@ extension NodeCore {
             // A leader with a later version wrote it; this node needs an upgrade to continue.
             return halt(.snapshotUnreadable(at: snapshot.point.index))
         }
-        goOnRestoring()
+        resumeRestoring()
     }
 
-    private mutating func goOnRestoring() {
+    private mutating func resumeRestoring() {
         guard let point = restoration.first?.point else { return }
         let part = configuration.limits.snapshotPartBytes
         do throws(DecodeError) {
-            guard try restoration[0].decoder.decode(for: part), let whole = restoration.popLast()
+            guard try restoration[0].decoder.decode(for: part), let finished = restoration.popLast()
             else {
-                upkeep.snapshotAt = now + NodeCore.snapshotPause
+                maintenance.snapshotAt = now + NodeCore.snapshotPause
                 return
             }
-            upkeep.snapshotBytes = whole.size
+            maintenance.snapshotBytes = finished.size
             // The agents are notified later, in `Node.handleReplacedState`.
-            if replaced.isEmpty { replaced = [state] }
-            state = whole.decoder.state
+            if replacedState.isEmpty { replacedState = [state] }
+            state = finished.decoder.state
             appliedAt = now
-            upkeep.logBytes = 0
-            upkeep.continueAt(now)
-            emit(.note(.snapshotInstalled(point, bytes: whole.size)))
+            maintenance.logBytes = 0
+            maintenance.scheduleResume(now)
+            emit(.note(.snapshotInstalled(point, bytes: finished.size)))
         } catch {
             halt(.snapshotUnreadable(at: point.index))
         }

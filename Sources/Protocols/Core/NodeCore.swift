@@ -11,7 +11,7 @@ public struct NodeCore: Equatable, Sendable {
     public internal(set) var halted: HaltReason?
     package var peering: Peering
     /// The membership against which the accepted peers were last validated.
-    private var judgedBy: [Member] = []
+    private var validatedMembers: [Member] = []
     package var requests = Requests()
     package var clients = Clients()
     package var watches = Watches()
@@ -22,18 +22,18 @@ public struct NodeCore: Equatable, Sendable {
     package var caller: TextKey?
     /// The node's exactly-once session, once it is open.
     package var session: SessionID?
-    package var upkeep: Upkeep
+    package var maintenance: Maintenance
     // Large values that are rarely present are stored as arrays of at most one, to keep a node
     // small.
 
     /// The snapshot that is being taken.
     package var encoder: [StateEncoder] = []
     /// A fully encoded snapshot that waits for the local log to be durable up to its index.
-    var encoded: Snapshot?
+    var encodedSnapshot: Snapshot?
     /// The leader's snapshot that is being restored.
     package var restoration: [Restoration] = []
     /// The state that a snapshot replaced, until the agents have been notified.
-    package var replaced: [ReplicatedState] = []
+    package var replacedState: [ReplicatedState] = []
 
     package var prng: Prng
     private var wall = WallReading()
@@ -55,14 +55,16 @@ public struct NodeCore: Equatable, Sendable {
         _ configuration: NodeConfiguration, services: ServiceTable, durable: DurableState,
         now: Instant
     ) throws(StartRefusal) {
-        precondition(configuration.members.contains(configuration.id), "a node is a member")
+        precondition(
+            configuration.members.contains(configuration.id),
+            "a node must be among its configured members")
         self.configuration = configuration
         let durable = try FirstVersion.open(durable)
         state = try NodeCore.state(of: durable, services, configuration)
         let founders = try NodeCore.founders(state, durable)
         // A member that is not a founder was added later.
-        if let own = founders.first(where: { $0.id == configuration.id }),
-            own.incarnation != configuration.incarnation
+        if let founder = founders.first(where: { $0.id == configuration.id }),
+            founder.incarnation != configuration.incarnation
         {
             throw .foreignDirectory
         }
@@ -75,8 +77,8 @@ public struct NodeCore: Equatable, Sendable {
             seed: prng.next(), now: now)
         self.prng = prng
         peering = Peering(configuration, founders: founders)
-        upkeep = Upkeep(now, snapshotBytes: durable.snapshot?.size ?? 0)
-        if founders.isEmpty, configuration.members.count == 1 { upkeep.mustFound = true }
+        maintenance = Maintenance(now, snapshotBytes: durable.snapshot?.size ?? 0)
+        if founders.isEmpty, configuration.members.count == 1 { maintenance.mustBootstrap = true }
     }
 
     public var wallTime: WallTime { wall.read(now) }
@@ -109,7 +111,7 @@ public struct NodeCore: Equatable, Sendable {
     /// Like other queries that `Node` makes in each step, this is `mutating` only to get the core by
     /// reference: a call from another module would copy its 3 kB.
     package mutating func nextDeadline() -> Instant {
-        var earliest = upkeep.deadline
+        var earliest = maintenance.deadline
         if let time = raft.deadline { earliest = min(earliest, time) }
         if let time = requests.deadline { earliest = min(earliest, time) }
         if let time = watches.deadline { earliest = min(earliest, time) }
@@ -120,16 +122,16 @@ public struct NodeCore: Equatable, Sendable {
     // MARK: Consensus
 
     /// Steps Raft and performs its effects.
-    package mutating func drive(_ event: Raft.Event) {
+    package mutating func stepRaft(_ event: Raft.Event) {
         raft.step(event, at: now, into: &raftOut)
-        collect()
-        if raft.namedMembers != judgedBy {
-            judgedBy = raft.namedMembers
-            judgePeers()
+        performRaftEffects()
+        if raft.latestMembers != validatedMembers {
+            validatedMembers = raft.latestMembers
+            revalidatePeers()
         }
     }
 
-    private mutating func collect() {
+    private mutating func performRaftEffects() {
         merge(raftOut.marks)
         for position in raftOut.effects.indices {
             switch raftOut.effects[position] {
@@ -157,38 +159,38 @@ public struct NodeCore: Equatable, Sendable {
     // MARK: Peers
 
     package mutating func onHello(_ hello: PeerHello, from peer: NodeID) {
-        switch peering.hear(hello, from: peer, state, named: raft.namedMembers) {
-        case .accepted: drive(.peerUp(peer))
+        switch peering.handleHello(hello, from: peer, state, latestMembers: raft.latestMembers) {
+        case .accepted: stepRaft(.peerUp(peer))
         case .waiting: emit(.note(.waitingForMembers(peering.missing)))
         case .refused(let refusal):
             mark(.foreignPeerRefused)
             emit(.note(.peerRefused(peer, refusal)))
-        case .founded(let founders):
+        case .bootstrapped(let founders):
             mark(hello.founders.isEmpty ? .bootstrapped : .membershipAdopted)
-            found(founders)
+            bootstrap(founders)
         case .wiped(let cluster):
             mark(.wipedNodeRefused)
             halt(.wiped(cluster: cluster))
-        case .needsName:
+        case .needsNewID:
             mark(.newDirectoryNamed)
-            emit(.send(peer, .takeName(state.freeID(after: peer))))
-        case .removed: tellRemoved(peer)
+            emit(.send(peer, .assignID(state.freeID(after: peer))))
+        case .removed: notifyRemoved(peer)
         }
     }
 
     /// Checks the accepted peers again after a membership change. A peer that was accepted under a
     /// member's ID but has another incarnation must not count as that member, and needs a new ID.
-    package mutating func judgePeers() {
-        for (peer, hello) in peering.mistaken(state, named: raft.namedMembers) {
+    package mutating func revalidatePeers() {
+        for (peer, hello) in peering.misidentifiedPeers(state, latestMembers: raft.latestMembers) {
             onHello(hello, from: peer)
         }
     }
 
     /// Bootstraps the cluster by writing its first entry, which is identical on all founders.
-    package mutating func found(_ founders: [Member]) {
-        upkeep.mustFound = false
+    package mutating func bootstrap(_ founders: [Member]) {
+        maintenance.mustBootstrap = false
         // A node that joins an existing cluster is not a founder.
-        if founders.contains(peering.own), let reason = configuration.reasonNotToFound {
+        if founders.contains(peering.localMember), let reason = configuration.bootstrapBlocker {
             return halt(reason)
         }
         // The first entry is the same whichever binary writes it; a later entry raises the version.
@@ -197,12 +199,12 @@ public struct NodeCore: Equatable, Sendable {
         let entry = Entry(
             index: LogIndex(1), term: Term(1), stamp: .zero, kind: .membership,
             payload: payload.encoded())
-        let accepted = peering.begin(with: founders, state)
+        let accepted = peering.bootstrap(with: founders, state)
         raft.bootstrap(voters: founders.map(\.id), entry: entry, at: now, into: &raftOut)
-        collect()
+        performRaftEffects()
         emit(.note(.bootstrapped(ClusterID(founders: founders))))
         for (peer, _) in peering.hellos { emit(.send(peer, .hello(peering.hello))) }
-        for peer in accepted { drive(.peerUp(peer)) }
+        for peer in accepted { stepRaft(.peerUp(peer)) }
     }
 }
 

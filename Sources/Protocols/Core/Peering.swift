@@ -15,12 +15,12 @@ package struct Peering: Equatable, Sendable {
         case waiting
         case refused(PeerRefusal)
         /// The cluster is bootstrapped, or was discovered, with these founders.
-        case founded([Member])
+        case bootstrapped([Member])
         /// The cluster knows this node under another incarnation and cannot assign a new ID: its
         /// version is too old, or this node has bootstrapped a cluster of its own.
         case wiped(ClusterID)
         /// The peer has a new data directory and needs a new ID.
-        case needsName
+        case needsNewID
         /// The peer was removed from the cluster.
         case removed
     }
@@ -66,8 +66,8 @@ package struct Peering: Equatable, Sendable {
     func commonVersion(of members: [Member]) -> UInt32? {
         var version = versions.upperBound
         for member in members where member.id != id {
-            let own = accepts(member.id) ? hellos[member.id]?.newestVersion : nil
-            let newest = own ?? newestVersions[NodeID(member.id.number)]
+            let announced = accepts(member.id) ? hellos[member.id]?.newestVersion : nil
+            let newest = announced ?? newestVersions[NodeID(member.id.number)]
             guard let newest else { return nil }
             version = min(version, newest)
         }
@@ -85,8 +85,9 @@ package struct Peering: Equatable, Sendable {
 
     /// Validates a peer's hello. An ID's incarnation comes from the log's latest membership, which
     /// may be ahead of the state, or else from the state.
-    mutating func hear(
-        _ hello: PeerHello, from peer: NodeID, _ state: ReplicatedState, named: [Member] = []
+    mutating func handleHello(
+        _ hello: PeerHello, from peer: NodeID, _ state: ReplicatedState,
+        latestMembers: [Member] = []
     ) -> Verdict {
         forget(peer)
         guard peer != id else { return .refused(.notMember) }
@@ -100,15 +101,16 @@ package struct Peering: Equatable, Sendable {
         guard hello.newestVersion >= versions.lowerBound, hello.oldestVersion <= versions.upperBound
         else { return .refused(.versions) }
         hellos[peer] = hello
-        if founders.isEmpty { return hearWhileBlank(hello) }
+        if founders.isEmpty { return handleHelloBeforeBootstrap(hello) }
         guard hello.founders.isEmpty || hello.founders == founders else {
             let cluster = ClusterID(founders: hello.founders)
-            return isSecondCluster(hello.founders, state, named: named)
+            return isSecondCluster(hello.founders, state, latestMembers: latestMembers)
                 ? .wiped(cluster) : .refused(.foreignCluster(cluster))
         }
-        guard isDirectory(hello.incarnation, of: peer, state, named: named) else {
+        guard matchesIncarnation(hello.incarnation, of: peer, state, latestMembers: latestMembers)
+        else {
             return hello.newestVersion >= Members.since
-                ? .needsName : .refused(.foreignIncarnation)
+                ? .needsNewID : .refused(.foreignIncarnation)
         }
         if state.isRemoved(peer) { return .removed }
         newestVersions[NodeID(peer.number)] = hello.newestVersion
@@ -121,42 +123,47 @@ package struct Peering: Equatable, Sendable {
     /// two clusters would then serve clients. A node restored from a backup (nonzero epoch) is
     /// meant to be alone.
     private func isSecondCluster(
-        _ others: [Member], _ state: ReplicatedState, named: [Member]
+        _ others: [Member], _ state: ReplicatedState, latestMembers: [Member]
     ) -> Bool {
-        state.epoch == 0 && founders == [own]
-            && (named.isEmpty ? state.members : named).allSatisfy { $0 == own }
+        state.epoch == 0 && founders == [localMember]
+            && (latestMembers.isEmpty ? state.members : latestMembers).allSatisfy {
+                $0 == localMember
+            }
             && others.contains { $0.id == id && $0.incarnation != incarnation }
     }
 
     /// False if the cluster knows the peer under another incarnation.
-    private func isDirectory(
-        _ incarnation: Incarnation, of peer: NodeID, _ state: ReplicatedState, named: [Member]
+    private func matchesIncarnation(
+        _ incarnation: Incarnation, of peer: NodeID, _ state: ReplicatedState,
+        latestMembers: [Member]
     ) -> Bool {
-        let member = named.first { $0.id == peer } ?? founders.first { $0.id == peer }
-        return member?.incarnation ?? state.lastDirectory(of: peer) ?? incarnation == incarnation
+        let member = latestMembers.first { $0.id == peer } ?? founders.first { $0.id == peer }
+        return member?.incarnation ?? state.lastIncarnation(of: peer) ?? incarnation == incarnation
     }
 
     /// Peers that were accepted as newcomers, but whose IDs are now known to belong to other
     /// incarnations.
-    func mistaken(
-        _ state: ReplicatedState, named: [Member]
+    func misidentifiedPeers(
+        _ state: ReplicatedState, latestMembers: [Member]
     ) -> [(peer: NodeID, hello: PeerHello)] {
         accepted.compactMap { peer in
             guard let hello = hellos[peer],
-                !isDirectory(hello.incarnation, of: peer, state, named: named)
+                !matchesIncarnation(
+                    hello.incarnation, of: peer, state, latestMembers: latestMembers)
             else { return nil }
             return (peer, hello)
         }
     }
 
-    private mutating func hearWhileBlank(_ hello: PeerHello) -> Verdict {
+    private mutating func handleHelloBeforeBootstrap(_ hello: PeerHello) -> Verdict {
         if !hello.founders.isEmpty {
-            let isOld = hello.newestVersion < Members.since || versions.upperBound < Members.since
-            guard let own = hello.founders.first(where: { $0.id == id }) else {
-                return isOld ? .refused(.membersDiffer) : .founded(hello.founders)
+            let isTooOld =
+                hello.newestVersion < Members.since || versions.upperBound < Members.since
+            guard let founder = hello.founders.first(where: { $0.id == id }) else {
+                return isTooOld ? .refused(.membersDiffer) : .bootstrapped(hello.founders)
             }
-            if own.incarnation == incarnation { return .founded(hello.founders) }
-            return isOld ? .wiped(ClusterID(founders: hello.founders)) : .waiting
+            if founder.incarnation == incarnation { return .bootstrapped(hello.founders) }
+            return isTooOld ? .wiped(ClusterID(founders: hello.founders)) : .waiting
         }
         // If any peer already has a cluster, do not bootstrap: the others have lost their disks.
         guard missing.isEmpty, hellos.allSatisfy({ $0.value.founders.isEmpty }) else {
@@ -164,17 +171,17 @@ package struct Peering: Equatable, Sendable {
         }
         // The founders are all peers, as their hellos describe them, and this node.
         let others = hellos.map { Member(id: $0.key, incarnation: $0.value.incarnation) }
-        return .founded((others + [own]).sorted())
+        return .bootstrapped((others + [localMember]).sorted())
     }
 
-    package var own: Member { Member(id: id, incarnation: incarnation) }
+    package var localMember: Member { Member(id: id, incarnation: incarnation) }
 
     /// Sets the founders and validates all hellos again. Returns the accepted peers.
-    mutating func begin(with founders: [Member], _ state: ReplicatedState) -> [NodeID] {
-        precondition(self.founders.isEmpty, "\(id) belongs to a cluster already")
+    mutating func bootstrap(with founders: [Member], _ state: ReplicatedState) -> [NodeID] {
+        precondition(self.founders.isEmpty, "\(id) already belongs to a cluster")
         self.founders = founders
-        for heard in [hellos, refusedHellos] {
-            for (peer, hello) in heard { _ = hear(hello, from: peer, state) }
+        for received in [hellos, refusedHellos] {
+            for (peer, hello) in received { _ = handleHello(hello, from: peer, state) }
         }
         return accepted
     }
@@ -183,8 +190,8 @@ package struct Peering: Equatable, Sendable {
         digest.combine(founders.count)
         digest.combine(cluster?.rawValue ?? 0)
         for peer in accepted { digest.combine(UInt64(peer.rawValue)) }
-        for heard in [hellos, refusedHellos] {
-            for (peer, hello) in heard {
+        for received in [hellos, refusedHellos] {
+            for (peer, hello) in received {
                 digest.combine(UInt64(peer.rawValue))
                 digest.combine(hello.incarnation.rawValue)
             }

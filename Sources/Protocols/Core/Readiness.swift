@@ -28,10 +28,10 @@ public enum NotReady: Equatable, Sendable {
 
 extension NodeCore {
     /// Logs when the disk stalls and when it recovers.
-    package mutating func watchDisk() {
+    package mutating func checkDisk() {
         let isStalled = raft.isDiskStalled(at: now)
-        guard isStalled != upkeep.isDiskStalled else { return }
-        upkeep.isDiskStalled = isStalled
+        guard isStalled != maintenance.isDiskStalled else { return }
+        maintenance.isDiskStalled = isStalled
         emit(.note(isStalled ? .diskStalled : .diskRecovered))
     }
 }

@@ -7,9 +7,9 @@ public struct PendingCommand: Equatable, Sendable {
     /// Set if the client numbers the request itself.
     package var numbering: RequestNumbering?
     /// How long its service may let it wait.
-    var patience = Interval.zero
+    var maxWait = Interval.zero
     /// The commands whose grants, such as a lock, are revoked if no client receives the answer.
-    var gifts: [ServiceMessage] = []
+    var grants: [ServiceMessage] = []
     /// It cancels a command that was waiting.
     var endsWait = false
     var deadline: Instant
@@ -30,7 +30,7 @@ package struct PendingRead: Equatable, Sendable {
     /// A request to handle again once the state is up to date; at most one.
     package var request: [ClientRequest] = []
     package var deadline: Instant
-    var askedAt: Instant?
+    var requestedAt: Instant?
     /// It may be answered once this index is applied.
     var index: LogIndex?
 }
@@ -56,7 +56,7 @@ package struct Requests: Equatable, Sendable {
     package private(set) var commands: OrderedMap<UInt64, PendingCommand> = OrderedMap()
     package private(set) var reads: OrderedMap<UInt64, PendingRead> = OrderedMap()
     /// Commands that their services answer later.
-    package private(set) var waiting = Waiting()
+    package private(set) var waiting = WaitingCommands()
     /// The total size of `commands`, which excludes `waiting`.
     package private(set) var bytes = 0
     /// The share of each caller.
@@ -66,12 +66,12 @@ package struct Requests: Equatable, Sendable {
     package private(set) var endingWaits = 0
     private var numbers: OrderedMap<Ticket, UInt64> = OrderedMap()
     /// The commands that are numbered in the node's own session, ascending.
-    private var own = OrderedMap<UInt64, Nothing>()
+    private var sessionCommands = OrderedMap<UInt64, Nothing>()
     private var lastNumber: UInt64 = 0
     /// Commands up to this number never time out.
-    private var unlimitedThrough: UInt64 = 0
-    private var proposals = Retries()
-    private var questions = Retries()
+    private var noTimeoutThrough: UInt64 = 0
+    private var proposalRetries = RetryQueue()
+    private var readRetries = RetryQueue()
     /// Commands held back until older ones have their outcome, ascending.
     private var heldBack = OrderedMap<UInt64, Nothing>()
     /// Reads that may be answered once an index is applied.
@@ -81,14 +81,14 @@ package struct Requests: Equatable, Sendable {
     package var count: Int { commands.count + reads.count }
 
     /// The number below which every outcome in the node's own session is known.
-    var acknowledgedBelow: UInt64 { own.first?.key ?? lastNumber + 1 }
+    var acknowledgedBelow: UInt64 { sessionCommands.first?.key ?? lastNumber + 1 }
 
     /// Holds a command back and returns false if it is `limit` or more ahead of the oldest one
     /// without an outcome. The session keeps only `limit` outcomes, and would evict one that is
     /// still needed.
     mutating func mayPropose(_ number: UInt64, limit: Int) -> Bool {
         guard number - acknowledgedBelow >= UInt64(max(1, limit)) else { return true }
-        proposals.remove(number)
+        proposalRetries.remove(number)
         heldBack[number] = Nothing()
         return false
     }
@@ -107,71 +107,73 @@ package struct Requests: Equatable, Sendable {
 
     /// When the next request times out.
     @inline(__always)
-    var deadline: Instant? { earliest(ownDeadline, waiting.deadline) }
+    var deadline: Instant? { earliest(pendingDeadline, waiting.deadline) }
 
     /// Like `deadline`, but excluding `waiting`.
     @inline(__always)
-    package var ownDeadline: Instant? { earliest(commandDeadline, reads.readFirst { $0.deadline }) }
+    package var pendingDeadline: Instant? {
+        earliest(commandDeadline, reads.readFirst { $0.deadline })
+    }
 
     @inline(__always)
     private var commandDeadline: Instant? {
-        guard unlimitedThrough > 0, commands.keyAtMost(unlimitedThrough) != nil else {
+        guard noTimeoutThrough > 0, commands.keyAtMost(noTimeoutThrough) != nil else {
             return commands.readFirst { $0.deadline }
         }
-        return firstLimited?.value.deadline
+        return oldestWithTimeout?.value.deadline
     }
 
     /// The oldest command that has timed out.
     package func overdueCommand(_ now: Instant) -> UInt64? {
-        firstLimited.flatMap { $0.value.deadline <= now ? $0.key : nil }
+        oldestWithTimeout.flatMap { $0.value.deadline <= now ? $0.key : nil }
     }
 
-    private var firstLimited: (key: UInt64, value: PendingCommand)? {
-        var limited = commands.elements(from: unlimitedThrough + 1)
-        return limited.next()
+    private var oldestWithTimeout: (key: UInt64, value: PendingCommand)? {
+        var candidates = commands.elements(from: noTimeoutThrough + 1)
+        return candidates.next()
     }
 
     mutating func add(_ command: PendingCommand) -> UInt64 {
         lastNumber += 1
         commands[lastNumber] = command
         if command.endsWait { endingWaits += 1 }
-        bytes += command.operation.weight
-        loads.change(command.caller, pending: 1, pendingBytes: command.operation.weight)
+        bytes += command.operation.estimatedSize
+        loads.change(command.caller, pending: 1, pendingBytes: command.operation.estimatedSize)
         if let ticket = command.numbering?.ticket {
             // A retry, possibly over another connection. The newest request gets the answer.
             if let older = numbers[ticket] { _ = removeCommand(older) }
             numbers[ticket] = lastNumber
         } else {
-            own[lastNumber] = Nothing()
+            sessionCommands[lastNumber] = Nothing()
         }
         return lastNumber
     }
 
     /// Schedules the command to be proposed as soon as possible.
-    mutating func postpone(_ number: UInt64) { proposals.add(number) }
+    mutating func postpone(_ number: UInt64) { proposalRetries.add(number) }
 
     mutating func add(_ read: PendingRead) -> UInt64 {
         lastNumber += 1
         reads[lastNumber] = read
         loads.change(read.caller, pending: 1)
         if read.late != nil { endingWaits += 1 }
-        questions.add(lastNumber)
+        readRetries.add(lastNumber)
         return lastNumber
     }
 
     /// The request number of the command with this ticket.
-    package func number(of ticket: Ticket, own: SessionID?) -> UInt64? {
-        ticket.session == own ? ticket.sequence : numbers[ticket]
+    package func number(of ticket: Ticket, nodeSession: SessionID?) -> UInt64? {
+        ticket.session == nodeSession ? ticket.sequence : numbers[ticket]
     }
 
     package mutating func removeCommand(_ number: UInt64) -> PendingCommand? {
         guard let command = commands.removeValue(forKey: number) else { return nil }
-        proposals.remove(number)
+        proposalRetries.remove(number)
         heldBack.removeValue(forKey: number)
-        own.removeValue(forKey: number)
+        sessionCommands.removeValue(forKey: number)
         if command.endsWait { endingWaits -= 1 }
-        bytes -= command.operation.weight
-        loads.change(command.caller, pending: -1, pendingBytes: -command.operation.weight)
+        bytes -= command.operation.estimatedSize
+        loads.change(command.caller, pending: -1, pendingBytes: -command.operation.estimatedSize)
         if let ticket = command.numbering?.ticket, numbers[ticket] == number {
             numbers[ticket] = nil
         }
@@ -182,7 +184,7 @@ package struct Requests: Equatable, Sendable {
         guard let read = reads.removeValue(forKey: number) else { return nil }
         loads.change(read.caller, pending: -1)
         if read.late != nil { endingWaits -= 1 }
-        questions.remove(number)
+        readRetries.remove(number)
         confirmed.cancel(number)
         return read
     }
@@ -191,29 +193,29 @@ package struct Requests: Equatable, Sendable {
     mutating func wait(_ ticket: Ticket, _ command: PendingCommand, until deadline: Instant) {
         _ = removeWaiting(ticket)
         waiting.add(ticket, command, until: deadline)
-        loads.change(command.caller, waiting: 1, waitingBytes: command.operation.weight)
+        loads.change(command.caller, waiting: 1, waitingBytes: command.operation.estimatedSize)
     }
 
     package mutating func removeWaiting(_ ticket: Ticket) -> PendingCommand? {
         guard let command = waiting.remove(ticket) else { return nil }
-        loads.change(command.caller, waiting: -1, waitingBytes: -command.operation.weight)
+        loads.change(command.caller, waiting: -1, waitingBytes: -command.operation.estimatedSize)
         return command
     }
 
     /// The command must be the oldest one that has timed out.
-    package mutating func setUnlimited(_ number: UInt64) { unlimitedThrough = number }
+    package mutating func disableTimeout(_ number: UInt64) { noTimeoutThrough = number }
 
     mutating func proposed(_ number: UInt64, at now: Instant) {
-        proposals.attempted(number, at: now)
+        proposalRetries.attempted(number, at: now)
         commands.update(number) {
             $0.proposedAt = now
             $0.mayHaveHappened = true
         }
     }
 
-    mutating func asked(_ number: UInt64, at now: Instant) {
-        questions.attempted(number, at: now)
-        reads.update(number) { $0.askedAt = now }
+    mutating func readIndexRequested(_ number: UInt64, at now: Instant) {
+        readRetries.attempted(number, at: now)
+        reads.update(number) { $0.requestedAt = now }
     }
 
     /// The read may be answered when everything up to `index` is applied.
@@ -226,7 +228,7 @@ package struct Requests: Equatable, Sendable {
     /// The commands to propose: those never proposed, or proposed at `before` or earlier.
     mutating func commandsToPropose(before: Instant) -> [UInt64] {
         let commands = commands
-        return proposals.take(before: before) { number, time in
+        return proposalRetries.takeDue(before: before) { number, time in
             commands.read(number) { $0.proposedAt == time } ?? false
         }
     }
@@ -250,18 +252,18 @@ package struct Requests: Equatable, Sendable {
     }
 
     /// Schedules every proposed command to be proposed again.
-    package mutating func forgetProposals() {
+    package mutating func resetProposals() {
         for number in proposedCommands {
             commands.update(number) { $0.proposedAt = nil }
-            proposals.add(number)
+            proposalRetries.add(number)
         }
     }
 
     /// The unconfirmed reads that were never sent, or last sent at or before `before`.
-    mutating func readsToAsk(before: Instant) -> [UInt64] {
+    mutating func readsToRetry(before: Instant) -> [UInt64] {
         let reads = reads
-        return questions.take(before: before) { number, time in
-            reads.read(number) { $0.index == nil && $0.askedAt == time } ?? false
+        return readRetries.takeDue(before: before) { number, time in
+            reads.read(number) { $0.index == nil && $0.requestedAt == time } ?? false
         }
     }
 
@@ -286,7 +288,7 @@ extension RequestNumbering {
 
 /// Commands that their services answer later. They are indexed by ticket, deadline and client, so
 /// that waiting costs nothing per step.
-package struct Waiting: Equatable, Sendable {
+package struct WaitingCommands: Equatable, Sendable {
     package static let limit = 65_536
 
     private var commands = OrderedMap<Ticket, PendingCommand>()
@@ -302,21 +304,21 @@ package struct Waiting: Equatable, Sendable {
         clients.reduce(into: []) { if $0.last != $1.key.first { $0.append($1.key.first) } }
     }
     /// True if the clients of all commands satisfy the predicate.
-    package func areForClients(where isOpen: (ConnectionID) -> Bool) -> Bool {
+    package func hasOnlyClients(where isOpen: (ConnectionID) -> Bool) -> Bool {
         clients.allSatisfy { isOpen($0.key.first) }
     }
     package subscript(ticket: Ticket) -> PendingCommand? { commands[ticket] }
 
     mutating func add(_ ticket: Ticket, _ command: PendingCommand, until deadline: Instant) {
         commands[ticket] = command
-        bytes += command.operation.weight
+        bytes += command.operation.estimatedSize
         deadlines.schedule(ticket, at: deadline)
         if let client = command.client { clients[Pair(client, ticket)] = Nothing() }
     }
 
     mutating func remove(_ ticket: Ticket) -> PendingCommand? {
         guard let command = commands.removeValue(forKey: ticket) else { return nil }
-        bytes -= command.operation.weight
+        bytes -= command.operation.estimatedSize
         deadlines.cancel(ticket)
         if let client = command.client { clients.removeValue(forKey: Pair(client, ticket)) }
         return command
@@ -328,8 +330,10 @@ package struct Waiting: Equatable, Sendable {
     }
 
     func tickets(of connection: ConnectionID) -> [Ticket] {
-        clients.partners(of: connection, from: Ticket(session: SessionID(0), sequence: 0))
+        clients.secondKeys(of: connection, from: Ticket(session: SessionID(0), sequence: 0))
     }
 
-    package static func == (a: Waiting, b: Waiting) -> Bool { a.commands == b.commands }
+    package static func == (a: WaitingCommands, b: WaitingCommands) -> Bool {
+        a.commands == b.commands
+    }
 }

@@ -11,31 +11,31 @@ public protocol ServiceAgent: Equatable, Sendable {
     /// When the agent next needs a tick.
     func deadline(_ node: NodeCore) -> Instant?
     /// Called after every event, to do any work that is due.
-    mutating func act(_ node: inout NodeCore)
+    mutating func afterStep(_ node: inout NodeCore)
     /// Called once per maintenance period.
-    mutating func tidy(_ node: inout NodeCore)
+    mutating func runPeriodicWork(_ node: inout NodeCore)
     /// Called on every tick to continue deferred work, such as sending history to a client that is
     /// behind.
-    mutating func goOn(_ node: inout NodeCore)
+    mutating func resume(_ node: inout NodeCore)
 
     // MARK: Requests
 
     /// Handles a request that the node or another cluster is waiting for, and that is therefore
     /// exempt from client limits. Returns false, doing nothing, for any other request.
-    mutating func acceptsBeyondLimits(
+    mutating func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool
     /// Describes a request that only this agent handles; nil for all others. Like `refusal`, it
     /// only reads the node; `inout` avoids a copy.
-    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts?
+    func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo?
     /// Why a valid request is refused now.
     func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError?
     /// Answers a refused request from the agent's own data, if possible. Returns whether it did.
-    mutating func answersRefused(
+    mutating func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> Bool
@@ -53,15 +53,15 @@ public protocol ServiceAgent: Equatable, Sendable {
     /// Called when an abandoned command is applied after all.
     mutating func onLateOutcome(of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore)
     /// Called when a command times out. Return true to keep proposing it.
-    mutating func goesOn(
+    mutating func shouldKeepRetrying(
         _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
     ) -> Bool
     /// Called when the node stops waiting for a command's outcome.
-    mutating func onGivenUp(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore)
+    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore)
     /// Called when everything committed before the read has been applied.
-    mutating func mayRead(_ number: UInt64, _ node: inout NodeCore)
+    mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore)
     /// Called when no leader confirmed the read in time.
-    mutating func cannotRead(_ number: UInt64, _ node: inout NodeCore)
+    mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore)
 
     // MARK: Events
 
@@ -69,32 +69,32 @@ public protocol ServiceAgent: Equatable, Sendable {
     /// agent.
     mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore)
     /// A service event from an applied entry.
-    mutating func onNews(_ news: StateEffect, _ node: inout NodeCore)
+    mutating func onStateEvent(_ effect: StateEffect, _ node: inout NodeCore)
     /// An applied entry may have changed these keys.
-    mutating func changed(_ keys: [ServiceKey], _ node: inout NodeCore)
+    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore)
     /// The membership may have changed.
-    mutating func membersChanged(_ node: NodeCore)
+    mutating func onMembersChanged(_ node: NodeCore)
     /// Another node's session has ended.
-    mutating func memberLeft(_ node: inout NodeCore)
+    mutating func onPeerSessionEnded(_ node: inout NodeCore)
     /// A client has read everything that was sent to it.
-    mutating func onTaken(by connection: ConnectionID, _ node: inout NodeCore)
-    mutating func disconnected(_ connection: ConnectionID, _ node: inout NodeCore)
+    mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore)
+    mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore)
     /// Drops a client's local state when all clients are closed at once. Its replicated state ends
     /// with the node's session.
     mutating func forget(_ connection: ConnectionID)
     /// A snapshot has replaced the state. The node has not yet checked whether its session
     /// survived.
-    mutating func beforeJump(from old: ReplicatedState, _ node: inout NodeCore)
+    mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore)
     /// Called after `onStateReplaced`, once the requests decided within the snapshot are answered.
-    mutating func afterJump(_ node: inout NodeCore)
+    mutating func afterStateReplaced(_ node: inout NodeCore)
 
     // MARK: Inspection
 
     /// The agent's resources by name, for leak checks. All counts return to zero when the node is
     /// idle.
-    func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)]
+    func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)]
     /// Describes work that the agent still does for a disconnected client; nil if there is none.
-    func vainWork(_ node: NodeCore) -> StaticString?
+    func orphanedWork(_ node: NodeCore) -> StaticString?
     func digest(into digest: inout Digest)
     /// Hashes any further state that determines the next step; see `Node.abstractDigest`.
     func abstractDigest(into digest: inout Digest)
@@ -103,20 +103,22 @@ public protocol ServiceAgent: Equatable, Sendable {
 extension ServiceAgent {
     @inline(__always)
     public func deadline(_ node: NodeCore) -> Instant? { nil }
-    public func act(_ node: inout NodeCore) {}
-    public func tidy(_ node: inout NodeCore) {}
-    public func goOn(_ node: inout NodeCore) {}
+    public func afterStep(_ node: inout NodeCore) {}
+    public func runPeriodicWork(_ node: inout NodeCore) {}
+    public func resume(_ node: inout NodeCore) {}
 
-    public func acceptsBeyondLimits(
+    public func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool { false }
-    public func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? { nil }
+    public func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
+        nil
+    }
     public func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? { nil }
-    public func answersRefused(
+    public func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> Bool { false }
@@ -128,26 +130,28 @@ extension ServiceAgent {
 
     public func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {}
     public func onLateOutcome(of number: UInt64, _ outcome: Outcome, _ node: inout NodeCore) {}
-    public func goesOn(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore) -> Bool {
+    public func shouldKeepRetrying(
+        _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
+    ) -> Bool {
         false
     }
-    public func onGivenUp(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore) {}
-    public func mayRead(_ number: UInt64, _ node: inout NodeCore) {}
-    public func cannotRead(_ number: UInt64, _ node: inout NodeCore) {}
+    public func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore) {}
+    public func onReadReady(_ number: UInt64, _ node: inout NodeCore) {}
+    public func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {}
 
     public func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {}
-    public func onNews(_ news: StateEffect, _ node: inout NodeCore) {}
-    public func changed(_ keys: [ServiceKey], _ node: inout NodeCore) {}
-    public func membersChanged(_ node: NodeCore) {}
-    public func memberLeft(_ node: inout NodeCore) {}
-    public func onTaken(by connection: ConnectionID, _ node: inout NodeCore) {}
-    public func disconnected(_ connection: ConnectionID, _ node: inout NodeCore) {}
+    public func onStateEvent(_ effect: StateEffect, _ node: inout NodeCore) {}
+    public func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore) {}
+    public func onMembersChanged(_ node: NodeCore) {}
+    public func onPeerSessionEnded(_ node: inout NodeCore) {}
+    public func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore) {}
+    public func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {}
     public func forget(_ connection: ConnectionID) {}
-    public func beforeJump(from old: ReplicatedState, _ node: inout NodeCore) {}
-    public func afterJump(_ node: inout NodeCore) {}
+    public func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {}
+    public func afterStateReplaced(_ node: inout NodeCore) {}
 
-    public func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)] { [] }
-    public func vainWork(_ node: NodeCore) -> StaticString? { nil }
+    public func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] { [] }
+    public func orphanedWork(_ node: NodeCore) -> StaticString? { nil }
     public func digest(into digest: inout Digest) {}
     public func abstractDigest(into digest: inout Digest) {}
 }

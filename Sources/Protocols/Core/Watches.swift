@@ -18,15 +18,15 @@ package struct Watches: Equatable, Sendable {
     }
 
     private var table = OrderedMap<ConnectionID, Watch>()
-    private var places = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
-    private var ends = TimerHeap<Instant, ConnectionID>()
+    private var byKey = OrderedMap<Pair<ServiceKey, ConnectionID>, Nothing>()
+    private var deadlines = TimerHeap<Instant, ConnectionID>()
     /// The number of watches of each caller.
     private(set) var loads = CallerLoads()
 
-    package static let longestWait = Interval.seconds(3_600)
+    package static let maxWait = Interval.seconds(3_600)
 
     package var count: Int { table.count }
-    var deadline: Instant? { ends.next }
+    var deadline: Instant? { deadlines.next }
     package var connections: [ConnectionID] { table.map(\.key) }
 
     /// The connection must not have a watch yet.
@@ -34,28 +34,28 @@ package struct Watches: Equatable, Sendable {
         precondition(!table.contains(connection), "a client waits for one change at a time")
         table[connection] = watch
         loads.change(watch.caller, waiting: 1)
-        places[Pair(watch.key, connection)] = Nothing()
-        ends.schedule(connection, at: end)
+        byKey[Pair(watch.key, connection)] = Nothing()
+        deadlines.schedule(connection, at: end)
     }
 
     /// Ends the watch of a client, if it has one.
     package mutating func remove(_ connection: ConnectionID) -> Watch? {
         guard let watch = table.removeValue(forKey: connection) else { return nil }
-        places.removeValue(forKey: Pair(watch.key, connection))
-        ends.cancel(connection)
+        byKey.removeValue(forKey: Pair(watch.key, connection))
+        deadlines.cancel(connection)
         loads.change(watch.caller, waiting: -1)
         return watch
     }
 
     func watchers(of key: ServiceKey) -> [(connection: ConnectionID, watch: Watch)] {
         guard !table.isEmpty else { return [] }
-        return places.partners(of: key, from: ConnectionID(slot: 0, generation: 0))
+        return byKey.secondKeys(of: key, from: ConnectionID(slot: 0, generation: 0))
             .compactMap { connection in table[connection].map { (connection, $0) } }
     }
 
     /// A client whose watch has timed out.
     package func overdue(_ now: Instant) -> ConnectionID? {
-        ends.first.flatMap { $0.time <= now ? $0.id : nil }
+        deadlines.first.flatMap { $0.time <= now ? $0.id : nil }
     }
 
     package static func == (a: Watches, b: Watches) -> Bool { a.table == b.table }

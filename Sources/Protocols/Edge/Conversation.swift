@@ -22,8 +22,8 @@ public struct Conversation: Equatable, Sendable {
     /// The client's permissions, as last reported to the node.
     private var access: Access?
     /// The action that waits for the node's next answer.
-    private var question: HTTPErrand?
-    private var calls: RPCRequest?
+    private var pendingAction: HTTPAction?
+    private var rpcRequest: RPCRequest?
     private var transfer: ImageTransfer?
     /// A request, or its head and body parts, held until its token can be verified.
     private var deferred: [EdgeEffect] = []
@@ -39,34 +39,34 @@ public struct Conversation: Equatable, Sendable {
     /// Reading is paused because the client has too many unread bytes.
     private var isHeldBack = false
     /// When the client last read part of an HTTP response; nil if nothing is unread.
-    private var readAt: Instant?
+    private var lastReadAt: Instant?
     /// A room list for another cluster is being built, or has not been read yet.
     private var isListing = false
     /// What the driver needs to know between steps.
-    public private(set) var standing = ConnectionStatus()
+    public private(set) var status = ConnectionStatus()
 
     /// `now` is when the connection was accepted.
     public init(kind: EdgeKind, limits: EdgeLimits, at now: Instant) {
         edge = ClientEdge(kind: kind, limits: limits, at: now)
-        standing = look()
+        status = computeStatus()
     }
 
-    private var readingDeadline: Instant? { readAt.map { $0 + edge.limits.bodyTimeout } }
+    private var readingDeadline: Instant? { lastReadAt.map { $0 + edge.limits.bodyTimeout } }
 
     @inline(__always)  // A call would copy the conversation.
-    private func look() -> ConnectionStatus {
-        var standing = edge.standing
-        standing.wantsBytes =
-            standing.isOver
-            || standing.wantsBytes && !isHeldBack && deferred.isEmpty && transfer?.isFull != true
-        standing.awaitsReading =
-            response.isThere || isListing && !calls.isThere || transfer?.awaitsReading == true
-        standing.isListing = isListing
-        standing.pendingBytes =
-            (response?.body.count ?? 0) + (transfer?.heldBytes ?? 0) + (calls?.heldBytes ?? 0)
+    private func computeStatus() -> ConnectionStatus {
+        var status = edge.status
+        status.wantsBytes =
+            status.isFinished
+            || status.wantsBytes && !isHeldBack && deferred.isEmpty && transfer?.isFull != true
+        status.wantsFlushReport =
+            response.isSome || isListing && !rpcRequest.isSome || transfer?.awaitsReading == true
+        status.isListingRooms = isListing
+        status.pendingBytes =
+            (response?.body.count ?? 0) + (transfer?.heldBytes ?? 0) + (rpcRequest?.heldBytes ?? 0)
             + deferred.reduce(0) { $0 + $1.heldBytes }
-        standing.deadline = earliest(standing.deadline, readingDeadline)
-        return standing
+        status.deadline = earliest(status.deadline, readingDeadline)
+        return status
     }
 
     // MARK: Events
@@ -79,103 +79,104 @@ public struct Conversation: Equatable, Sendable {
         swap(&self.out, &out)
         defer { swap(&self.out, &out) }
         switch event {
-        case .edge(.endOfStream) where needsClient: drive(.reset, codec)
+        case .edge(.endOfStream) where needsClient: stepEdge(.reset, codec)
         // An answer must not stay in memory for a client that does not read it.
-        case .edge(.tick) where readingDeadline.map { $0 <= now } ?? false: cut()
+        case .edge(.tick) where readingDeadline.map { $0 <= now } ?? false: abort()
         case .edge(.received) where holdsLongMessage && codec.isAnonymous:
-            drive(.unreadable(.messageTooBig), codec)
-        case .edge(let event): drive(event, codec)
-        case .answer(let answer): hear(answer, codec)
-        case .decided(let errand):
-            let isAwaited = question.take().isThere || errand != .backUp
-            if isAwaited, !edge.isOver { run(errand, codec) }
+            stepEdge(.unreadable(.messageTooBig), codec)
+        case .edge(let event): stepEdge(event, codec)
+        case .answer(let answer): onAnswer(answer, codec)
+        case .resolved(let action):
+            let isExpected = pendingAction.take().isSome || action != .backup
+            if isExpected, !edge.isFinished { run(action, codec) }
         case .unread(let bytes): onUnread(bytes, codec)
-        case .verified(let isRight): perform(transfer?.verified(isRight) ?? [], codec)
+        case .verified(let matches): perform(transfer?.verified(matches) ?? [], codec)
         case .close(let reason): close(reason, codec)
         case .resume: resume(codec)
         }
         while unread + written <= edge.limits.maximumUnreadBytes, let response = response.take() {
-            drive(.respond(response), codec)
+            stepEdge(.respond(response), codec)
         }
-        standing = look()
+        status = computeStatus()
     }
 
     /// End of stream may mean that the client has gone, or only that it has finished sending. If
     /// its request waits or is granted something, assume that it has gone, so that others can have
     /// the resource.
     private var needsClient: Bool {
-        guard case .ask(let request) = question, let asked = request.asked else { return false }
-        return asked.patience > .zero || asked.gives
+        guard case .service(let request) = pendingAction, let nodeRequest = request.nodeRequest
+        else { return false }
+        return nodeRequest.maxWait > .zero || nodeRequest.grantsResource
     }
 
     /// An incomplete message is longer than any that a client without a token needs to send.
     private var holdsLongMessage: Bool {
-        standing.isOpen && standing.heldBytes > edge.limits.maximumAnonymousBytes
+        status.isOpen && status.heldBytes > edge.limits.maximumAnonymousBytes
     }
 
     private mutating func onUnread(_ bytes: Int, _ codec: any ConversationCodec) {
         // Chat messages bypass this machine, so `written` is meaningless on a WebSocket.
-        let reads = bytes < unread + (edge.isOpen ? 0 : written)
+        let madeProgress = bytes < unread + (edge.isOpen ? 0 : written)
         (unread, written) = (bytes, 0)
         guard !edge.isOpen else {
-            readAt = nil
+            lastReadAt = nil
             isHeldBack =
                 bytes > edge.limits.maximumUnreadMessageBytes
                 || bytes > edge.limits.maximumAnonymousBytes && codec.isAnonymous
             // A client that reads is alive, even if the ping is queued far behind other data.
-            if reads { drive(.received([]), codec) }
+            if madeProgress { stepEdge(.received([]), codec) }
             return out.emit(.backlog(bytes))
         }
         isHeldBack = bytes > edge.limits.maximumUnreadBytes
         if bytes == 0 {
-            readAt = nil
-            if calls == nil { isListing = false }
+            lastReadAt = nil
+            if rpcRequest == nil { isListing = false }
             // The response head goes out before the next part of the body.
             if response == nil, transfer?.isSending == true {
                 perform(transfer?.next() ?? [], codec)
                 if transfer?.isSending == false { transfer = nil }
             }
-        } else if reads || readAt == nil {
-            readAt = now
+        } else if madeProgress || lastReadAt == nil {
+            lastReadAt = now
         }
     }
 
     /// Closes the connection at the node's request. The node sends nothing more to this client.
     private mutating func close(_ reason: CloseReason, _ codec: any ConversationCodec) {
-        let isService = if case .ask = question { true } else { calls != nil }
+        let isService = if case .service = pendingAction { true } else { rpcRequest != nil }
         // An image transfer cannot continue.
-        guard transfer == nil, question == nil || isService else { return cut() }
-        question = nil
-        calls = nil
+        guard transfer == nil, pendingAction == nil || isService else { return abort() }
+        pendingAction = nil
+        rpcRequest = nil
         let text =
             switch reason {
             case .serviceRestart: "join again, here or at another node, with since"
             case .tooSlow: "too slow: what was sent was not taken in time"
             case .noAccess: "authenticate with a valid token, and join again with since"
             }
-        drive(.close(WebSocketCloseCode(reason.code), reason: text), codec)
+        stepEdge(.close(WebSocketCloseCode(reason.code), reason: text), codec)
         if isService { refuse(HTTPProblem(.outcomeUnknown), codec) }
     }
 
     // MARK: The connection
 
-    private mutating func drive(_ event: EdgeEvent, _ codec: any ConversationCodec) {
+    private mutating func stepEdge(_ event: EdgeEvent, _ codec: any ConversationCodec) {
         var inner = Outbox<EdgeEffect>()
         edge.step(event, at: now, into: &inner)
         out.merge(inner.marks)
         let effects = inner.effects
-        for place in effects.indices {
-            if place + 1 < effects.count, case .refused = effects[place + 1],
-                case .write(let bytes) = effects[place]
+        for index in effects.indices {
+            if index + 1 < effects.count, case .refused = effects[index + 1],
+                case .write(let bytes) = effects[index]
             {
-                take(.write(completed(bytes, codec)), codec)
+                handle(.write(addingHeaderFields(bytes, codec)), codec)
             } else {
-                take(effects[place], codec)
+                handle(effects[index], codec)
             }
         }
     }
 
-    private mutating func take(_ effect: EdgeEffect, _ codec: any ConversationCodec) {
+    private mutating func handle(_ effect: EdgeEffect, _ codec: any ConversationCodec) {
         switch effect {
         case .request(let request) where !deferred.isEmpty || codec.defers(request),
             .head(let request, _) where codec.defers(request):
@@ -183,9 +184,9 @@ public struct Conversation: Equatable, Sendable {
         case .part where !deferred.isEmpty, .bodyEnd where !deferred.isEmpty:
             return deferred.append(effect)
         case .request(let request): return begin(request, codec)
-        case .head(let head, let expectsContinue): return screen(head, expectsContinue, codec)
+        case .head(let head, let expectsContinue): return checkHead(head, expectsContinue, codec)
         case .refusing(let head): return subject = codec.subject(ofHead: head)
-        case .part(let bytes): return perform(transfer?.take(bytes) ?? [], codec)
+        case .part(let bytes): return perform(transfer?.append(bytes) ?? [], codec)
         case .bodyEnd: return perform(transfer?.complete() ?? [], codec)
         case .write(let bytes): written += bytes.count
         case .opened:
@@ -196,9 +197,9 @@ public struct Conversation: Equatable, Sendable {
             // Behind a proxy, earlier requests may have come from other callers. This client has no
             // token yet.
             access = nil
-            if codec.wantsTokens { out.emit(.access(nil)) }
+            if codec.requiresTokens { out.emit(.access(nil)) }
             return
-        case .closed, .upgradePeer, .disconnect: leave()
+        case .closed, .upgradePeer, .disconnect: disconnect()
         case .text, .binary, .compressed, .refused, .endOutput: break
         }
         out.emit(.edge(effect))
@@ -208,32 +209,32 @@ public struct Conversation: Equatable, Sendable {
     private mutating func resume(_ codec: any ConversationCodec) {
         let effects = deferred
         deferred = []
-        guard !standing.isOver, !standing.isLingering else { return }
+        guard !status.isFinished, !status.isLingering else { return }
         for effect in effects {
             if case .request(let request) = effect {
                 begin(request, codec)
             } else if case .head(let head, let expectsContinue) = effect {
-                screen(head, expectsContinue, codec)
+                checkHead(head, expectsContinue, codec)
             } else {
-                take(effect, codec)
+                handle(effect, codec)
             }
         }
     }
 
     /// Decides whether the body of a request is worth buffering.
-    private mutating func screen(
+    private mutating func checkHead(
         _ head: HTTPRequest, _ expectsContinue: Bool, _ codec: any ConversationCodec
     ) {
         if let problem = codec.refusal(ofHead: head) {
-            drive(.refuse(codec.response(problem)), codec)
+            stepEdge(.refuse(codec.response(problem)), codec)
         } else if expectsContinue {
-            take(.write(HTTPResponse(.continue).encoded(keepsAlive: true)), codec)
+            handle(.write(HTTPResponse(.continue).encoded(keepsAlive: true)), codec)
         }
     }
 
     /// `ClientEdge` knows neither the time nor the routes, so this inserts the date and the
     /// subject's header fields into its refusals, after the status line.
-    private func completed(_ refusal: [UInt8], _ codec: any ConversationCodec) -> [UInt8] {
+    private func addingHeaderFields(_ refusal: [UInt8], _ codec: any ConversationCodec) -> [UInt8] {
         var lines = "Date: \(codec.date(in: .zero))\r\n"
         if subject != .other {
             for (name, value) in codec.fields(about: subject).pairs {
@@ -250,26 +251,26 @@ public struct Conversation: Equatable, Sendable {
         out.emit(.connected)
     }
 
-    private mutating func leave() {
+    private mutating func disconnect() {
         guard isConnected else { return }
         isConnected = false
-        if let piece = transfer?.rest() { out.emit(.piece(piece)) }
+        if let piece = transfer?.takeRemainder() { out.emit(.piece(piece)) }
         out.emit(.disconnected)
     }
 
-    private mutating func cut() {
-        question = nil
-        leave()
-        out.emit(.cut)
+    private mutating func abort() {
+        pendingAction = nil
+        disconnect()
+        out.emit(.abort)
     }
 
     // MARK: Requests
 
     private mutating func begin(_ request: HTTPRequest, _ codec: any ConversationCodec) {
         transfer = nil
-        let errand: HTTPErrand
+        let action: HTTPAction
         let caller: Access?
-        (errand, subject, caller) = codec.errand(of: request)
+        (action, subject, caller) = codec.route(of: request)
         isPrivate = caller != nil && request.hasTokenInQuery
         // A proxy may send the requests of many callers over one connection.
         if caller != access {
@@ -277,83 +278,86 @@ public struct Conversation: Equatable, Sendable {
             connect()
             out.emit(.access(caller))
         }
-        run(errand, codec)
+        run(action, codec)
     }
 
-    private mutating func run(_ errand: HTTPErrand, _ codec: any ConversationCodec) {
-        switch errand {
-        case .inquire(let inquiry):
+    private mutating func run(_ action: HTTPAction, _ codec: any ConversationCodec) {
+        switch action {
+        case .queryNode(let query):
             // A backup takes a further request, which must not be sent if the node closes the
             // connection first.
-            question = inquiry == .backup ? errand : nil
-            out.emit(.inquire(inquiry, by: access))
-        case .answer(let response): respond(response, codec)
+            pendingAction = query == .backup ? action : nil
+            out.emit(.queryNode(query, by: access))
+        case .respond(let response): respond(response, codec)
         case .refuse(let problem): refuse(problem, codec)
-        case .ask(let request): ask(request.asked, for: errand)
-        case .begin(let request, let isChecked):
-            transfer = ImageTransfer(upload: request.message.key, isChecked: isChecked)
-            ask(request.asked, for: errand)
-        case .upload(let id, let offset, let isChecked):
-            transfer = ImageTransfer(upload: id, isChecked: isChecked)
-            ask(.images(.append(id: id, at: offset, isChecked: isChecked)), for: nil)
+        case .service(let request): sendRequest(request.nodeRequest, for: action)
+        case .createImage(let request, let hasChecksum):
+            transfer = ImageTransfer(upload: request.message.key, hasChecksum: hasChecksum)
+            sendRequest(request.nodeRequest, for: action)
+        case .upload(let id, let offset, let hasChecksum):
+            transfer = ImageTransfer(upload: id, hasChecksum: hasChecksum)
+            sendRequest(.images(.append(id: id, at: offset, hasChecksum: hasChecksum)), for: nil)
         // Only a complete image can be downloaded.
-        case .download(let id, _, _): ask(.service(.images(.state, id), request: nil), for: errand)
+        case .download(let id, _, _):
+            sendRequest(.service(.images(.state, id), request: nil), for: action)
         // A linearizable read comes first, so that a partitioned node never serves a stale backup.
-        case .backUp: ask(.readRegister(key: ""), for: errand)
+        case .backup: sendRequest(.readRegister(key: ""), for: action)
         case .call(let request):
-            calls = request
+            rpcRequest = request
             callNext(codec)
         }
     }
 
-    private mutating func ask(_ request: ClientRequest?, for question: HTTPErrand?) {
+    private mutating func sendRequest(_ request: ClientRequest?, for pendingAction: HTTPAction?) {
         connect()
-        self.question = question
-        if let request { out.emit(.ask(request)) }
+        self.pendingAction = pendingAction
+        if let request { out.emit(.sendRequest(request)) }
     }
 
     /// Makes the next call of an XML-RPC request, or answers it.
     private mutating func callNext(_ codec: any ConversationCodec) {
-        while let next = calls?.next {
-            guard case .chat(.call(.hostedRooms, _)) = next else { return ask(next, for: nil) }
+        while let next = rpcRequest?.next {
+            guard case .chat(.call(.hostedRooms, _)) = next else {
+                return sendRequest(next, for: nil)
+            }
             if !isListing, codec.mayListRooms {
                 isListing = true
-                return ask(next, for: nil)
+                return sendRequest(next, for: nil)
             }
-            calls?.take(.refused(.unavailable, "Too many ask for the rooms"), toAll: false)
+            rpcRequest?.record(.refused(.unavailable, "Too many ask for the rooms"), toAll: false)
         }
-        guard let response = calls?.response else { return }
-        calls = nil
+        guard let response = rpcRequest?.response else { return }
+        rpcRequest = nil
         respond(response, codec)
     }
 
     // MARK: Answers
 
-    private mutating func hear(_ answer: ServerMessage, _ codec: any ConversationCodec) {
+    private mutating func onAnswer(_ answer: ServerMessage, _ codec: any ConversationCodec) {
         switch answer {
         case .chat(.answer(let answer)):
             // Without a leader each call would wait as long as the first.
             let isRefused = if case .refused = answer { true } else { false }
-            calls?.take(answer, toAll: isRefused && !codec.hasLeader)
+            rpcRequest?.record(answer, toAll: isRefused && !codec.hasLeader)
             return callNext(codec)
-        case .failed(let error) where calls != nil:
-            calls = nil
+        case .failed(let error) where rpcRequest != nil:
+            rpcRequest = nil
             return refuse(HTTPProblem(error), codec)
-        case .images(let reply): return perform(transfer?.hear(reply) ?? [], codec)
+        case .images(let reply): return perform(transfer?.handle(reply) ?? [], codec)
         case .answered, .serviceFailed, .failed, .sessionOpened, .chat: break
         }
-        guard let question = question.take() else { return }
-        switch (question, answer) {
-        case (.ask(let request), .serviceFailed(_, _, .forbidden)):
+        guard let pendingAction = pendingAction.take() else { return }
+        switch (pendingAction, answer) {
+        case (.service(let request), .serviceFailed(_, _, .forbidden)):
             refuse(.forbidden(request.message), codec)
         case (_, .serviceFailed(_, _, let error)), (_, .failed(let error)):
             transfer = nil
             refuse(HTTPProblem(error), codec)
-        case (.ask(let request), .answered(let message)):
+        case (.service(let request), .answered(let message)):
             respond(codec.response(message, to: request), codec)
-        case (.download(let id, let range, let known), .answered(let message)):
-            download(id, range, known, message, codec)
-        case (.begin(let request, let isChecked), .answered(let message)):
+        case (.download(let id, let range, let ifNoneMatch), .answered(let message)):
+            download(id, range, ifNoneMatch, message, codec)
+        case (.createImage(let request, let hasChecksum), .answered(let message)):
             let response = codec.response(message, to: request)
             guard response.status == HTTPStatus(201) else {
                 transfer = nil
@@ -361,8 +365,8 @@ public struct Conversation: Equatable, Sendable {
             }
             transfer?.creation = response
             let id = request.message.key
-            ask(.images(.append(id: id, at: 0, isChecked: isChecked)), for: nil)
-        case (.backUp, .answered): send(ImageTransfer(codec.backup), codec)
+            sendRequest(.images(.append(id: id, at: 0, hasChecksum: hasChecksum)), for: nil)
+        case (.backup, .answered): send(ImageTransfer(codec.backup), codec)
         case (_, .answered), (_, .sessionOpened), (_, .chat), (_, .images):
             transfer = nil
             refuse(HTTPProblem(.outcomeUnknown), codec)
@@ -370,14 +374,14 @@ public struct Conversation: Equatable, Sendable {
     }
 
     private mutating func download(
-        _ id: String, _ range: String?, _ known: String?, _ answer: ServiceMessage,
+        _ id: String, _ range: String?, _ ifNoneMatch: String?, _ answer: ServiceMessage,
         _ codec: any ConversationCodec
     ) {
-        guard case .state(let view)? = answer.answer(of: Images.self), view.isWhole else {
+        guard case .state(let view)? = answer.answer(of: Images.self), view.isComplete else {
             return refuse(
                 HTTPProblem(.notFound, "No such image", "There is no whole image \(id)."), codec)
         }
-        let (head, bytes) = view.head(range: range, known: known)
+        let (head, bytes) = view.head(range: range, known: ifNoneMatch)
         guard !bytes.isEmpty else { return respond(head, codec) }
         send(ImageTransfer(download: id, bytes, head), codec)
     }
@@ -392,35 +396,37 @@ public struct Conversation: Equatable, Sendable {
     ) {
         for step in steps {
             switch step {
-            case .ask(let request): out.emit(.ask(.images(request)))
+            case .sendRequest(let request): out.emit(.sendRequest(.images(request)))
             case .piece(let bytes): out.emit(.piece(bytes))
             case .verify: out.emit(.verify)
-            case .kept(let offset, let isWhole): respondKept(offset, isWhole, codec)
+            case .stored(let offset, let isComplete): respondStored(offset, isComplete, codec)
             case .respond(let response): respond(response, codec)
             case .refuse(let problem, let offset):
                 var response = codec.response(problem)
                 if let offset { response.fields.append("Upload-Offset", "\(offset)") }
                 // Close, so that late replies about this upload are not mistaken for replies about
                 // the next one.
-                response.closes = problem.status == ImageTransfer.wrongChecksum
+                response.closes = problem.status == ImageTransfer.checksumMismatch
                 transfer = nil
                 respond(response, codec)
-            case .send(let bytes): drive(.respondPart(bytes), codec)
-            case .cut: return cut()
+            case .send(let bytes): stepEdge(.respondPart(bytes), codec)
+            case .abort: return abort()
             }
         }
     }
 
     /// Reports that the bytes up to `offset` are safe.
-    private mutating func respondKept(
-        _ offset: UInt64, _ isWhole: Bool, _ codec: any ConversationCodec
+    private mutating func respondStored(
+        _ offset: UInt64, _ isComplete: Bool, _ codec: any ConversationCodec
     ) {
         let creation = transfer?.creation
         var response = HTTPResponse(HTTPStatus(creation == nil ? 204 : 201))
-        if let place = creation?.fields["location"] { response.fields.append("Location", place) }
+        if let location = creation?.fields["location"] {
+            response.fields.append("Location", location)
+        }
         response.fields.append("Upload-Offset", "\(offset)")
-        if !isWhole {
-            response.fields.append("Upload-Expires", codec.date(in: Images.life))
+        if !isComplete {
+            response.fields.append("Upload-Expires", codec.date(in: Images.uploadExpiry))
         }
         transfer = nil
         respond(response, codec)
@@ -443,9 +449,9 @@ public struct Conversation: Equatable, Sendable {
         if isPrivate { response.fields.append("Cache-Control", "private") }
         // Use 423 for temporary failures: after any other status, tus-js-client starts a new
         // upload.
-        let cannotTell = response.status.code >= 500 || response.status.code == 429
+        let isTemporary = response.status.code >= 500 || response.status.code == 429
         // The same applies to 401, which the next token would resolve.
-        if subject == .upload, cannotTell || response.status.code == 401 {
+        if subject == .upload, isTemporary || response.status.code == 401 {
             response.status = HTTPStatus(423)
         }
         self.response = response
@@ -455,7 +461,7 @@ public struct Conversation: Equatable, Sendable {
 extension Optional {
     /// The same as `!= nil`, which for an `Equatable` value first copies it.
     @inline(__always)
-    fileprivate var isThere: Bool { if case .some = self { true } else { false } }
+    fileprivate var isSome: Bool { if case .some = self { true } else { false } }
 }
 
 /// An input to a `Conversation`.
@@ -465,7 +471,7 @@ public enum ConversationEvent: Equatable, Sendable {
     /// The node's answer to the last request.
     case answer(ServerMessage)
     /// The action that results from an `HTTPLocalQuery`.
-    indirect case decided(HTTPErrand)
+    indirect case resolved(HTTPAction)
     /// The number of written bytes that the client has not read yet.
     case unread(bytes: Int)
     /// Whether the pieces of an upload match the client's checksum.
@@ -485,9 +491,9 @@ public enum ConversationEffect: Equatable, Sendable {
     /// Tell the node the client's new permissions.
     case access(Access?)
     /// Send this to the node, and deliver its reply as `answer`.
-    indirect case ask(ClientRequest)
+    indirect case sendRequest(ClientRequest)
     /// Run this query on the node for this caller, and deliver the result as `resolved`.
-    indirect case inquire(HTTPInquiry, by: Access?)
+    indirect case queryNode(HTTPLocalQuery, by: Access?)
     /// Hand a piece of an image to the node, with its hash.
     case piece([UInt8])
     /// Compare the pieces with the client's checksum, and deliver `verified`.
@@ -497,5 +503,5 @@ public enum ConversationEffect: Equatable, Sendable {
     /// Tell the node that the client has disconnected.
     case disconnected
     /// Close the connection immediately, discarding unsent data.
-    case cut
+    case abort
 }

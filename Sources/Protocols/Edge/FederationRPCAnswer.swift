@@ -41,9 +41,9 @@ extension FederationAnswer {
                 "success": .bool(true), "message_id": .id(id),
                 "sequence_number": .number(sequence), "timestamp": .time(at),
             ])
-        case (.received(let isTaken), .messageBroadcast),
-            (.received(let isTaken), .memberEventBroadcast):
-            return .value(.bool(isTaken))
+        case (.received(let isAccepted), .messageBroadcast),
+            (.received(let isAccepted), .memberEventBroadcast):
+            return .value(.bool(isAccepted))
         case (.vote(let abort), .prepareDeletion(_, let id, _)): return vote(abort, id)
         case (.finished, .commitDeletion), (.finished, .rollbackDeletion):
             return .record(["success": .bool(true), "node_id": .string(name.text)])
@@ -55,7 +55,7 @@ extension FederationAnswer {
         case (.refused, .messageBroadcast), (.refused, .memberEventBroadcast):
             return .value(.bool(false))
         case (.refused(_, let reason), _): return .fault(.application(reason))
-        default: preconditionFailure("\(self) is no answer to \(call)")
+        default: preconditionFailure("\(self) is not an answer to \(call)")
         }
     }
 }
@@ -66,8 +66,8 @@ extension FederationAnswer {
     /// List elements that cannot be decoded are skipped.
     public init?(_ value: RPCValue, to call: FederationCall, of answering: ClusterName? = nil) {
         if call.hasErrorCode {
-            guard let isDone = value["success"]?.truth else { return nil }
-            guard isDone else {
+            guard let isSuccess = value["success"]?.truth else { return nil }
+            guard isSuccess else {
                 // After a restart, a node of the predecessor system does not know the room and
                 // sends no code.
                 if case .memberDisconnected = call, value["error_code"]?.text == nil {
@@ -88,8 +88,8 @@ extension FederationAnswer {
             guard let rooms = value.elements else { return nil }
             self = .hostedRooms(rooms.compactMap { HostedRoom($0, of: answering) })
         case .messageBroadcast, .memberEventBroadcast:
-            guard let isTaken = value.truth else { return nil }
-            self = .received(isTaken)
+            guard let isAccepted = value.truth else { return nil }
+            self = .received(isAccepted)
         case .prepareDeletion:
             switch value["vote"]?.text {
             case "READY": self = .vote(abort: nil)
@@ -124,7 +124,8 @@ extension CallResult {
         case .fault(let fault): self = .fault(code: fault.code, fault.text)
         case .value(let value):
             let answer = FederationAnswer(value, to: call, of: answering)
-            self = answer.map { .answered($0) } ?? .fault(code: 0, "the answer has no known form")
+            self =
+                answer.map { .answered($0) } ?? .fault(code: 0, "the answer has an unknown format")
         }
     }
 }

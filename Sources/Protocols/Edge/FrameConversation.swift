@@ -1,7 +1,7 @@
 /// A message from a client of the framed upload protocol.
 public enum UploadMessage: Equatable, Sendable {
     /// Asks which member is the coordinator.
-    case whoLeads
+    case leaderQuery
     /// An image to store.
     case image(UploadedImage)
     /// Something that needs no answer.
@@ -36,16 +36,16 @@ public struct FrameConversation: Equatable, Sendable {
     private var images: [UploadedImage] = []
     /// Hands the first one to the node, once its upload has begun.
     private var transfer: ImageTransfer?
-    private var isUnfinished = false
+    private var hasPartialFrame = false
     /// The client has finished sending.
     private var hasEnded = false
-    private var heardAt: Instant
+    private var lastReceivedAt: Instant
 
     /// How long to wait for the rest of a frame.
-    static let patience = Interval.seconds(10)
+    static let frameTimeout = Interval.seconds(10)
 
     /// `now` is when the first frame started to arrive.
-    public init(at now: Instant) { heardAt = now }
+    public init(at now: Instant) { lastReceivedAt = now }
 
     /// False while an image is being stored.
     public var wantsBytes: Bool { images.isEmpty }
@@ -53,43 +53,43 @@ public struct FrameConversation: Equatable, Sendable {
     public var heldBytes: Int { images.reduce(0) { $0 + $1.bytes.count } }
     /// When the rest of a frame is overdue.
     public var deadline: Instant? {
-        isUnfinished && images.isEmpty ? heardAt + Self.patience : nil
+        hasPartialFrame && images.isEmpty ? lastReceivedAt + Self.frameTimeout : nil
     }
 
     public mutating func step(
         _ event: FrameEvent, at now: Instant, into out: inout Outbox<FrameEffect>
     ) {
         switch event {
-        case .received(let messages, let isUnfinished):
-            heardAt = now
-            self.isUnfinished = isUnfinished
-            for message in messages { take(message, &out) }
+        case .received(let messages, let hasPartialFrame):
+            lastReceivedAt = now
+            self.hasPartialFrame = hasPartialFrame
+            for message in messages { handle(message, &out) }
         case .endOfStream:
             // Pending answers are still sent.
             hasEnded = true
             if images.isEmpty { out.emit(.close) }
         case .tick:
             guard let deadline, deadline <= now else { return }
-            out.emit(.refuse("nothing came for \(Self.patience.milliseconds / 1_000) s"))
-        case .answer(let answer): hear(answer, now, &out)
+            out.emit(.refuse("nothing came for \(Self.frameTimeout.milliseconds / 1_000) s"))
+        case .answer(let answer): onAnswer(answer, now, &out)
         }
     }
 
-    private mutating func take(_ message: UploadMessage, _ out: inout Outbox<FrameEffect>) {
+    private mutating func handle(_ message: UploadMessage, _ out: inout Outbox<FrameEffect>) {
         switch message {
         case .other: break
-        case .whoLeads: out.emit(.tellLeader)
+        case .leaderQuery: out.emit(.sendLeader)
         case .image(let image):
             images.append(image)
             if images.count == 1 { out.emit(.begin(image)) }
         }
     }
 
-    private mutating func hear(
+    private mutating func onAnswer(
         _ answer: ServerMessage, _ now: Instant, _ out: inout Outbox<FrameEffect>
     ) {
         switch answer {
-        case .images(let reply): perform(transfer?.hear(reply) ?? [], now, &out)
+        case .images(let reply): perform(transfer?.handle(reply) ?? [], now, &out)
         case .answered(let message):
             switch message.answer(of: Images.self) {
             case .made?: send(now, &out)
@@ -109,11 +109,11 @@ public struct FrameConversation: Equatable, Sendable {
     private mutating func send(_ now: Instant, _ out: inout Outbox<FrameEffect>) {
         guard let image = images.first else { return }
         guard !image.bytes.isEmpty else { return finish(nil, now, &out) }
-        var transfer = ImageTransfer(upload: image.id, isChecked: false)
-        _ = transfer.take(image.bytes)
+        var transfer = ImageTransfer(upload: image.id, hasChecksum: false)
+        _ = transfer.append(image.bytes)
         _ = transfer.complete()
         self.transfer = transfer
-        out.emit(.ask(.append(id: image.id, at: 0, isChecked: false)))
+        out.emit(.sendRequest(.append(id: image.id, at: 0, hasChecksum: false)))
     }
 
     private mutating func perform(
@@ -121,11 +121,11 @@ public struct FrameConversation: Equatable, Sendable {
     ) {
         for step in steps {
             switch step {
-            case .ask(let request): out.emit(.ask(request))
+            case .sendRequest(let request): out.emit(.sendRequest(request))
             case .piece(let bytes): out.emit(.piece(bytes))
-            case .kept: finish(nil, now, &out)
+            case .stored: finish(nil, now, &out)
             case .refuse: finish("the image could not be stored on a majority", now, &out)
-            case .verify, .respond, .send, .cut: preconditionFailure("\(step) is for HTTP")
+            case .verify, .respond, .send, .abort: preconditionFailure("\(step) is for HTTP")
             }
         }
     }
@@ -136,7 +136,7 @@ public struct FrameConversation: Equatable, Sendable {
     ) {
         guard !images.isEmpty else { return }
         transfer = nil
-        heardAt = now
+        lastReceivedAt = now
         out.emit(.finished(images.removeFirst(), error: error))
         if let next = images.first {
             out.emit(.begin(next))
@@ -149,7 +149,7 @@ public struct FrameConversation: Equatable, Sendable {
 /// An input to a `FrameConversation`.
 public enum FrameEvent: Equatable, Sendable {
     /// These messages arrived, possibly followed by part of another frame.
-    case received([UploadMessage], isUnfinished: Bool)
+    case received([UploadMessage], hasPartialFrame: Bool)
     /// The client will send no more.
     case endOfStream
     /// Time passed; early ticks do nothing.
@@ -161,11 +161,11 @@ public enum FrameEvent: Equatable, Sendable {
 /// An action that a `FrameConversation` asks its driver to perform.
 public enum FrameEffect: Equatable, Sendable {
     /// Tell the client which member is the coordinator.
-    case tellLeader
+    case sendLeader
     /// Ask the node to create the upload for this image.
     case begin(UploadedImage)
     /// Send this request to the node.
-    case ask(ImageRequest)
+    case sendRequest(ImageRequest)
     /// Hand a piece to the node, with its hash.
     case piece([UInt8])
     /// Tell the client that its image is stored, or why not.

@@ -7,13 +7,13 @@ struct ImageTransfer: Equatable, Sendable {
     /// An action for the connection.
     enum Step: Equatable, Sendable {
         /// Send this request to the node.
-        case ask(ImageRequest)
+        case sendRequest(ImageRequest)
         /// Hand the next piece of an upload to the node.
         case piece([UInt8])
         /// Compare the pieces with the client's checksum, then call `verified`.
         case verify
         /// The pieces up to this offset are safe: answer the request.
-        case kept(UInt64, isWhole: Bool)
+        case stored(UInt64, isComplete: Bool)
         /// Answer the request.
         case respond(HTTPResponse)
         /// Refuse the request. `offset` is where the upload must resume, if that is the reason.
@@ -21,7 +21,7 @@ struct ImageTransfer: Equatable, Sendable {
         /// Send more of the response body.
         case send([UInt8])
         /// Close the connection, because the rest of the body cannot be sent.
-        case cut
+        case abort
     }
 
     private enum Work: Equatable, Sendable {
@@ -36,44 +36,44 @@ struct ImageTransfer: Equatable, Sendable {
     /// Received and not yet handed to the node.
     private var bytes: [UInt8] = []
     /// The size of the piece that the node can accept now; 0 if it cannot accept any.
-    private var wanted = 0
-    private var isComplete = false
-    private var isAsking = false
-    private var isOver = false
+    private var pieceSize = 0
+    private var isBodyComplete = false
+    private var isReadPending = false
+    private var isFinished = false
     /// The client sent a checksum, so no piece is added before it is verified.
-    private let isChecked: Bool
+    private let hasChecksum: Bool
     /// The response to the creation of the upload, if this request created it.
     var creation: HTTPResponse?
 
     /// The status of the only refusal that does not come from the node.
-    static let wrongChecksum = HTTPStatus(460)
+    static let checksumMismatch = HTTPStatus(460)
     /// How many bytes are buffered before the node can accept them.
     private static let readAhead = 64 << 10
 
     /// Reading from the client should pause.
-    var isFull: Bool { bytes.count >= max(wanted, Self.readAhead) && !isOver }
+    var isFull: Bool { bytes.count >= max(pieceSize, Self.readAhead) && !isFinished }
     /// The bytes of an upload that the node has not taken yet.
     var heldBytes: Int { bytes.count }
     /// A response is being sent in parts, and some remain.
-    var isSending: Bool { if case .upload = task { false } else { !isOver } }
+    var isSending: Bool { if case .upload = task { false } else { !isFinished } }
     /// The next part follows when the client has read the last one.
-    var awaitsReading: Bool { isSending && !isAsking }
+    var awaitsReading: Bool { isSending && !isReadPending }
 
-    init(upload id: String, isChecked: Bool) {
+    init(upload id: String, hasChecksum: Bool) {
         self.id = id
-        self.isChecked = isChecked
+        self.hasChecksum = hasChecksum
         task = .upload
     }
 
     init(download id: String, _ range: Range<UInt64>, _ head: HTTPResponse) {
         self.id = id
-        isChecked = false
+        hasChecksum = false
         task = .download(from: range.lowerBound, to: range.upperBound, head: head)
     }
 
     init(_ backup: Backup) {
         id = ""
-        isChecked = false
+        hasChecksum = false
         var head = HTTPResponse(
             .ok, fields: ["Content-Type": "application/octet-stream"], body: [])
         head.length = backup.length
@@ -83,51 +83,51 @@ struct ImageTransfer: Equatable, Sendable {
     // MARK: Uploads
 
     /// Adds the next bytes of the request body.
-    mutating func take(_ part: [UInt8]) -> [Step] {
-        guard !isOver else { return [] }
+    mutating func append(_ part: [UInt8]) -> [Step] {
+        guard !isFinished else { return [] }
         bytes += part
-        return goOn()
+        return advance()
     }
 
     /// Called at the end of the request body.
     mutating func complete() -> [Step] {
-        isComplete = true
-        return goOn()
+        isBodyComplete = true
+        return advance()
     }
 
-    private mutating func goOn() -> [Step] {
-        guard wanted > 0, !isOver else { return [] }
+    private mutating func advance() -> [Step] {
+        guard pieceSize > 0, !isFinished else { return [] }
         var steps: [Step] = []
-        if bytes.count >= wanted || isComplete && !bytes.isEmpty {
+        if bytes.count >= pieceSize || isBodyComplete && !bytes.isEmpty {
             steps.append(.piece(nextPiece()))
         }
-        if isComplete, bytes.isEmpty {
-            isOver = true
-            steps.append(isChecked ? .verify : .ask(.finish))
+        if isBodyComplete, bytes.isEmpty {
+            isFinished = true
+            steps.append(hasChecksum ? .verify : .sendRequest(.finish))
         }
         return steps
     }
 
     private mutating func nextPiece() -> [UInt8] {
-        let piece = Array(bytes.prefix(wanted))
+        let piece = Array(bytes.prefix(pieceSize))
         bytes.removeFirst(piece.count)
-        wanted = 0
+        pieceSize = 0
         return piece
     }
 
     /// Continues after the checksum was compared.
-    func verified(_ isRight: Bool) -> [Step] {
-        guard !isRight else { return [.ask(.finish)] }
+    func verified(_ matches: Bool) -> [Step] {
+        guard !matches else { return [.sendRequest(.finish)] }
         let problem = HTTPProblem(
-            Self.wrongChecksum, "Checksum mismatch",
+            Self.checksumMismatch, "Checksum mismatch",
             "The bytes are not those of Upload-Checksum; none of them is kept.")
-        return [.ask(.discard), .refuse(problem, offset: nil)]
+        return [.sendRequest(.discard), .refuse(problem, offset: nil)]
     }
 
     /// The buffered bytes of a client that has disconnected. Storing them saves it from sending
     /// them again.
-    mutating func rest() -> [UInt8]? {
-        guard wanted > 0, !isOver, !bytes.isEmpty, !isChecked else { return nil }
+    mutating func takeRemainder() -> [UInt8]? {
+        guard pieceSize > 0, !isFinished, !bytes.isEmpty, !hasChecksum else { return nil }
         return nextPiece()
     }
 
@@ -137,7 +137,7 @@ struct ImageTransfer: Equatable, Sendable {
     mutating func next() -> [Step] {
         if case .backup(var sections, let head) = task {
             guard let section = sections.next() else {
-                isOver = true
+                isFinished = true
                 return []
             }
             task = .backup(sections, head: nil)
@@ -145,30 +145,31 @@ struct ImageTransfer: Equatable, Sendable {
             head.body = section
             return [.respond(head)]
         }
-        guard case .download(let start, let end, _) = task, !isAsking else { return [] }
-        isOver = start == end
-        guard !isOver else { return [] }
-        isAsking = true
-        return [.ask(.read(id: id, offset: start, count: min(end - start, 1 << 20)))]
+        guard case .download(let start, let end, _) = task, !isReadPending else { return [] }
+        isFinished = start == end
+        guard !isFinished else { return [] }
+        isReadPending = true
+        return [.sendRequest(.read(id: id, offset: start, count: min(end - start, 1 << 20)))]
     }
 
     // MARK: The node's replies
 
-    mutating func hear(_ reply: ImageReply) -> [Step] {
-        isAsking = false
+    mutating func handle(_ reply: ImageReply) -> [Step] {
+        isReadPending = false
         switch (task, reply) {
-        case (.upload, .wantsPiece(let most)):
-            wanted = most
-            return goOn()
-        case (.upload, .safe(let offset, let isWhole)):
-            isOver = true
-            return [.kept(offset, isWhole: isWhole)]
+        case (.upload, .readyForPiece(let maxBytes)):
+            pieceSize = maxBytes
+            return advance()
+        case (.upload, .safe(let offset, let isComplete)):
+            isFinished = true
+            return [.stored(offset, isComplete: isComplete)]
         // The upload was created, so the response tells the client where to resume.
-        case (.upload, .elsewhere) where creation != nil, (.upload, .failed) where creation != nil,
-            (.upload, .absent) where creation != nil:
-            isOver = true
-            return [.kept(0, isWhole: false)]
-        case (.upload, .elsewhere(let offset)):
+        case (.upload, .wrongOffset) where creation != nil,
+            (.upload, .failed) where creation != nil,
+            (.upload, .notFound) where creation != nil:
+            isFinished = true
+            return [.stored(0, isComplete: false)]
+        case (.upload, .wrongOffset(let offset)):
             let detail = "The upload goes on at byte \(offset)."
             return end(HTTPProblem(.conflict, "Wrong offset", detail), offset: offset)
         case (.download(let start, let end, let head), .bytes(let bytes)):
@@ -177,8 +178,8 @@ struct ImageTransfer: Equatable, Sendable {
             head.body = bytes
             return [.respond(head)]
         // The response head was already sent.
-        case (.download(_, _, head: nil), _): return [.cut]
-        case (_, .absent):
+        case (.download(_, _, head: nil), _): return [.abort]
+        case (_, .notFound):
             return end(HTTPProblem(.notFound, "No such image", "There is no image \(id)."))
         case (_, .failed(let error)): return end(HTTPProblem(error))
         default: return end(HTTPProblem(.outcomeUnknown))
@@ -186,7 +187,7 @@ struct ImageTransfer: Equatable, Sendable {
     }
 
     private mutating func end(_ problem: HTTPProblem, offset: UInt64? = nil) -> [Step] {
-        isOver = true
+        isFinished = true
         bytes = []
         return [.refuse(problem, offset: offset)]
     }

@@ -33,7 +33,7 @@ public struct RPCRequest: Equatable, Sendable {
     }
 
     /// Records the node's answer to `next`. With `toAll`, it answers all remaining calls.
-    public mutating func take(_ answer: FederationAnswer, toAll: Bool) {
+    public mutating func record(_ answer: FederationAnswer, toAll: Bool) {
         let answer = addressed(answer)
         repeat {
             guard case .federation(let call, _, let transaction)? = tasks.popFirst() else { return }

@@ -16,13 +16,13 @@ public struct Bully: Machine {
     public enum Event: Equatable, Sendable {
         /// The deadline has passed.
         case tick
-        case heard(NodeID, BullyMessage)
+        case received(NodeID, BullyMessage)
     }
 
     public enum Effect: Equatable, Sendable {
         case send(NodeID, BullyMessage)
         /// This node now regards that member as the coordinator.
-        case picked(NodeID)
+        case elected(NodeID)
     }
 
     enum Role: UInt8 {
@@ -36,9 +36,9 @@ public struct Bully: Machine {
     /// The interval between heartbeats of a coordinator.
     private static let heartbeat = Interval.milliseconds(150)
     /// How long a coordinator may be silent before a new election.
-    private static let patience = Interval.milliseconds(500)
+    private static let coordinatorTimeout = Interval.milliseconds(500)
     /// How long a candidate waits for an `ok`.
-    private static let answerTime = Interval.milliseconds(200)
+    private static let electionTimeout = Interval.milliseconds(200)
 
     private let id: NodeID
     /// All members, this one included.
@@ -60,15 +60,15 @@ public struct Bully: Machine {
 
     public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
         switch event {
-        case .tick: if wakeAt <= now { wake(now, &out) }
-        case .heard(let sender, let message): hear(message, from: sender, now, &out)
+        case .tick: if wakeAt <= now { onTick(now, &out) }
+        case .received(let sender, let message): onMessage(message, from: sender, now, &out)
         }
     }
 
-    private mutating func wake(_ now: Instant, _ out: inout Outbox<Effect>) {
+    private mutating func onTick(_ now: Instant, _ out: inout Outbox<Effect>) {
         switch role {
         case .follower: campaign(now, &out)
-        case .candidate: lead(now, &out)
+        case .candidate: becomeCoordinator(now, &out)
         case .coordinator:
             for other in others { out.emit(.send(other, .heartbeat)) }
             wakeAt = now + Self.heartbeat
@@ -77,26 +77,26 @@ public struct Bully: Machine {
 
     private mutating func campaign(_ now: Instant, _ out: inout Outbox<Effect>) {
         let higher = others.filter { $0 > id }
-        guard !higher.isEmpty else { return lead(now, &out) }
+        guard !higher.isEmpty else { return becomeCoordinator(now, &out) }
         role = .candidate
         coordinator = nil
-        wakeAt = now + Self.answerTime
+        wakeAt = now + Self.electionTimeout
         for other in higher { out.emit(.send(other, .election)) }
     }
 
-    private mutating func lead(_ now: Instant, _ out: inout Outbox<Effect>) {
+    private mutating func becomeCoordinator(_ now: Instant, _ out: inout Outbox<Effect>) {
         role = .coordinator
         wakeAt = now + Self.heartbeat
         for other in others { out.emit(.send(other, .coordinator)) }
-        pick(id, &out)
+        setCoordinator(id, &out)
     }
 
-    private mutating func pick(_ member: NodeID, _ out: inout Outbox<Effect>) {
-        if coordinator != member { out.emit(.picked(member)) }
+    private mutating func setCoordinator(_ member: NodeID, _ out: inout Outbox<Effect>) {
+        if coordinator != member { out.emit(.elected(member)) }
         coordinator = member
     }
 
-    private mutating func hear(
+    private mutating func onMessage(
         _ message: BullyMessage, from sender: NodeID, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
         switch message {
@@ -113,7 +113,7 @@ public struct Bully: Machine {
             // A member with a higher id is alive, and will become the coordinator.
             guard role == .candidate, sender > id else { return }
             role = .follower
-            wakeAt = now + Self.patience
+            wakeAt = now + Self.coordinatorTimeout
         case .coordinator, .heartbeat:
             guard sender > id else {
                 // The sender took over while this member was unreachable, or cannot reach the
@@ -125,8 +125,8 @@ public struct Bully: Machine {
             // Of two coordinators, follow the one with the higher id.
             if role == .follower, let coordinator, coordinator > sender { return }
             role = .follower
-            wakeAt = now + Self.patience
-            pick(sender, &out)
+            wakeAt = now + Self.coordinatorTimeout
+            setCoordinator(sender, &out)
         }
     }
 

@@ -6,30 +6,30 @@ extension ImageAgent: ServiceAgent {
     // MARK: Requests
 
     /// Pieces are exempt from the request limits, because the node has asked for them.
-    public mutating func acceptsBeyondLimits(
+    public mutating func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool {
-        guard case .images(let request) = request, request.isAwaited else { return false }
+        guard case .images(let request) = request, request.isExpected else { return false }
         onRequest(request, from: connection, &node)
         return true
     }
 
-    public func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
+    public func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
         guard case .images = request else { return nil }
-        return RequestFacts(since: Images.since)
+        return RequestInfo(since: Images.since)
     }
 
     public func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
         var length: UInt64?
-        for message in facts.messages {
+        for message in info.messages {
             guard let new = message.command(to: Images.self)?.newImage else { continue }
             length = (length ?? 0) + new.length
             // The image would have no owner, so the caller could not upload its bytes.
-            if node.state.spokenVersion < Command.callerSince,
+            if node.state.effectiveVersion < Command.callerSince,
                 node.requiredOwner(of: message.key, for: connection) != nil
             {
                 return .unavailable
@@ -50,38 +50,39 @@ extension ImageAgent: ServiceAgent {
     // MARK: Events
 
     public mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
-        onEnd(of: number, outcome, &node)
+        onCommandEnded(of: number, outcome, &node)
     }
 
-    public mutating func onGivenUp(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore)
-    {
-        onEnd(of: number, nil, &node)
+    public mutating func onAbandoned(
+        _ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore
+    ) {
+        onCommandEnded(of: number, nil, &node)
     }
 
     public mutating func onEvent(_ event: NodeEvent, _ node: inout NodeCore) {
         switch event {
-        case .peer(let peer, .images(let message)): hear(message, from: peer, &node)
+        case .peer(let peer, .images(let message)): onMessage(message, from: peer, &node)
         case .imageFile(let number, let result): onFile(number, result, &node)
         default: break
         }
     }
 
-    public mutating func changed(_ keys: [ServiceKey], _ node: inout NodeCore) {
+    public mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore) {
         for key in keys where key.service == Images.number { changed(key.key, &node) }
     }
 
     /// Schedules a comparison of the files with the new state.
-    public mutating func afterJump(_ node: inout NodeCore) { hasListed = false }
+    public mutating func afterStateReplaced(_ node: inout NodeCore) { hasListed = false }
 
     // MARK: Inspection
 
-    public func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+    public func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
         [("uploads", uploads.count), ("copies", copies.count)]
     }
 
-    public func vainWork(_ node: NodeCore) -> StaticString? {
+    public func orphanedWork(_ node: NodeCore) -> StaticString? {
         let isIdle = uploads.contains { connection, upload in
-            !node.clients.isOpen(connection) && upload.turn != nil && upload.pieces.isEmpty
+            !node.clients.isOpen(connection) && upload.lease != nil && upload.pieces.isEmpty
         }
         return isIdle ? "an upload" : nil
     }
@@ -90,7 +91,7 @@ extension ImageAgent: ServiceAgent {
         bully.digest(into: &digest)
         digest.combine(uploads.count)
         digest.combine(copies.count)
-        digest.combine(files.count)
-        digest.combine(wishes.count)
+        digest.combine(fileOperations.count)
+        digest.combine(pendingCommands.count)
     }
 }

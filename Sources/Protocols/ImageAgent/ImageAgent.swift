@@ -28,13 +28,13 @@ public struct ImageAgent: Equatable, Sendable {
         /// The offset at which the client wants to resume.
         let offset: UInt64
         /// No piece is added until the client has sent all of them and the checksum matches.
-        let isChecked: Bool
+        let hasChecksum: Bool
         /// The client's identity, if access is `closed`.
         let caller: TextKey?
         /// The caller, if it may upload only to its own images.
         let requiredOwner: TextKey?
         /// Nil until the node may add pieces.
-        var turn: ImageTurn?
+        var lease: UploadLease?
         /// The consecutive pieces that are not yet in the log.
         var pieces: [Piece] = []
         /// The offset up to which each member has the image on disk.
@@ -42,54 +42,55 @@ public struct ImageAgent: Equatable, Sendable {
         /// An `add` entry for the first pieces is in flight.
         var isAdding = false
         /// The client must wait before it sends the next piece.
-        var isHeldBack = false
+        var isThrottled = false
         var isFinished = false
         /// When the upload last made progress.
-        var movedAt: Instant
+        var lastProgressAt: Instant
 
         /// The offset up to which a majority has the image on disk. While members are leaving, a
         /// majority of the remaining members is required as well, unless that stalls the upload for
         /// `shortTimeout`.
-        func through(_ node: NodeCore) -> UInt64 {
-            func through(_ members: [NodeID]) -> UInt64 {
+        func majorityOffset(_ node: NodeCore) -> UInt64 {
+            func majorityOffset(_ members: [NodeID]) -> UInt64 {
                 members.map { stored[$0] ?? 0 }.sorted(by: >)[members.count / 2]
             }
-            let all = through(node.members)
-            return node.now - movedAt < Upload.shortPatience ? min(all, through(node.stayers)) : all
+            let all = majorityOffset(node.members)
+            return node.now - lastProgressAt < Upload.shortTimeout
+                ? min(all, majorityOffset(node.remainingMembers)) : all
         }
-        static let shortPatience = Interval.seconds(1)
+        static let shortTimeout = Interval.seconds(1)
         /// How many pieces are in memory.
-        var heldCount: Int { pieces.reversed().prefix { !$0.bytes.isEmpty }.count }
+        var bufferedCount: Int { pieces.reversed().prefix { !$0.bytes.isEmpty }.count }
     }
 
     /// The local copy of an image that is being written.
-    struct Copy: Equatable, Sendable {
-        var turn: UInt64 = 0
+    struct LocalCopy: Equatable, Sendable {
+        var lease: UInt64 = 0
         /// The offset up to which writes have been issued.
         var written: UInt64
         /// The offset up to which the bytes are on disk.
-        var through: UInt64
+        var synced: UInt64
         /// The member whose pieces this node could not store. It is notified when this node has
         /// caught up.
         var waitingWriter: NodeID?
         /// When the current fetch began, and its size in bytes.
         var fetchedAt: Instant?
-        var fetching: UInt64 = 0
+        var fetchBytes: UInt64 = 0
         /// The member that was last asked for a piece, and whether it answered.
-        var asked: NodeID?
+        var lastSource: NodeID?
         var hasAnswered = false
         /// The number of consecutive failed writes.
-        var misses = 0
+        var writeFailures = 0
     }
 
     /// Why a file operation was started.
     enum FilePurpose: Equatable, Sendable {
         /// A write of bytes that `writer` received under this lease; `writer` is nil for fetched
         /// bytes.
-        case copy(id: String, turn: UInt64, Range<UInt64>, writer: NodeID?)
+        case copy(id: String, lease: UInt64, Range<UInt64>, writer: NodeID?)
         case client(Reader, start: UInt64)
         case member(NodeID, id: String, offset: UInt64)
-        case check(id: String, start: UInt64)
+        case scrub(id: String, start: UInt64)
         /// A read of a missing piece, which may be on disk after all if the disk was only
         /// temporarily unreadable.
         case missing(id: String, start: UInt64, length: UInt64)
@@ -108,60 +109,60 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// Why a command was submitted.
-    enum Wish: Equatable, Sendable {
-        case turn(ConnectionID)
-        case add(ConnectionID, turn: UInt64, count: Int)
+    enum CommandPurpose: Equatable, Sendable {
+        case lease(ConnectionID)
+        case add(ConnectionID, lease: UInt64, count: Int)
         /// Checks whether the image of an unknown file exists.
-        case stray(String)
+        case orphan(String)
         /// Reports that this node has lost an image.
         case loss(String)
         /// Reports that this node has all safe bytes of an image.
         case hold(String)
-        case others
+        case other
     }
 
     var bully: Bully
     var uploads = OrderedMap<ConnectionID, Upload>()
-    var copies = OrderedMap<TextKey, Copy>()
+    var copies = OrderedMap<TextKey, LocalCopy>()
     /// Images for which this node has submitted a `hold` that is not yet applied.
-    var claimed = OrderedMap<TextKey, Nothing>()
-    var files = OrderedMap<UInt64, FilePurpose>()
+    var pendingHolds = OrderedMap<TextKey, Nothing>()
+    var fileOperations = OrderedMap<UInt64, FilePurpose>()
     /// The number of bytes waiting to be written to the local disk.
-    var writing = 0
-    private var lastFile: UInt64 = 0
-    private(set) var wishes = OrderedMap<UInt64, Wish>()
+    var pendingWriteBytes = 0
+    private var lastFileOperation: UInt64 = 0
+    private(set) var pendingCommands = OrderedMap<UInt64, CommandPurpose>()
     /// Clients that wait for a piece from another member.
     var readers: [Reader] = []
     /// The last client read that timed out. The local disk is considered hung until it completes.
-    var overdue: UInt64?
+    var overdueRead: UInt64?
     /// The pending command that appoints this node.
     private var appointing: UInt64?
     /// The log has appointed this node since it won the election.
     private var wasAppointed = false
     /// The next image to scrub, and the next entry of `copies` to reconcile.
-    var nextChecked = TextKey("")
-    var nextCopy = TextKey("")
+    var scrubCursor = TextKey("")
+    var copyCursor = TextKey("")
     /// Where the scans for missing images and under-replicated uploads continue.
-    var nextMissing = TextKey("")
-    var nextUpload = TextKey("")
+    var missingCursor = TextKey("")
+    var uploadCursor = TextKey("")
     /// The files have been compared with what the log records for this node.
     var hasListed = false
     /// Files that belong to no known image.
-    var orphanedLists: [String] = []
+    var orphanedFiles: [String] = []
     /// Images that the log records for this node, but whose file is missing.
-    var lost: [String] = []
+    var lostFiles: [String] = []
 
     /// The maximum number of pieces that one upload keeps in memory.
-    static let mostPieces = 4
+    static let maxBufferedPieces = 4
     /// Memory is shared among at most this many uploads; beyond that, pieces get no smaller.
-    static let mostSharers = 512
+    static let maxSharers = 512
     /// The maximum number of uploads per caller and node. With the smallest pieces, they use half
     /// of the memory.
-    static let uploadsPerCaller = mostSharers / 2
+    static let uploadsPerCaller = maxSharers / 2
     /// Scanning for missing images pauses while this many are being written or fetched.
-    static let mostCopies = 512
+    static let maxCopies = 512
     /// How long an upload or a fetch may go without progress.
-    static let patience = Interval.seconds(5)
+    static let stallTimeout = Interval.seconds(5)
 
     public init(_ configuration: NodeConfiguration, _ now: Instant) {
         bully = Bully(id: configuration.id, members: configuration.members)
@@ -170,19 +171,20 @@ public struct ImageAgent: Equatable, Sendable {
     // MARK: Commands and files
 
     mutating func submit(
-        _ command: ImageCommand, _ id: String, for wish: Wish = .others, _ node: inout NodeCore
+        _ command: ImageCommand, _ id: String, for purpose: CommandPurpose = .other,
+        _ node: inout NodeCore
     ) -> UInt64 {
         let number = node.submit(.service(.image(id, command)))
-        wishes[number] = wish
+        pendingCommands[number] = purpose
         return number
     }
 
-    mutating func use(
+    mutating func performFileStep(
         _ step: ImageFileStep, for purpose: FilePurpose = .nothing, _ node: inout NodeCore
     ) {
-        lastFile += 1
-        files[lastFile] = purpose
-        node.emit(.imageFile(lastFile, step))
+        lastFileOperation += 1
+        fileOperations[lastFileOperation] = purpose
+        node.emit(.imageFile(lastFileOperation, step))
     }
 
     func send(_ message: ImageMessage, to peer: NodeID, _ node: inout NodeCore) {
@@ -192,7 +194,7 @@ public struct ImageAgent: Equatable, Sendable {
     // MARK: The coordinator
 
     /// Restarts the election with the new members.
-    public mutating func membersChanged(_ node: NodeCore) {
+    public mutating func onMembersChanged(_ node: NodeCore) {
         let members = node.members
         guard bully.members != members else { return }
         bully = Bully(id: node.configuration.id, members: members)
@@ -201,16 +203,16 @@ public struct ImageAgent: Equatable, Sendable {
     /// True for a voter, once the cluster version supports images.
     @inline(__always)
     func isActive(_ node: NodeCore) -> Bool {
-        node.state.spokenVersion >= Images.since && node.raft.isVoter
+        node.state.effectiveVersion >= Images.since && node.raft.isVoter
     }
 
-    mutating func elect(_ event: Bully.Event, _ node: inout NodeCore) {
+    mutating func stepElection(_ event: Bully.Event, _ node: inout NodeCore) {
         var out = Outbox<Bully.Effect>()
         bully.step(event, at: node.now, into: &out)
         for effect in out.effects {
             switch effect {
             case .send(let peer, let message): send(.bully(message), to: peer, &node)
-            case .picked(let member): node.emit(.note(.coordinatorPicked(member)))
+            case .elected(let member): node.emit(.note(.coordinatorPicked(member)))
             }
         }
         appoint(&node)
@@ -218,38 +220,42 @@ public struct ImageAgent: Equatable, Sendable {
 
     /// Proposes this node as the coordinator for as long as it regards itself as elected.
     private mutating func appoint(_ node: inout NodeCore) {
-        let own = node.configuration.id
-        guard bully.coordinator == own else {
+        let localID = node.configuration.id
+        guard bully.coordinator == localID else {
             wasAppointed = false
             return
         }
-        let named = node.state.images.coordinator?.node
-        guard named != own, appointing == nil, node.session != nil else { return }
+        let appointed = node.state.images.coordinator?.node
+        guard appointed != localID, appointing == nil, node.session != nil else { return }
         // A higher node has taken over and is alive; only the link between the two is down.
-        if wasAppointed, let named, named > own, node.state.nodeSession(of: named) != nil { return }
-        appointing = submit(.appoint(own), "coordinator", &node)
+        if wasAppointed, let appointed, appointed > localID,
+            node.state.nodeSession(of: appointed) != nil
+        {
+            return
+        }
+        appointing = submit(.appoint(localID), "coordinator", &node)
     }
 
     // MARK: Events
 
     /// Advances the election when its deadline has passed.
-    public mutating func act(_ node: inout NodeCore) {
+    public mutating func afterStep(_ node: inout NodeCore) {
         guard let due = bully.deadline, due <= node.now, isActive(node) else { return }
-        elect(.tick, &node)
+        stepElection(.tick, &node)
     }
 
-    mutating func hear(_ message: ImageMessage, from peer: NodeID, _ node: inout NodeCore) {
+    mutating func onMessage(_ message: ImageMessage, from peer: NodeID, _ node: inout NodeCore) {
         guard isActive(node) else { return }
         switch message {
-        case .bully(let message): elect(.heard(peer, message), &node)
+        case .bully(let message): stepElection(.received(peer, message), &node)
         case .store(let piece): store(piece, for: peer, &node)
-        case .stored(let id, let turn, let through, let isBehind):
-            onStored(id, turn, by: peer, through, isBehind, &node)
-        case .ask(let id, let offset, let count):
+        case .stored(let id, let lease, let through, let isBehind):
+            onStored(id, lease, by: peer, through, isBehind, &node)
+        case .fetch(let id, let offset, let count):
             guard let image = node.state.images[id], let (start, piece) = image.piece(at: offset),
                 start == offset, piece.length <= count, has(id, through: start + piece.length, node)
             else { return send(.fetched(id: id, offset: offset, bytes: []), to: peer, &node) }
-            use(
+            performFileStep(
                 .read(id: id, offset: offset, count: piece.length),
                 for: .member(peer, id: id, offset: offset), &node)
         case .fetched(let id, let offset, let bytes): onFetched(id, offset, bytes, &node)
@@ -257,36 +263,36 @@ public struct ImageAgent: Equatable, Sendable {
     }
 
     /// Handles the outcome of a command; nil means that it is unknown.
-    mutating func onEnd(of number: UInt64, _ outcome: Outcome?, _ node: inout NodeCore) {
+    mutating func onCommandEnded(of number: UInt64, _ outcome: Outcome?, _ node: inout NodeCore) {
         if appointing == number {
             appointing = nil
             wasAppointed = outcome != nil
         }
-        guard let wish = wishes.removeValue(forKey: number) else { return }
+        guard let purpose = pendingCommands.removeValue(forKey: number) else { return }
         var answer: ImageAnswer?
         if case .answered(let bytes)? = outcome { answer = try? ImageAnswer(decoding: bytes) }
-        switch wish {
-        case .turn(let connection):
-            if uploads[connection]?.request == number { onTurn(answer, for: connection, &node) }
-        case .add(let connection, let turn, let count):
-            if uploads[connection]?.turn?.number == turn {
+        switch purpose {
+        case .lease(let connection):
+            if uploads[connection]?.request == number { onLease(answer, for: connection, &node) }
+        case .add(let connection, let lease, let count):
+            if uploads[connection]?.lease?.number == lease {
                 onAdded(answer, count, for: connection, &node)
             }
-        case .stray(let id):
+        case .orphan(let id):
             if outcome == nil {
-                orphanedLists.append(id)
+                orphanedFiles.append(id)
             } else if answer == .absent, copies[TextKey(id)] == nil {
-                use(.remove(id: id), &node)
+                performFileStep(.remove(id: id), &node)
             }
-        case .loss(let id): if outcome == nil { lost.append(id) }
-        case .hold(let id): claimed[TextKey(id)] = nil
-        case .others: break
+        case .loss(let id): if outcome == nil { lostFiles.append(id) }
+        case .hold(let id): pendingHolds[TextKey(id)] = nil
+        case .other: break
         }
     }
 
     mutating func onFile(_ number: UInt64, _ result: ImageFileResult, _ node: inout NodeCore) {
-        if overdue == number {
-            overdue = nil
+        if overdueRead == number {
+            overdueRead = nil
             // The disk has recovered, so reads that arrived meanwhile need not wait for other
             // members.
             let waiting = readers
@@ -296,26 +302,26 @@ public struct ImageAgent: Equatable, Sendable {
                 read(reader, &node)
             }
         }
-        switch files.removeValue(forKey: number) {
-        case .copy(let id, let turn, let range, let writer)?:
-            writing -= range.count
-            onWritten(id, turn, range, for: writer, result, &node)
+        switch fileOperations.removeValue(forKey: number) {
+        case .copy(let id, let lease, let range, let writer)?:
+            pendingWriteBytes -= range.count
+            onWritten(id, lease, range, for: writer, result, &node)
         case .client(let reader, let start)?:
-            let bytes = soundBytes(result, of: reader.id, at: start, &node)
+            let bytes = verifiedBytes(result, of: reader.id, at: start, &node)
             if bytes.isEmpty {
-                askOthers(for: reader, &node)
+                readFromPeers(for: reader, &node)
             } else {
                 serve(reader, bytes, from: start, &node)
             }
         case .member(let peer, let id, let offset)?:
-            let bytes = soundBytes(result, of: id, at: offset, &node)
+            let bytes = verifiedBytes(result, of: id, at: offset, &node)
             send(.fetched(id: id, offset: offset, bytes: bytes), to: peer, &node)
-        case .check(let id, let start)?:
-            let isIntact = !soundBytes(result, of: id, at: start, &node).isEmpty
+        case .scrub(let id, let start)?:
+            let isIntact = !verifiedBytes(result, of: id, at: start, &node).isEmpty
             // A crash may have happened after the last piece was written but before the file got
             // its readable name.
             if isIntact, copies[TextKey(id)] == nil, let name = node.state.images[id]?.name {
-                use(.keep(id: id, name: name), &node)
+                performFileStep(.assignName(id: id, name: name), &node)
             }
         case .missing(let id, let start, let length)?:
             guard let (_, piece) = node.state.images[id]?.piece(at: start) else { return }
@@ -324,24 +330,26 @@ public struct ImageAgent: Equatable, Sendable {
                 onFetched(id, start, bytes, &node)
             } else {
                 node.mark(.imagePieceFetched)
-                ask(for: id, start, length, &node)
+                fetchFromPeer(for: id, start, length, &node)
             }
         case .listing?:
             guard case .names(let names, let unnamed) = result else { return }
-            orphanedLists = names.filter {
+            orphanedFiles = names.filter {
                 node.state.images[$0] == nil && copies[TextKey($0)] == nil
             }
             let found = Set(names)
-            lost = node.state.images.held(by: node.configuration.id).filter { !found.contains($0) }
+            lostFiles = node.state.images.held(by: node.configuration.id).filter {
+                !found.contains($0)
+            }
             // Later pieces of a lost file may already be in transit, so restart the copy from zero.
-            for id in lost where copies[TextKey(id)] != nil {
-                copies[TextKey(id)] = Copy(written: 0, through: 0)
+            for id in lostFiles where copies[TextKey(id)] != nil {
+                copies[TextKey(id)] = LocalCopy(written: 0, synced: 0)
             }
             for id in unnamed where copies[TextKey(id)] == nil {
-                guard let image = node.state.images[id], image.isWhole,
+                guard let image = node.state.images[id], image.isComplete,
                     image.holders[node.configuration.id] == image.length
                 else { continue }
-                use(.keep(id: id, name: image.name), &node)
+                performFileStep(.assignName(id: id, name: image.name), &node)
             }
         case .nothing?, nil: break
         }
@@ -349,7 +357,7 @@ public struct ImageAgent: Equatable, Sendable {
 
     /// Returns the bytes if they match the piece's hash. Otherwise returns none, and marks the
     /// local copy as damaged so that it is fetched again.
-    private mutating func soundBytes(
+    private mutating func verifiedBytes(
         _ result: ImageFileResult, of id: String, at start: UInt64, _ node: inout NodeCore
     ) -> [UInt8] {
         guard let (_, piece) = node.state.images[id]?.piece(at: start) else { return [] }
@@ -358,9 +366,9 @@ public struct ImageAgent: Equatable, Sendable {
         node.mark(.imageRotten)
         // After a read error, the entire file may be gone. Pieces that turn out to be intact are
         // not fetched again.
-        let sound = result == .failed ? 0 : start
-        copies[TextKey(id)] = Copy(written: sound, through: sound)
-        _ = submit(.lose(node.configuration.id, from: sound), id, &node)
+        let intactEnd = result == .failed ? 0 : start
+        copies[TextKey(id)] = LocalCopy(written: intactEnd, synced: intactEnd)
+        _ = submit(.lose(node.configuration.id, from: intactEnd), id, &node)
         return []
     }
 

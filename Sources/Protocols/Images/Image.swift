@@ -1,5 +1,5 @@
 /// The replicated metadata of an image or an unfinished upload.
-public struct Image: EndingValue {
+public struct Image: ExpiringValue {
     /// The total length in bytes.
     package let length: UInt64
     package let name: String
@@ -10,17 +10,17 @@ public struct Image: EndingValue {
     /// The number of safe bytes: the length of all `pieces`.
     package var offset: UInt64 = 0
     /// The latest upload lease. Only the node that holds it may add pieces.
-    package var turn: UInt64 = 0
+    package var lease: UInt64 = 0
     /// How many bytes each node has, from the start of the image.
     package var holders = SortedMap<NodeID, UInt64>()
     /// When a stalled upload is removed; nil if the image is complete.
-    package var until: ClusterTime?
+    package var expiresAt: ClusterTime?
     /// The caller that began the upload, if it had a token. Snapshots store it as a separate part.
     var owner: String?
 
     /// All bytes are safe.
-    public var isWhole: Bool { offset == length }
-    public var end: ClusterTime? { until }
+    public var isComplete: Bool { offset == length }
+    public var end: ClusterTime? { expiresAt }
     /// Estimated memory use. The content itself is in files.
     public var weight: Int {
         400 + name.utf8.count + metadata.utf8.count + pieces.count * 80 + holders.count * 16
@@ -33,12 +33,12 @@ public struct Image: EndingValue {
         return digest.value
     }
 
-    init(_ new: NewImage, until: ClusterTime?) {
+    init(_ new: NewImage, expiresAt: ClusterTime?) {
         length = new.length
         name = new.name
         metadata = new.metadata
         at = new.at
-        self.until = until
+        self.expiresAt = expiresAt
     }
 
     package func isOwned(by caller: TextKey) -> Bool { owner.map { TextKey($0) } == caller }
@@ -65,7 +65,7 @@ public struct Image: EndingValue {
 
     /// Writes all fields except the owner.
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: length, name, metadata, at, pieces, turn, until)
+        writer.write(fields: length, name, metadata, at, pieces, lease, expiresAt)
         writer.write(count: holders.count)
         for (node, through) in zip(holders.keys, holders.values) {
             writer.write(fields: node, through)
@@ -78,8 +78,8 @@ public struct Image: EndingValue {
         metadata = try reader.read()
         at = try reader.read()
         pieces = try reader.read()
-        turn = try reader.read()
-        until = try reader.read()
+        lease = try reader.read()
+        expiresAt = try reader.read()
         for _ in 0..<(try reader.count(limit: reader.remaining)) {
             let node: NodeID = try reader.read()
             holders[node] = try UInt64(from: &reader)

@@ -127,30 +127,30 @@ public struct AddedPieces {
     /// The nodes that have them.
     public var holders: [NodeID]
     /// The upload lease under which the client sent them.
-    public var turn: UInt64
+    public var lease: UInt64
     /// The coordinator's epoch as the node knows it.
     public var epoch: UInt64
 
     package init(
-        start: UInt64, pieces: [ImagePiece], holders: [NodeID], turn: UInt64, epoch: UInt64
+        start: UInt64, pieces: [ImagePiece], holders: [NodeID], lease: UInt64, epoch: UInt64
     ) {
         self.start = start
         self.pieces = pieces
         self.holders = holders
-        self.turn = turn
+        self.lease = lease
         self.epoch = epoch
     }
 }
 
 extension AddedPieces: Wire {
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: start, pieces, holders, turn, epoch)
+        writer.write(fields: start, pieces, holders, lease, epoch)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             start: try reader.read(), pieces: try reader.read(), holders: try reader.read(),
-            turn: try reader.read(), epoch: try reader.read())
+            lease: try reader.read(), epoch: try reader.read())
     }
 }
 
@@ -173,7 +173,7 @@ public enum ImageAnswer: Wire {
     /// There is no image with this id.
     case absent
     /// The node holds the upload lease and may add pieces.
-    case taken(ImageTurn)
+    case taken(UploadLease)
     /// The pieces were added; this many bytes of the image are safe now.
     case added(UInt64)
     /// Another node holds the upload lease now.
@@ -201,7 +201,7 @@ public enum ImageAnswer: Wire {
         case .made: writer.write(byte: 0)
         case .exists: writer.write(byte: 1)
         case .absent: writer.write(byte: 2)
-        case .taken(let turn): writer.write(kind: 3, turn)
+        case .taken(let lease): writer.write(kind: 3, lease)
         case .added(let offset): writer.write(kind: 4, offset)
         case .superseded: writer.write(byte: 5)
         case .otherEpoch(let epoch): writer.write(kind: 6, epoch)
@@ -237,7 +237,7 @@ public enum ImageAnswer: Wire {
 }
 
 /// A node's exclusive right to add pieces to an image. It lasts until the next lease is granted.
-public struct ImageTurn {
+public struct UploadLease {
     /// Greater than the number of every earlier lease.
     public var number: UInt64
     /// The offset at which the next piece must begin.
@@ -248,7 +248,7 @@ public struct ImageTurn {
     public var epoch: UInt64
 }
 
-extension ImageTurn: Wire {
+extension UploadLease: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: number, start, length, epoch)
     }
@@ -293,7 +293,7 @@ public struct ImageView: Wire {
     public var left: Interval?
 
     /// True if all bytes are safe.
-    public var isWhole: Bool { offset == length }
+    public var isComplete: Bool { offset == length }
 
     init(_ image: Image, at stamp: ClusterTime) {
         length = image.length
@@ -302,7 +302,7 @@ public struct ImageView: Wire {
         metadata = image.metadata
         at = image.at
         tag = image.tag
-        left = image.until.map { max(.zero, $0 - stamp) }
+        left = image.expiresAt.map { max(.zero, $0 - stamp) }
     }
 
     public func write(to writer: inout ByteWriter) {

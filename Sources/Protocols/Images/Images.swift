@@ -11,7 +11,7 @@
 /// Each such entry carries the coordinator's epoch. If another coordinator has been appointed
 /// since, the entry is rejected and the node retries.
 public struct Images: Service {
-    package private(set) var table = EndingTable<Image>()
+    package private(set) var table = ExpiringTable<Image>()
     /// The coordinator appointed by the log.
     public private(set) var coordinator: Coordinator?
     /// The combined length of all images.
@@ -20,7 +20,7 @@ public struct Images: Service {
     package private(set) var lengthByOwner = OwnerTotals()
     /// How many images are complete, and how many of those each node has. Empty images have no file
     /// and are not counted.
-    private var wholeCount = 0
+    private var completeCount = 0
     private var heldCounts = SortedMap<NodeID, Int>()
     /// The ids of the unfinished uploads.
     private var unfinished = OrderedMap<TextKey, Nothing>()
@@ -29,10 +29,10 @@ public struct Images: Service {
     public static let name = "image"
     public static let since: UInt32 = 4
     /// The maximum length of an image: 64 GiB.
-    public static let longestImage: UInt64 = 1 << 36
-    public static let mostPieces = 64
+    public static let maxLength: UInt64 = 1 << 36
+    public static let maxPiecesPerEntry = 64
     /// An upload that makes no progress for this long is removed.
-    public static let life = Interval.seconds(24 * 3_600)
+    public static let uploadExpiry = Interval.seconds(24 * 3_600)
     private static let listLimit = 500
 
     public init() {}
@@ -50,15 +50,15 @@ public struct Images: Service {
     }
 
     /// Checks the id and the bounds of lengths and names.
-    public static func isSound(_ command: ImageCommand, for id: String) -> Bool {
+    public static func isValid(_ command: ImageCommand, for id: String) -> Bool {
         switch command {
         case .make(let new), .makeWithin(let new, _):
-            isFileName(id) && new.length <= longestImage && new.name.utf8.count <= 1_024
+            isFileName(id) && new.length <= maxLength && new.name.utf8.count <= 1_024
                 && new.metadata.utf8.count <= 4_096
         case .add(let pieces):
-            (1...mostPieces).contains(pieces.pieces.count)
+            (1...maxPiecesPerEntry).contains(pieces.pieces.count)
                 && pieces.pieces.allSatisfy {
-                    (1...longestImage).contains($0.length) && $0.hash.count == 32
+                    (1...maxLength).contains($0.length) && $0.hash.count == 32
                 }
         case .take, .hold, .lose, .remove, .appoint: true
         }
@@ -82,7 +82,7 @@ public struct Images: Service {
             }
     }
 
-    public static func isDone(_ answer: ImageAnswer) -> Bool {
+    public static func isSuccess(_ answer: ImageAnswer) -> Bool {
         switch answer {
         case .made, .taken, .added, .noted, .removed, .appointed: true
         case .absent, .exists, .superseded, .otherEpoch, .state, .list, .uploads, .overQuota: false
@@ -92,16 +92,16 @@ public struct Images: Service {
     /// Images can be finished and removed even when the state is full.
     public static func traits(of command: ImageCommand) -> CommandTraits {
         if case .makeWithin = command { return CommandTraits(since: CommandLimits.callerSince) }
-        return CommandTraits(adds: command.newImage != nil)
+        return CommandTraits(growsState: command.newImage != nil)
     }
 
     // MARK: - Commands
 
     /// Changes one image, or appoints the coordinator.
     public mutating func apply(
-        _ command: ImageCommand, to id: String, _ entry: inout Applied
+        _ command: ImageCommand, to id: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ImageAnswer> {
-        guard Images.isSound(command, for: id) else { throw .malformed }
+        guard Images.isValid(command, for: id) else { throw .malformed }
         if case .appoint(let node) = command {
             let new = Coordinator(node: node, epoch: entry.fence)
             coordinator = new
@@ -115,7 +115,8 @@ public struct Images: Service {
             {
                 return .done(.overQuota)
             }
-            var image = Image(new, until: new.length == 0 ? nil : entry.stamp + Images.life)
+            var image = Image(
+                new, expiresAt: new.length == 0 ? nil : entry.stamp + Images.uploadExpiry)
             image.owner = entry.caller
             set(key, image)
             return .done(.made)
@@ -143,19 +144,19 @@ public struct Images: Service {
 
     private static func change(
         _ image: inout Image, _ command: ImageCommand, _ coordinator: Coordinator?,
-        _ entry: Applied
+        _ entry: AppliedEntry
     ) -> ImageAnswer {
         switch command {
         case .take:
-            guard !image.isWhole else { return .state(ImageView(image, at: entry.stamp)) }
-            image.turn = entry.fence
-            image.until = entry.stamp + Images.life
+            guard !image.isComplete else { return .state(ImageView(image, at: entry.stamp)) }
+            image.lease = entry.fence
+            image.expiresAt = entry.stamp + Images.uploadExpiry
             return .taken(
-                ImageTurn(
-                    number: image.turn, start: image.offset, length: image.length,
+                UploadLease(
+                    number: image.lease, start: image.offset, length: image.length,
                     epoch: coordinator?.epoch ?? 0))
         case .add(let new):
-            guard new.turn == image.turn else { return .superseded }
+            guard new.lease == image.lease else { return .superseded }
             guard let coordinator, new.epoch == coordinator.epoch else {
                 return .otherEpoch(coordinator?.epoch ?? 0)
             }
@@ -171,7 +172,7 @@ public struct Images: Service {
             image.pieces += new.pieces
             image.offset = new.pieces.reduce(image.offset) { $0 + $1.length }
             for holder in new.holders { image.holders[holder] = image.offset }
-            image.until = image.isWhole ? nil : entry.stamp + Images.life
+            image.expiresAt = image.isComplete ? nil : entry.stamp + Images.uploadExpiry
             return .added(image.offset)
         case .hold(let node, let through):
             image.holders[node] = max(image.holders[node] ?? 0, min(through, image.offset))
@@ -180,7 +181,7 @@ public struct Images: Service {
             if let held = image.holders[node] { image.holders[node] = min(held, from) }
             return .noted
         case .make, .makeWithin, .remove, .appoint:
-            preconditionFailure("\(command) changes no image that is there")
+            preconditionFailure("\(command) does not modify an existing image")
         }
     }
 
@@ -204,15 +205,15 @@ public struct Images: Service {
     /// Updates the counts of complete and unfinished images. Call with -1 before and 1 after each
     /// change to an image.
     private mutating func updateCounts(_ key: TextKey, by change: Int) {
-        let isWhole = table.values.read(key) { $0.isWhole }
-        if change > 0, (isWhole == false) != unfinished.contains(key) {
-            unfinished[key] = isWhole == false ? Nothing() : nil
+        let isComplete = table.values.read(key) { $0.isComplete }
+        if change > 0, (isComplete == false) != unfinished.contains(key) {
+            unfinished[key] = isComplete == false ? Nothing() : nil
         }
         let holders = table.values.read(key) { image in
-            image.isWhole && image.length > 0 ? image.holders(of: image.length) : nil
+            image.isComplete && image.length > 0 ? image.holders(of: image.length) : nil
         }
         guard let holders = holders ?? nil else { return }
-        wholeCount += change
+        completeCount += change
         for holder in holders {
             let count = (heldCounts[holder] ?? 0) + change
             heldCounts[holder] = count == 0 ? nil : count
@@ -220,10 +221,10 @@ public struct Images: Service {
     }
 
     /// When the next stalled upload is removed.
-    public var nextExpiry: ClusterTime? { table.nextEnd }
+    public var nextExpiry: ClusterTime? { table.nextExpiry }
 
     /// Removes stalled uploads.
-    public mutating func expire(_ entry: inout Applied) {
+    public mutating func expire(_ entry: inout AppliedEntry) {
         for (key, image) in table.expire(through: entry.stamp) {
             release(image)
             unfinished.removeValue(forKey: key)
@@ -266,20 +267,20 @@ public struct Images: Service {
     /// The complete images that a member lacks.
     public func missing(at member: NodeID) -> [String] {
         table.values.filter { _, image in
-            image.isWhole && image.holders[member] ?? 0 < image.length
+            image.isComplete && image.holders[member] ?? 0 < image.length
         }.map(\.key.text)
     }
 
     /// How many complete images a member lacks, in constant time.
-    public func missingCount(at member: NodeID) -> Int { wholeCount - (heldCounts[member] ?? 0) }
+    public func missingCount(at member: NodeID) -> Int { completeCount - (heldCounts[member] ?? 0) }
 
     /// How many images each member has to fetch: complete images, and uploads whose safe bytes are
     /// not on a majority.
     package func missingCounts(among members: [NodeID]) -> [(id: NodeID, count: Int)] {
-        let endangered = unfinished.compactMap { self[$0.key.text] }
+        let underReplicated = unfinished.compactMap { self[$0.key.text] }
             .filter { !$0.isHeld(by: members) }
         return members.map { member in
-            let uploads = endangered.count { $0.holders[member] ?? 0 < $0.offset }
+            let uploads = underReplicated.count { $0.holders[member] ?? 0 < $0.offset }
             return (member, missingCount(at: member) + uploads)
         }
     }
@@ -314,7 +315,7 @@ public struct Images: Service {
         case .state: return self[id].map { .state(ImageView($0, at: time)) } ?? .absent
         case .list:
             var list: [NamedImage] = []
-            for (key, image) in images(from: TextKey(id)) where image.isWhole {
+            for (key, image) in images(from: TextKey(id)) where image.isComplete {
                 guard list.count < Images.listLimit else { return .list(list, next: key.text) }
                 list.append(
                     NamedImage(id: key.text, name: image.name, length: image.length, at: image.at))
@@ -372,7 +373,7 @@ public struct Images: Service {
             coordinator = known
         } else if kind == 3 {
             guard case (let key, var image)? = table.values.last, image.owner == nil,
-                image.length <= Images.longestImage
+                image.length <= Images.maxLength
             else { throw .malformed }
             image.owner = try reader.stream.string()
             set(key, image)

@@ -10,10 +10,10 @@ public enum Base64 {
         for start in stride(from: 0, to: bytes.count, by: 3) {
             let part = bytes[start..<min(start + 3, bytes.count)]
             let bits = part.reduce(0) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - part.count))
-            for place in 0..<4 {
+            for position in 0..<4 {
                 text.append(
-                    place > part.count
-                        ? UInt8(ascii: "=") : digits[Int(bits >> UInt32(18 - 6 * place)) & 63])
+                    position > part.count
+                        ? UInt8(ascii: "=") : digits[Int(bits >> UInt32(18 - 6 * position)) & 63])
             }
         }
         return String(decoding: text, as: UTF8.self)

@@ -73,8 +73,8 @@ extension CivilTime {
             func put(_ value: Int, width: Int, _ after: Unicode.Scalar) {
                 end += width
                 var rest = value
-                for place in 1...width {
-                    out[end - place] = 48 + UInt8(truncatingIfNeeded: rest % 10)
+                for position in 1...width {
+                    out[end - position] = 48 + UInt8(truncatingIfNeeded: rest % 10)
                     rest /= 10
                 }
                 out[end] = UInt8(ascii: after)

@@ -182,7 +182,7 @@ extension UniqueID {
         put(digits(high), 9, 14)
         put(digits(low >> 32), 19, 24)
         put(digits(low), 28, 32)
-        for place in stride(from: 8, through: 23, by: 5) { text[place] = UInt8(ascii: "-") }
+        for offset in stride(from: 8, through: 23, by: 5) { text[offset] = UInt8(ascii: "-") }
     }
 
     /// Parses the string form, in upper or lower case. Returns nil for anything else.

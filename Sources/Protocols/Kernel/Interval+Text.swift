@@ -14,7 +14,7 @@ extension Interval {
             guard size >= unit, unit < 1_000 || size % (unit / 1_000) == 0 else { continue }
             var text = "\(sign)\(size / unit)"
             if unit >= 1_000, size % unit != 0 {
-                text += "." + Interval.places(size % unit / (unit / 1_000))
+                text += "." + Interval.fractionDigits(size % unit / (unit / 1_000))
             }
             return text + name
         }
@@ -22,7 +22,7 @@ extension Interval {
     }
 
     /// Three decimal places without trailing zeros.
-    private static func places(_ thousandths: UInt64) -> String {
+    private static func fractionDigits(_ thousandths: UInt64) -> String {
         var digits = String(thousandths)
         digits = String(repeating: "0", count: 3 - digits.utf8.count) + digits
         while digits.hasSuffix("0") { digits.removeLast() }
@@ -48,17 +48,17 @@ extension Interval {
     /// precise.
     public static func scaled(_ number: Substring, _ unit: Int64) -> Int64? {
         let parts = number.split(separator: ".", omittingEmptySubsequences: false)
-        guard (1...2).contains(parts.count), let whole = Int64(parts[0]), whole >= 0,
-            whole <= 864_000_000_000_000 / unit
+        guard (1...2).contains(parts.count), let integerPart = Int64(parts[0]), integerPart >= 0,
+            integerPart <= 864_000_000_000_000 / unit
         else { return nil }
-        var value = whole * unit
+        var value = integerPart * unit
         guard parts.count == 2 else { return value }
         guard !parts[1].isEmpty else { return nil }
-        var place = unit
+        var scale = unit
         for digit in parts[1] {
-            place /= 10
-            guard place > 0, let number = digit.wholeNumberValue else { return nil }
-            value += Int64(number) * place
+            scale /= 10
+            guard scale > 0, let number = digit.wholeNumberValue else { return nil }
+            value += Int64(number) * scale
         }
         return value
     }

@@ -89,19 +89,19 @@ extension [UInt8] {
     private static func endOfPlainRun(
         _ text: UnsafeBufferPointer<UInt8>, from start: Int
     ) -> Int {
-        let ones: UInt64 = 0x0101_0101_0101_0101
-        let tops: UInt64 = 0x8080_8080_8080_8080
+        let lowBits: UInt64 = 0x0101_0101_0101_0101
+        let highBits: UInt64 = 0x8080_8080_8080_8080
         let raw = UnsafeRawBufferPointer(text)
         var position = start
         while position + 8 <= raw.count {
             let word = raw.loadUnaligned(fromByteOffset: position, as: UInt64.self)
             // Each term sets the high bit of a byte that is below 0x20, a quote or a backslash. A
             // borrow may also set it in a later byte, which is harmless.
-            let control = (word &- ones &* 0x20) & ~word
-            let quote = word ^ ones &* 0x22
-            let slash = word ^ ones &* 0x5C
-            let found = control | ((quote &- ones) & ~quote) | ((slash &- ones) & ~slash)
-            if found & tops != 0 { break }
+            let control = (word &- lowBits &* 0x20) & ~word
+            let quote = word ^ lowBits &* 0x22
+            let slash = word ^ lowBits &* 0x5C
+            let found = control | ((quote &- lowBits) & ~quote) | ((slash &- lowBits) & ~slash)
+            if found & highBits != 0 { break }
             position += 8
         }
         while position < raw.count {

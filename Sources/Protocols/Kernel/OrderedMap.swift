@@ -21,10 +21,10 @@ public struct Pair<First: Comparable & Sendable, Second: Comparable & Sendable>:
 extension OrderedMap {
     /// The second components of all keys that begin with `first`. `lowest` must be a lower bound
     /// for them.
-    public func partners<First, Second>(of first: First, from least: Second) -> [Second]
+    public func secondKeys<First, Second>(of first: First, from lowest: Second) -> [Second]
     where Key == Pair<First, Second> {
         var found: [Second] = []
-        for (pair, _) in elements(from: Pair(first, least)) {
+        for (pair, _) in elements(from: Pair(first, lowest)) {
             guard pair.first == first else { break }
             found.append(pair.second)
         }
@@ -93,19 +93,19 @@ public struct OrderedMap<Key: Comparable, Value> {
     @inlinable
     public subscript(key: Key) -> Value? {
         get {
-            guard let place = find(key) else { return nil }
-            return blocks[place.block].values[place.offset]
+            guard let position = find(key) else { return nil }
+            return blocks[position.block].values[position.offset]
         }
         set {
             guard let newValue else {
                 removeValue(forKey: key)
                 return
             }
-            let place = lowerBound(of: key)
-            if holds(key, at: place) {
-                blocks[place.block].values[place.offset] = newValue
+            let position = lowerBound(of: key)
+            if hasKey(key, at: position) {
+                blocks[position.block].values[position.offset] = newValue
             } else {
-                insert(key, newValue, at: place)
+                insert(key, newValue, at: position)
             }
         }
     }
@@ -115,17 +115,17 @@ public struct OrderedMap<Key: Comparable, Value> {
     /// The largest key that is less than or equal to `key`.
     @inlinable
     public func keyAtMost(_ key: Key) -> Key? {
-        let place = lowerBound(of: key)
-        if holds(key, at: place) { return key }
-        if place.offset > 0 { return blocks[place.block].keys[place.offset - 1] }
-        return place.block > 0 ? blocks[place.block - 1].keys.last : nil
+        let position = lowerBound(of: key)
+        if hasKey(key, at: position) { return key }
+        if position.offset > 0 { return blocks[position.block].keys[position.offset - 1] }
+        return position.block > 0 ? blocks[position.block - 1].keys.last : nil
     }
 
     /// Calls `body` with the value of `key` without copying it. Returns nil if the key is absent.
     @inlinable
     public func read<Result>(_ key: Key, _ body: (borrowing Value) -> Result) -> Result? {
-        guard let place = find(key) else { return nil }
-        return body(blocks[place.block].values[place.offset])
+        guard let position = find(key) else { return nil }
+        return body(blocks[position.block].values[position.offset])
     }
 
     /// Calls `body` with the value of the smallest key without copying it. Returns nil if the map
@@ -138,8 +138,8 @@ public struct OrderedMap<Key: Comparable, Value> {
     /// Modifies the value of `key` in place. Returns nil and does nothing if the key is absent.
     @inlinable @discardableResult
     public mutating func update<Result>(_ key: Key, _ body: (inout Value) -> Result) -> Result? {
-        guard let place = find(key) else { return nil }
-        return body(&blocks[place.block].values[place.offset])
+        guard let position = find(key) else { return nil }
+        return body(&blocks[position.block].values[position.offset])
     }
 
     /// Modifies the value of `key` in place, first inserting `initial` if the key is absent.
@@ -147,15 +147,15 @@ public struct OrderedMap<Key: Comparable, Value> {
     public mutating func update<Result>(
         _ key: Key, default initial: @autoclosure () -> Value, _ body: (inout Value) -> Result
     ) -> Result {
-        var place = lowerBound(of: key)
-        if !holds(key, at: place) { place = insert(key, initial(), at: place) }
-        return body(&blocks[place.block].values[place.offset])
+        var position = lowerBound(of: key)
+        if !hasKey(key, at: position) { position = insert(key, initial(), at: position) }
+        return body(&blocks[position.block].values[position.offset])
     }
 
     @inlinable @discardableResult
     public mutating func removeValue(forKey key: Key) -> Value? {
-        guard let place = find(key) else { return nil }
-        return remove(at: place).value
+        guard let position = find(key) else { return nil }
+        return remove(at: position).value
     }
 
     /// Removes and returns the pair with the smallest key.
@@ -173,7 +173,7 @@ public struct OrderedMap<Key: Comparable, Value> {
 
     // MARK: - Positions
 
-    @usableFromInline typealias Place = (block: Int, offset: Int)
+    @usableFromInline typealias Position = (block: Int, offset: Int)
 
     /// Counts the keys of a sorted array that satisfy `isBefore`. The binary search is branchless,
     /// because the processor would mispredict half of its branches.
@@ -195,33 +195,33 @@ public struct OrderedMap<Key: Comparable, Value> {
     /// The position at which `key` is or would be inserted. The offset may be one past the end of
     /// its block.
     @inlinable
-    func lowerBound(of key: Key) -> Place {
+    func lowerBound(of key: Key) -> Position {
         guard !blocks.isEmpty else { return (block: 0, offset: 0) }
         let block = Self.count(in: separators) { !(key < $0) }
         return (block: block, offset: Self.count(in: blocks[block].keys) { $0 < key })
     }
 
     @inlinable
-    func holds(_ key: Key, at place: Place) -> Bool {
-        place.block < blocks.count && place.offset < blocks[place.block].keys.count
-            && blocks[place.block].keys[place.offset] == key
+    func hasKey(_ key: Key, at position: Position) -> Bool {
+        position.block < blocks.count && position.offset < blocks[position.block].keys.count
+            && blocks[position.block].keys[position.offset] == key
     }
 
     @inlinable
-    func find(_ key: Key) -> Place? {
-        let place = lowerBound(of: key)
-        return holds(key, at: place) ? place : nil
+    func find(_ key: Key) -> Position? {
+        let position = lowerBound(of: key)
+        return hasKey(key, at: position) ? position : nil
     }
 
     /// Inserts a key that is absent and returns its position.
     @inlinable @discardableResult
-    mutating func insert(_ key: Key, _ value: Value, at wanted: Place) -> Place {
-        var place = wanted
+    mutating func insert(_ key: Key, _ value: Value, at target: Position) -> Position {
+        var position = target
         total += 1
-        let size = blocks.isEmpty ? 0 : blocks[place.block].keys.count
+        let size = blocks.isEmpty ? 0 : blocks[position.block].keys.count
         if blocks.isEmpty || size >= blockLimit {
             // Start a new block for ascending keys. Splitting would leave every block half full.
-            if place.block >= blocks.count - 1, place.offset == size {
+            if position.block >= blocks.count - 1, position.offset == size {
                 var block = Block(keys: [], values: [])
                 if !blocks.isEmpty {
                     separators.append(key)
@@ -233,50 +233,51 @@ public struct OrderedMap<Key: Comparable, Value> {
                 blocks.append(block)
                 return (block: blocks.count - 1, offset: 0)
             }
-            split(place.block)
-            let half = blocks[place.block].keys.count
-            if place.offset > half {
-                place = (block: place.block + 1, offset: place.offset - half)
+            split(position.block)
+            let half = blocks[position.block].keys.count
+            if position.offset > half {
+                position = (block: position.block + 1, offset: position.offset - half)
             }
         }
-        if place.offset == blocks[place.block].keys.count {
+        if position.offset == blocks[position.block].keys.count {
             // `append` costs a quarter of an `insert` at the end.
-            blocks[place.block].keys.append(key)
-            blocks[place.block].values.append(value)
+            blocks[position.block].keys.append(key)
+            blocks[position.block].values.append(value)
         } else {
-            blocks[place.block].keys.insert(key, at: place.offset)
-            blocks[place.block].values.insert(value, at: place.offset)
+            blocks[position.block].keys.insert(key, at: position.offset)
+            blocks[position.block].values.insert(value, at: position.offset)
         }
-        return place
+        return position
     }
 
     @inlinable
-    mutating func split(_ number: Int) {
-        let half = blocks[number].keys.count / 2
+    mutating func split(_ blockIndex: Int) {
+        let half = blocks[blockIndex].keys.count / 2
         let upper = Block(
-            keys: Array(blocks[number].keys[half...]), values: Array(blocks[number].values[half...])
+            keys: Array(blocks[blockIndex].keys[half...]),
+            values: Array(blocks[blockIndex].values[half...])
         )
-        blocks[number].keys.removeSubrange(half...)
-        blocks[number].values.removeSubrange(half...)
-        separators.insert(upper.keys[0], at: number)
-        blocks.insert(upper, at: number + 1)
+        blocks[blockIndex].keys.removeSubrange(half...)
+        blocks[blockIndex].values.removeSubrange(half...)
+        separators.insert(upper.keys[0], at: blockIndex)
+        blocks.insert(upper, at: blockIndex + 1)
     }
 
     @inlinable
-    mutating func remove(at place: Place) -> Element {
+    mutating func remove(at position: Position) -> Element {
         total -= 1
-        let key = blocks[place.block].keys.remove(at: place.offset)
-        let value = blocks[place.block].values.remove(at: place.offset)
-        let size = blocks[place.block].keys.count
+        let key = blocks[position.block].keys.remove(at: position.offset)
+        let value = blocks[position.block].values.remove(at: position.offset)
+        let size = blocks[position.block].keys.count
         if isEmpty, blocks[0].keys.capacity <= 16 { return (key, value) }
         if size == 0 {
-            blocks.remove(at: place.block)
-            if !separators.isEmpty { separators.remove(at: Swift.max(0, place.block - 1)) }
+            blocks.remove(at: position.block)
+            if !separators.isEmpty { separators.remove(at: Swift.max(0, position.block - 1)) }
         } else if size < mergeBelow {
-            if place.block + 1 < blocks.count {
-                merge(place.block)
-            } else if place.block > 0 {
-                merge(place.block - 1)
+            if position.block + 1 < blocks.count {
+                merge(position.block)
+            } else if position.block > 0 {
+                merge(position.block - 1)
             }
         }
         return (key, value)
@@ -284,13 +285,13 @@ public struct OrderedMap<Key: Comparable, Value> {
 
     /// Merges a block with the next one if the result is small enough.
     @inlinable
-    mutating func merge(_ number: Int) {
-        let size = blocks[number].keys.count + blocks[number + 1].keys.count
+    mutating func merge(_ blockIndex: Int) {
+        let size = blocks[blockIndex].keys.count + blocks[blockIndex + 1].keys.count
         guard size <= mergedLimit else { return }
-        let next = blocks.remove(at: number + 1)
-        separators.remove(at: number)
-        blocks[number].keys.append(contentsOf: next.keys)
-        blocks[number].values.append(contentsOf: next.values)
+        let next = blocks.remove(at: blockIndex + 1)
+        separators.remove(at: blockIndex)
+        blocks[blockIndex].keys.append(contentsOf: next.keys)
+        blocks[blockIndex].values.append(contentsOf: next.values)
     }
 }
 
@@ -298,24 +299,24 @@ extension OrderedMap: Sequence {
     /// Iterates in ascending key order over the map as it was when the iterator was created.
     public struct Iterator: IteratorProtocol, Sequence {
         @usableFromInline let blocks: [Block]
-        @usableFromInline var place: Place
+        @usableFromInline var position: Position
 
-        @inlinable init(blocks: [Block], place: Place) {
+        @inlinable init(blocks: [Block], position: Position) {
             self.blocks = blocks
-            self.place = place
+            self.position = position
         }
 
         @inlinable
         public mutating func next() -> Element? {
-            while place.block < blocks.count {
-                if place.offset < blocks[place.block].keys.count {
-                    defer { place.offset += 1 }
+            while position.block < blocks.count {
+                if position.offset < blocks[position.block].keys.count {
+                    defer { position.offset += 1 }
                     return (
-                        blocks[place.block].keys[place.offset],
-                        blocks[place.block].values[place.offset]
+                        blocks[position.block].keys[position.offset],
+                        blocks[position.block].values[position.offset]
                     )
                 }
-                place = (block: place.block + 1, offset: 0)
+                position = (block: position.block + 1, offset: 0)
             }
             return nil
         }
@@ -323,13 +324,13 @@ extension OrderedMap: Sequence {
 
     @inlinable
     public func makeIterator() -> Iterator {
-        Iterator(blocks: blocks, place: (block: 0, offset: 0))
+        Iterator(blocks: blocks, position: (block: 0, offset: 0))
     }
 
     /// The pairs whose key is greater than or equal to `key`, in ascending order.
     @inlinable
     public func elements(from key: Key) -> Iterator {
-        Iterator(blocks: blocks, place: lowerBound(of: key))
+        Iterator(blocks: blocks, position: lowerBound(of: key))
     }
 
     @inlinable public var underestimatedCount: Int { count }
@@ -344,8 +345,8 @@ extension OrderedMap: Equatable where Value: Equatable {
     @inlinable
     public static func == (a: OrderedMap, b: OrderedMap) -> Bool {
         guard a.count == b.count else { return false }
-        let isCopy = a.blocks.withUnsafeBufferPointer { own in
-            b.blocks.withUnsafeBufferPointer { $0.baseAddress == own.baseAddress }
+        let isCopy = a.blocks.withUnsafeBufferPointer { buffer in
+            b.blocks.withUnsafeBufferPointer { $0.baseAddress == buffer.baseAddress }
         }
         if isCopy { return true }
         var others = b.makeIterator()

@@ -24,7 +24,7 @@ public struct Prng: RandomNumberGenerator, Equatable, Sendable {
 
     /// A number in `0 ..< bound`; `bound` must be positive.
     public mutating func below(_ bound: UInt64) -> UInt64 {
-        precondition(bound > 0, "an empty range has no member to draw")
+        precondition(bound > 0, "cannot draw from an empty range")
         return next().multipliedFullWidth(by: bound).high
     }
 

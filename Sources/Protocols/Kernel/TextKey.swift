@@ -6,18 +6,18 @@ public struct TextKey: Comparable, Sendable {
     public let text: String
     /// The first 16 bytes as two big-endian words. They decide most comparisons without reading the
     /// string.
-    private let head: UInt64
-    private let neck: UInt64
+    private let firstWord: UInt64
+    private let secondWord: UInt64
 
     public init(_ text: String) {
         self.text = text
         var text = text
-        (head, neck) = text.withUTF8 { (Self.number($0, from: 0), Self.number($0, from: 8)) }
+        (firstWord, secondWord) = text.withUTF8 { (Self.word($0, from: 0), Self.word($0, from: 8)) }
     }
 
     /// Eight bytes as a big-endian word, padded with zeros past the end.
     @inline(__always)
-    private static func number(_ bytes: UnsafeBufferPointer<UInt8>, from start: Int) -> UInt64 {
+    private static func word(_ bytes: UnsafeBufferPointer<UInt8>, from start: Int) -> UInt64 {
         guard bytes.count < start + 8 else {
             let raw = UnsafeRawBufferPointer(bytes)
             return UInt64(bigEndian: raw.loadUnaligned(fromByteOffset: start, as: UInt64.self))
@@ -27,45 +27,46 @@ public struct TextKey: Comparable, Sendable {
     }
 
     public static func == (a: TextKey, b: TextKey) -> Bool {
-        a.head == b.head && a.neck == b.neck && order(a.text, b.text) == 0
+        a.firstWord == b.firstWord && a.secondWord == b.secondWord && compare(a.text, b.text) == 0
     }
 
     /// Orders by the first byte that differs, then by length.
     public static func < (a: TextKey, b: TextKey) -> Bool {
-        guard a.head == b.head else { return a.head < b.head }
-        return a.neck == b.neck ? order(a.text, b.text) < 0 : a.neck < b.neck
+        guard a.firstWord == b.firstWord else { return a.firstWord < b.firstWord }
+        return a.secondWord == b.secondWord
+            ? compare(a.text, b.text) < 0 : a.secondWord < b.secondWord
     }
 
     /// Negative if the key sorts before `bytes`, 0 if they are equal, and positive otherwise.
-    public func order(to bytes: UnsafeRawBufferPointer) -> Int {
+    public func compare(to bytes: UnsafeRawBufferPointer) -> Int {
         var text = text
-        return text.withUTF8 { TextKey.order(UnsafeRawBufferPointer($0), bytes) }
+        return text.withUTF8 { TextKey.compare(UnsafeRawBufferPointer($0), bytes) }
     }
 
-    private static func order(_ a: String, _ b: String) -> Int {
+    private static func compare(_ a: String, _ b: String) -> Int {
         // The first 16 bytes are equal. If the shorter string ends there, the length decides.
         if min(a.utf8.count, b.utf8.count) <= 16 { return a.utf8.count - b.utf8.count }
         var a = a
         var b = b
         return a.withUTF8 { left in
             b.withUTF8 { right in
-                order(UnsafeRawBufferPointer(left), UnsafeRawBufferPointer(right))
+                compare(UnsafeRawBufferPointer(left), UnsafeRawBufferPointer(right))
             }
         }
     }
 
-    private static func order(
+    private static func compare(
         _ left: UnsafeRawBufferPointer, _ right: UnsafeRawBufferPointer
     ) -> Int {
-        let shared = min(left.count, right.count)
+        let commonLength = min(left.count, right.count)
         var offset = 0
-        while offset + 8 <= shared {
+        while offset + 8 <= commonLength {
             let a = left.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
             let b = right.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
             if a != b { return UInt64(bigEndian: a) < UInt64(bigEndian: b) ? -1 : 1 }
             offset += 8
         }
-        while offset < shared {
+        while offset < commonLength {
             if left[offset] != right[offset] { return left[offset] < right[offset] ? -1 : 1 }
             offset += 1
         }

@@ -11,7 +11,7 @@ public enum TextRules {
     public static let maximumDescription = 4_096
 
     /// Checks only the length, which is enough for a name that refers to something that exists.
-    public static func isLabel(_ name: String) -> Bool {
+    public static func hasValidNameLength(_ name: String) -> Bool {
         !name.isEmpty && name.utf8.count <= maximumName
     }
 
@@ -23,12 +23,12 @@ public enum TextRules {
     /// Validates a new name: it must have no control characters and no leading or trailing
     /// whitespace.
     public static func isName(_ name: String) -> Bool {
-        guard isLabel(name) else { return false }
+        guard hasValidNameLength(name) else { return false }
         let scalars = name.unicodeScalars
         guard let first = scalars.first, let last = scalars.last,
             !first.properties.isWhitespace, !last.properties.isWhitespace
         else { return false }
-        return scalars.allSatisfy { !isControl($0) && !isNoCharacter($0) }
+        return scalars.allSatisfy { !isControl($0) && !isNoncharacter($0) }
     }
 
     /// Validates a description: it must be within the limit, and the only control characters
@@ -36,11 +36,11 @@ public enum TextRules {
     public static func isDescription(_ text: String) -> Bool {
         text.utf8.count <= maximumDescription
             && text.unicodeScalars.allSatisfy {
-                $0 == "\t" || $0 == "\n" || $0 == "\r" || !isControl($0) && !isNoCharacter($0)
+                $0 == "\t" || $0 == "\n" || $0 == "\r" || !isControl($0) && !isNoncharacter($0)
             }
     }
 
-    public static func fits(_ content: String) -> Bool {
+    public static func fitsContentLimit(_ content: String) -> Bool {
         content.utf8.count <= maximumContent || content.unicodeScalars.count <= maximumContent
     }
 
@@ -56,17 +56,17 @@ public enum TextRules {
             }
             return isVisible
         }
-        return isPlain || isUnusualContent(content)
+        return isPlain || isContentSlowPath(content)
     }
 
     /// Handles content that is not a single line of printable ASCII.
-    private static func isUnusualContent(_ content: String) -> Bool {
+    private static func isContentSlowPath(_ content: String) -> Bool {
         var isVisible = false
         for scalar in content.unicodeScalars {
             switch scalar {
             case "\t", "\n", "\r": break
             default:
-                if isControl(scalar) || isNoCharacter(scalar) { return false }
+                if isControl(scalar) || isNoncharacter(scalar) { return false }
                 if !scalar.properties.isWhitespace { isVisible = true }
             }
         }
@@ -79,7 +79,7 @@ public enum TextRules {
     }
 
     /// The two Unicode noncharacters that XML excludes.
-    private static func isNoCharacter(_ scalar: Unicode.Scalar) -> Bool {
+    private static func isNoncharacter(_ scalar: Unicode.Scalar) -> Bool {
         scalar.value == 0xFFFE || scalar.value == 0xFFFF
     }
 }

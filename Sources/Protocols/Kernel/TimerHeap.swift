@@ -4,7 +4,7 @@
 /// heaps are equal if they hold the same deadlines.
 public struct TimerHeap<Time: Comparable, ID: Comparable> {
     @usableFromInline
-    struct Place: Comparable {
+    struct Key: Comparable {
         @usableFromInline let time: Time
         @usableFromInline let id: ID
 
@@ -15,10 +15,10 @@ public struct TimerHeap<Time: Comparable, ID: Comparable> {
         }
 
         @inlinable
-        static func < (a: Place, b: Place) -> Bool { (a.time, a.id) < (b.time, b.id) }
+        static func < (a: Key, b: Key) -> Bool { (a.time, a.id) < (b.time, b.id) }
     }
 
-    @usableFromInline var order = OrderedMap<Place, Nothing>()
+    @usableFromInline var order = OrderedMap<Key, Nothing>()
     @usableFromInline var times = OrderedMap<ID, Time>()
 
     @inlinable public init() {}
@@ -41,19 +41,19 @@ public struct TimerHeap<Time: Comparable, ID: Comparable> {
     /// Sets the deadline of an ID, replacing any previous one.
     @inlinable
     public mutating func schedule(_ id: ID, at time: Time) {
-        let known = times.count
+        let previousCount = times.count
         let old = times.update(id, default: time) { exchange(&$0, with: time) }
-        if times.count == known {
+        if times.count == previousCount {
             guard old != time else { return }
-            order.removeValue(forKey: Place(old, id))
+            order.removeValue(forKey: Key(old, id))
         }
-        order[Place(time, id)] = Nothing()
+        order[Key(time, id)] = Nothing()
     }
 
     @inlinable
     public mutating func cancel(_ id: ID) {
         guard let time = times.removeValue(forKey: id) else { return }
-        order.removeValue(forKey: Place(time, id))
+        order.removeValue(forKey: Key(time, id))
     }
 
     /// Removes and returns the earliest deadline if it is at or before `now`.
@@ -65,7 +65,7 @@ public struct TimerHeap<Time: Comparable, ID: Comparable> {
     }
 }
 
-extension TimerHeap.Place: Sendable where Time: Sendable, ID: Sendable {}
+extension TimerHeap.Key: Sendable where Time: Sendable, ID: Sendable {}
 extension TimerHeap: Sendable where Time: Sendable, ID: Sendable {}
 
 extension TimerHeap: Equatable {

@@ -1,7 +1,7 @@
 /// A command to one lock.
 public enum LockCommand: Wire {
     /// Acquires the lock, or waits for it.
-    case acquire(LockWish)
+    case acquire(AcquireOptions)
     /// Renews the lease of the grant with this fence.
     case renew(fence: UInt64, lease: Interval)
     /// Releases the lock. Without a fence, releases the first grant to an anonymous client.
@@ -9,7 +9,7 @@ public enum LockCommand: Wire {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .acquire(let wish): writer.write(kind: 0, wish)
+        case .acquire(let options): writer.write(kind: 0, options)
         case .renew(let fence, let lease): writer.write(kind: 1, fence, lease)
         case .release(let fence): writer.write(kind: 2, fence)
         }
@@ -26,7 +26,7 @@ public enum LockCommand: Wire {
 }
 
 /// Options for acquiring a lock.
-public struct LockWish: Wire {
+public struct AcquireOptions: Wire {
     /// The name that the client chose for itself; empty if it is anonymous.
     public var owner: String
     /// A shared lock can have several holders at once, provided that all of them share it.

@@ -14,11 +14,11 @@ public struct Locks: Service {
     /// The locks that are held.
     private(set) var table = OrderedMap<TextKey, Lock>()
     /// The claims of each named owner, for deadlock detection.
-    private var seats = OrderedMap<Pair<TextKey, LockPlaceID>, Nothing>()
+    private var claimsByOwner = OrderedMap<Pair<TextKey, LockClaimID>, Nothing>()
     /// The claims by the command that created them.
-    private var asked = OrderedMap<Pair<Ticket, LockPlaceID>, Nothing>()
+    private var claimsByTicket = OrderedMap<Pair<Ticket, LockClaimID>, Nothing>()
     /// When leases expire and waits time out.
-    private var ends = TimerHeap<ClusterTime, LockPlaceID>()
+    private var expiries = TimerHeap<ClusterTime, LockClaimID>()
     /// The last number assigned to a claim. A holder's number is its fence.
     private(set) var lastNumber: UInt64 = 0
     /// Estimated memory use.
@@ -32,30 +32,30 @@ public struct Locks: Service {
     public static let since: UInt32 = 3
     /// `complete` would answer `stale` for a lock that the same batch has granted and released.
     public static let canUndoInBatch = true
-    public static let longestLease = Interval.seconds(24 * 3_600)
-    public static let longestWait = Interval.seconds(3_600)
+    public static let maxLease = Interval.seconds(24 * 3_600)
+    public static let maxWait = Interval.seconds(3_600)
     /// The maximum number of leases and waits that one entry expires. Later entries expire the
     /// rest.
-    private static let endsPerEntry = 1_000
+    private static let maxExpiriesPerEntry = 1_000
     /// The maximum number of claims that one deadlock search visits.
-    private static let ringReach = 10_000
+    private static let deadlockSearchLimit = 10_000
 
     public init() {}
 
     /// Checks the owner's name and the bounds of the lease and the wait.
-    public static func isSound(_ command: LockCommand, for name: String) -> Bool {
-        func isLease(_ lease: Interval) -> Bool { lease > .zero && lease <= longestLease }
+    public static func isValid(_ command: LockCommand, for name: String) -> Bool {
+        func isLease(_ lease: Interval) -> Bool { lease > .zero && lease <= maxLease }
         return switch command {
-        case .acquire(let wish):
-            (wish.owner.isEmpty || TextRules.isName(wish.owner)) && isLease(wish.lease)
-                && wish.wait >= .zero && wish.wait <= longestWait
+        case .acquire(let options):
+            (options.owner.isEmpty || TextRules.isName(options.owner)) && isLease(options.lease)
+                && options.wait >= .zero && options.wait <= maxWait
         case .renew(_, let lease): isLease(lease)
         case .release: true
         }
     }
 
     /// True if the lock was granted, renewed or released.
-    public static func isDone(_ answer: LockAnswer) -> Bool {
+    public static func isSuccess(_ answer: LockAnswer) -> Bool {
         switch answer {
         case .granted, .renewed, .released: true
         case .held, .deadlock, .free, .stale, .state, .list: false
@@ -64,7 +64,7 @@ public struct Locks: Service {
 
     /// True if the lock to acquire is free, or the lock to renew or release is held with this
     /// fence.
-    public func isSure(_ command: LockCommand, of name: String, isFirst: Bool) -> Bool {
+    public func cannotFail(_ command: LockCommand, of name: String, isFirst: Bool) -> Bool {
         switch command {
         case .acquire: isFirst && !table.contains(TextKey(name))
         case .renew(let fence, _), .release(let fence?):
@@ -77,34 +77,34 @@ public struct Locks: Service {
     /// stay held until its lease expires. Renewals and releases are accepted even when the state is
     /// full.
     public static func traits(of command: LockCommand) -> CommandTraits {
-        guard case .acquire(let wish) = command else { return CommandTraits(adds: false) }
-        return CommandTraits(gives: true, patience: wish.wait)
+        guard case .acquire(let options) = command else { return CommandTraits(growsState: false) }
+        return CommandTraits(grantsResource: true, maxWait: options.wait)
     }
 
     // MARK: - Commands
 
     public mutating func apply(
-        _ command: LockCommand, to name: String, _ entry: inout Applied
+        _ command: LockCommand, to name: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<LockAnswer> {
-        guard Locks.isSound(command, for: name) else { throw .malformed }
+        guard Locks.isValid(command, for: name) else { throw .malformed }
         let name = TextKey(name)
         switch command {
-        case .acquire(let wish): return acquire(wish, name, &entry)
+        case .acquire(let options): return acquire(options, name, &entry)
         case .renew(let fence, let lease):
             guard let lock = table[name] else { return .done(.free) }
             guard var holder = lock.holders[fence] else { return .done(.stale) }
-            let id = LockPlaceID(name: name, number: fence)
-            holder.end = entry.stamp + lease
+            let id = LockClaimID(name: name, number: fence)
+            holder.expiresAt = entry.stamp + lease
             if entry.version >= 6 {
                 // A renewal proves that the client knows about the lock. Detach the claim from its
                 // ticket, so that it is not revoked when the answer to the original command is
                 // lost, or along with a lock acquired in the same batch as this renewal.
-                asked.removeValue(forKey: Pair(holder.ticket, id))
+                claimsByTicket.removeValue(forKey: Pair(holder.ticket, id))
                 holder.ticket = entry.version >= 7 ? .noCommand : entry.ticket
-                asked[Pair(holder.ticket, id)] = Nothing()
+                claimsByTicket[Pair(holder.ticket, id)] = Nothing()
             }
             table.update(name) { $0.holders[fence] = holder }
-            ends.schedule(id, at: holder.end)
+            expiries.schedule(id, at: holder.expiresAt)
             return .done(.renewed(holder.grant(fence, lease)))
         case .release(let fence):
             guard let lock = table[name] else { return .done(.free) }
@@ -113,61 +113,61 @@ public struct Locks: Service {
             else {
                 return .done(.stale)
             }
-            leave(LockPlaceID(name: name, number: fence))
+            removeClaim(LockClaimID(name: name, number: fence))
             return .done(.released(by: holder.owner, to: grantToWaiters(name, &entry)))
         }
     }
 
     private mutating func acquire(
-        _ wish: LockWish, _ name: TextKey, _ entry: inout Applied
+        _ options: AcquireOptions, _ name: TextKey, _ entry: inout AppliedEntry
     ) -> Reply<LockAnswer> {
         let lock = table[name] ?? Lock()
-        var place = LockPlace(wish, entry.ticket)
-        if lock.admits(place) {
-            place.end = entry.stamp + wish.lease
-            return .done(.granted(place.grant(hold(name, place, &entry), wish.lease)))
+        var claim = LockClaim(options, entry.ticket)
+        if lock.admits(claim) {
+            claim.expiresAt = entry.stamp + options.lease
+            return .done(.granted(claim.grant(addHolder(name, claim, &entry), options.lease)))
         }
-        guard wish.wait > .zero else {
-            return .done(.held(view(of: lock, at: entry.stamp, limit: Locks.shortView)))
+        guard options.wait > .zero else {
+            return .done(.held(view(of: lock, at: entry.stamp, limit: Locks.commandViewLimit)))
         }
-        if let ring = ring(closedBy: place, at: lock, name, entry.version) {
-            return .done(.deadlock(ring))
+        if let cycle = cycle(closedBy: claim, at: lock, name, entry.version) {
+            return .done(.deadlock(cycle))
         }
-        place.end = entry.stamp + wish.wait
+        claim.expiresAt = entry.stamp + options.wait
         let number = nextNumber(&entry)
-        table.update(name) { $0.waiters[number] = place }
-        arrive(place, LockPlaceID(name: name, number: number))
+        table.update(name) { $0.waiters[number] = claim }
+        addToIndexes(claim, LockClaimID(name: name, number: number))
         return .waiting
     }
 
-    private mutating func nextNumber(_ entry: inout Applied) -> UInt64 {
+    private mutating func nextNumber(_ entry: inout AppliedEntry) -> UInt64 {
         lastNumber = max(lastNumber + 1, entry.fence)
         return lastNumber
     }
 
     /// Adds the claim to the lock's holders and returns its fence.
-    private mutating func hold(
-        _ name: TextKey, _ place: LockPlace, _ entry: inout Applied
+    private mutating func addHolder(
+        _ name: TextKey, _ claim: LockClaim, _ entry: inout AppliedEntry
     ) -> UInt64 {
         let fence = nextNumber(&entry)
-        table.update(name, default: Lock()) { $0.holders[fence] = place }
-        arrive(place, LockPlaceID(name: name, number: fence))
+        table.update(name, default: Lock()) { $0.holders[fence] = claim }
+        addToIndexes(claim, LockClaimID(name: name, number: fence))
         return fence
     }
 
     /// Grants the lock to as many of the next waiters as can hold it together. Returns their
     /// owners, at most `commandViewLimit`.
-    private mutating func grantToWaiters(_ name: TextKey, _ entry: inout Applied) -> [String] {
+    private mutating func grantToWaiters(_ name: TextKey, _ entry: inout AppliedEntry) -> [String] {
         var owners: [String] = []
         while let lock = table[name], let (number, waiter) = lock.waiters.first,
             lock.mayHold(waiter)
         {
-            leave(LockPlaceID(name: name, number: number))
+            removeClaim(LockClaimID(name: name, number: number))
             var holder = waiter
-            holder.end = entry.stamp + waiter.lease
-            let fence = hold(name, holder, &entry)
+            holder.expiresAt = entry.stamp + waiter.lease
+            let fence = addHolder(name, holder, &entry)
             entry.settle(holder.ticket, LockAnswer.granted(holder.grant(fence, holder.lease)))
-            if owners.count < Locks.shortView { owners.append(holder.owner) }
+            if owners.count < Locks.commandViewLimit { owners.append(holder.owner) }
         }
         return owners
     }
@@ -176,31 +176,31 @@ public struct Locks: Service {
 
     /// Removes the claim of a client that stopped waiting, or disconnected before receiving its
     /// grant.
-    public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout Applied) {
+    public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout AppliedEntry) {
         let name = TextKey(name)
-        guard let place = place(of: ticket, at: name) else { return }
-        leave(place)
+        guard let claim = claimID(of: ticket, at: name) else { return }
+        removeClaim(claim)
         _ = grantToWaiters(name, &entry)
     }
 
-    private func place(of ticket: Ticket, at name: TextKey) -> LockPlaceID? {
-        var places = asked.elements(from: Pair(ticket, LockPlaceID(name: name, number: 0)))
-        guard let found = places.next()?.key, found.first == ticket, found.second.name == name
+    private func claimID(of ticket: Ticket, at name: TextKey) -> LockClaimID? {
+        var claims = claimsByTicket.elements(from: Pair(ticket, LockClaimID(name: name, number: 0)))
+        guard let found = claims.next()?.key, found.first == ticket, found.second.name == name
         else { return nil }
         return found.second
     }
 
     /// When the next lease expires or wait times out.
-    public var nextExpiry: ClusterTime? { ends.next }
+    public var nextExpiry: ClusterTime? { expiries.next }
 
     /// Expires leases and times out waits that are due.
-    public mutating func expire(_ entry: inout Applied) {
-        for _ in 0..<Locks.endsPerEntry {
-            guard let (id, _) = ends.popFirst(through: entry.stamp) else { return }
+    public mutating func expire(_ entry: inout AppliedEntry) {
+        for _ in 0..<Locks.maxExpiriesPerEntry {
+            guard let (id, _) = expiries.popFirst(through: entry.stamp) else { return }
             let waiter = table[id.name]?.waiters[id.number]
-            leave(id)
+            removeClaim(id)
             if let waiter, let lock = table[id.name] {
-                let view = view(of: lock, at: entry.stamp, limit: Locks.shortView)
+                let view = view(of: lock, at: entry.stamp, limit: Locks.commandViewLimit)
                 entry.settle(waiter.ticket, LockAnswer.held(view))
             }
             _ = grantToWaiters(id.name, &entry)
@@ -210,44 +210,46 @@ public struct Locks: Service {
 
     // MARK: - Claims
 
-    private mutating func arrive(_ place: LockPlace, _ id: LockPlaceID) {
-        ends.schedule(id, at: place.end)
-        asked[Pair(place.ticket, id)] = Nothing()
-        byteCount += Locks.weight(place, id)
-        if !place.owner.isEmpty { seats[Pair(TextKey(place.owner), id)] = Nothing() }
+    private mutating func addToIndexes(_ claim: LockClaim, _ id: LockClaimID) {
+        expiries.schedule(id, at: claim.expiresAt)
+        claimsByTicket[Pair(claim.ticket, id)] = Nothing()
+        byteCount += Locks.size(claim, id)
+        if !claim.owner.isEmpty { claimsByOwner[Pair(TextKey(claim.owner), id)] = Nothing() }
     }
 
-    private mutating func leave(_ id: LockPlaceID) {
-        let (place, isFree) =
+    private mutating func removeClaim(_ id: LockClaimID) {
+        let (claim, isFree) =
             table.update(id.name) { lock in
-                let place =
+                let claim =
                     lock.holders.removeValue(forKey: id.number)
                     ?? lock.waiters.removeValue(forKey: id.number)
-                return (place, lock.holders.isEmpty && lock.waiters.isEmpty)
+                return (claim, lock.holders.isEmpty && lock.waiters.isEmpty)
             } ?? (nil, false)
         if isFree { table.removeValue(forKey: id.name) }
-        guard let place else { return }
-        ends.cancel(id)
-        asked.removeValue(forKey: Pair(place.ticket, id))
-        byteCount -= Locks.weight(place, id)
-        if !place.owner.isEmpty { seats.removeValue(forKey: Pair(TextKey(place.owner), id)) }
+        guard let claim else { return }
+        expiries.cancel(id)
+        claimsByTicket.removeValue(forKey: Pair(claim.ticket, id))
+        byteCount -= Locks.size(claim, id)
+        if !claim.owner.isEmpty {
+            claimsByOwner.removeValue(forKey: Pair(TextKey(claim.owner), id))
+        }
     }
 
-    private static func weight(_ place: LockPlace, _ id: LockPlaceID) -> Int {
-        400 + 2 * (place.owner.utf8.count + id.name.text.utf8.count)
+    private static func size(_ claim: LockClaim, _ id: LockClaimID) -> Int {
+        400 + 2 * (claim.owner.utf8.count + id.name.text.utf8.count)
     }
 
     /// Returns the owners that would deadlock if this claim waited for the lock, or nil. Searches
     /// the wait-for graph depth first.
-    private func ring(
-        closedBy place: LockPlace, at lock: Lock, _ name: TextKey, _ version: UInt32
+    private func cycle(
+        closedBy claim: LockClaim, at lock: Lock, _ name: TextKey, _ version: UInt32
     ) -> [String]? {
-        guard !place.owner.isEmpty, holdsOrWaits(place.owner) else { return nil }
-        let owner = TextKey(place.owner)
+        guard !claim.owner.isEmpty, holdsOrWaits(claim.owner) else { return nil }
+        let owner = TextKey(claim.owner)
         // Maps each visited owner to an owner that waits for it.
-        var found = OrderedMap<TextKey, TextKey>()
-        var open: [TextKey] = []
-        var budget = Locks.ringReach
+        var waiterOf = OrderedMap<TextKey, TextKey>()
+        var stack: [TextKey] = []
+        var budget = Locks.deadlockSearchLimit
         /// The owner that waits for the requester, which closes the cycle.
         var last: TextKey?
         // A later waiter is blocked by the same claims as an earlier waiter of the same lock and
@@ -257,60 +259,60 @@ public struct Locks: Service {
         // An owner's own earlier wait for this lock is not a deadlock: the node that submitted it
         // may have died.
         let onlyWaits = version >= 7 && !lock.isHeld(by: owner)
-        let asked = name
+        let requestedLock = name
         func find(
-            _ lock: Lock, _ name: TextKey, _ place: LockPlace, before number: UInt64,
+            _ lock: Lock, _ name: TextKey, _ claim: LockClaim, before number: UInt64,
             for waiter: TextKey
         ) {
-            let way = Pair(name, place.isShared ? 1 : 0)
-            let start = version >= 7 ? seen[way] : nil
-            seen[way] = max(start ?? 0, number)
-            for blocker in lock.blockers(of: place, from: start, before: number, &budget) {
+            let lockAndMode = Pair(name, claim.isShared ? 1 : 0)
+            let start = version >= 7 ? seen[lockAndMode] : nil
+            seen[lockAndMode] = max(start ?? 0, number)
+            for blocker in lock.blockers(of: claim, from: start, before: number, &budget) {
                 if blocker == owner {
-                    if onlyWaits, name == asked { continue }
+                    if onlyWaits, name == requestedLock { continue }
                     last = waiter
                 }
-                if found.contains(blocker) { continue }
-                found[blocker] = waiter
-                open.append(blocker)
+                if waiterOf.contains(blocker) { continue }
+                waiterOf[blocker] = waiter
+                stack.append(blocker)
             }
         }
-        find(lock, name, place, before: .max, for: owner)
-        while last == nil, budget > 0, let next = open.popLast() {
-            for (seat, _) in seats.elements(from: Locks.firstSeat(of: next)) {
-                guard seat.first == next, budget > 0 else { break }
+        find(lock, name, claim, before: .max, for: owner)
+        while last == nil, budget > 0, let next = stack.popLast() {
+            for (key, _) in claimsByOwner.elements(from: Locks.firstKey(of: next)) {
+                guard key.first == next, budget > 0 else { break }
                 budget -= 1
-                let place = seat.second
-                guard let lock = table[place.name], let waiter = lock.waiters[place.number]
+                let claim = key.second
+                guard let lock = table[claim.name], let waiter = lock.waiters[claim.number]
                 else { continue }
-                find(lock, place.name, waiter, before: place.number, for: next)
+                find(lock, claim.name, waiter, before: claim.number, for: next)
             }
         }
         guard var waiter = last else { return nil }
-        var ring = [owner.text]
-        while waiter != owner, ring.count < Locks.shortView {
-            ring.append(waiter.text)
-            waiter = found[waiter] ?? owner
+        var cycle = [owner.text]
+        while waiter != owner, cycle.count < Locks.commandViewLimit {
+            cycle.append(waiter.text)
+            waiter = waiterOf[waiter] ?? owner
         }
-        return ring.reversed()
+        return cycle.reversed()
     }
 
     private func holdsOrWaits(_ owner: String) -> Bool {
-        var seats = seats.elements(from: Locks.firstSeat(of: TextKey(owner)))
-        return seats.next()?.key.first == TextKey(owner)
+        var claims = claimsByOwner.elements(from: Locks.firstKey(of: TextKey(owner)))
+        return claims.next()?.key.first == TextKey(owner)
     }
 
-    private static func firstSeat(of owner: TextKey) -> Pair<TextKey, LockPlaceID> {
-        Pair(owner, LockPlaceID(name: TextKey(""), number: 0))
+    private static func firstKey(of owner: TextKey) -> Pair<TextKey, LockClaimID> {
+        Pair(owner, LockClaimID(name: TextKey(""), number: 0))
     }
 
     // MARK: - Queries
 
     /// The maximum number of owners in the answer to a command. Sessions store these answers, so
     /// they must be short.
-    private static let shortView = 10
+    private static let commandViewLimit = 10
     /// The maximum number of owners in the answer to a query.
-    private static let longView = 100
+    private static let queryViewLimit = 100
     /// The maximum number of locks in a list.
     private static let listLimit = 500
 
@@ -320,14 +322,15 @@ public struct Locks: Service {
         switch query {
         case .state:
             return .state(
-                view(of: table[TextKey(name)] ?? Lock(), at: time, limit: Locks.longView))
+                view(of: table[TextKey(name)] ?? Lock(), at: time, limit: Locks.queryViewLimit))
         case .list:
             var list: [NamedLock] = []
             for (name, lock) in table.elements(from: TextKey(name)) {
                 guard list.count < Locks.listLimit else { return .list(list, next: name.text) }
                 list.append(
                     NamedLock(
-                        name: name.text, view: view(of: lock, at: time, limit: Locks.shortView)))
+                        name: name.text,
+                        view: view(of: lock, at: time, limit: Locks.commandViewLimit)))
             }
             return .list(list, next: nil)
         }
@@ -336,15 +339,17 @@ public struct Locks: Service {
     /// Updates a grant with the remaining lease, because the answer may be sent late. Answers
     /// `stale` if the lease may have expired; a lock that is in fact still held is freed when it
     /// does expire.
-    public func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
-        func told(_ grant: LockGrant, _ make: (LockGrant) -> LockAnswer) -> ServiceMessage {
-            guard let holder = table[TextKey(answer.key)]?.holders[grant.fence], holder.end > time
+    public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+        func refreshed(_ grant: LockGrant, _ make: (LockGrant) -> LockAnswer) -> ServiceMessage {
+            guard let holder = table[TextKey(answer.key)]?.holders[grant.fence],
+                holder.expiresAt > time
             else { return answer.answered(LockAnswer.stale.encoded()) }
-            return answer.answered(make(holder.grant(grant.fence, holder.end - time)).encoded())
+            return answer.answered(
+                make(holder.grant(grant.fence, holder.expiresAt - time)).encoded())
         }
         return switch answer.answer(of: Locks.self) {
-        case .granted(let grant)?: told(grant, LockAnswer.granted)
-        case .renewed(let grant)?: told(grant, LockAnswer.renewed)
+        case .granted(let grant)?: refreshed(grant, LockAnswer.granted)
+        case .renewed(let grant)?: refreshed(grant, LockAnswer.renewed)
         default: answer
         }
     }
@@ -358,7 +363,7 @@ public struct Locks: Service {
     private func view(of lock: Lock, at stamp: ClusterTime, limit: Int) -> LockView {
         LockView(
             holders: lock.holders.prefix(limit).map { fence, holder in
-                holder.grant(fence, max(.zero, holder.end - stamp))
+                holder.grant(fence, max(.zero, holder.expiresAt - stamp))
             },
             holderCount: lock.holders.count,
             waiters: lock.waiters.prefix(limit).map(\.value.owner),
@@ -372,8 +377,8 @@ public struct Locks: Service {
         fileprivate var lastNumber: UInt64?
         fileprivate var locks: OrderedMap<TextKey, Lock>.Iterator
         fileprivate var name = TextKey("")
-        fileprivate var holders: OrderedMap<UInt64, LockPlace>.Iterator
-        fileprivate var waiters: OrderedMap<UInt64, LockPlace>.Iterator
+        fileprivate var holders: OrderedMap<UInt64, LockClaim>.Iterator
+        fileprivate var waiters: OrderedMap<UInt64, LockClaim>.Iterator
 
         public mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             if let number = lastNumber {
@@ -382,12 +387,12 @@ public struct Locks: Service {
                 return true
             }
             repeat {
-                if let (number, place) = holders.next() {
-                    writer.item { $0.write(kind: 2, name.text, number, place) }
+                if let (number, claim) = holders.next() {
+                    writer.item { $0.write(kind: 2, name.text, number, claim) }
                     return true
                 }
-                if let (number, place) = waiters.next() {
-                    writer.item { $0.write(kind: 3, name.text, number, place) }
+                if let (number, claim) = waiters.next() {
+                    writer.item { $0.write(kind: 3, name.text, number, claim) }
                     return true
                 }
                 guard let (next, lock) = locks.next() else { return false }
@@ -400,7 +405,7 @@ public struct Locks: Service {
 
     /// Produces no parts if no lock was ever claimed.
     public func makeParts() -> Parts {
-        let none = OrderedMap<UInt64, LockPlace>().makeIterator()
+        let none = OrderedMap<UInt64, LockClaim>().makeIterator()
         return Parts(
             lastNumber: lastNumber > 0 ? lastNumber : nil, locks: table.makeIterator(),
             holders: none, waiters: none)
@@ -416,7 +421,7 @@ public struct Locks: Service {
         }
         let name = TextKey(try reader.stream.read())
         let number: UInt64 = try reader.stream.read()
-        let place: LockPlace = try reader.stream.read()
+        let claim: LockClaim = try reader.stream.read()
         let lock = table[name] ?? Lock()
         guard kind == 2 || kind == 3, number <= lastNumber, table.last?.key ?? name <= name,
             lock.holders.last?.key ?? 0 < number || kind == 3,
@@ -424,26 +429,26 @@ public struct Locks: Service {
             !lock.holders.contains(number)
         else { throw .malformed }
         table.update(name, default: Lock()) {
-            if kind == 2 { $0.holders[number] = place } else { $0.waiters[number] = place }
+            if kind == 2 { $0.holders[number] = claim } else { $0.waiters[number] = claim }
         }
-        arrive(place, LockPlaceID(name: name, number: number))
+        addToIndexes(claim, LockClaimID(name: name, number: number))
     }
 }
 
 /// The holders and waiters of one lock.
 struct Lock: Equatable, Sendable {
     /// By fence.
-    var holders = OrderedMap<UInt64, LockPlace>()
+    var holders = OrderedMap<UInt64, LockClaim>()
     /// By number, in order of arrival.
-    var waiters = OrderedMap<UInt64, LockPlace>()
+    var waiters = OrderedMap<UInt64, LockClaim>()
 
     /// True if the claim can be granted without waiting.
-    func admits(_ place: LockPlace) -> Bool { waiters.isEmpty && mayHold(place) }
+    func admits(_ claim: LockClaim) -> Bool { waiters.isEmpty && mayHold(claim) }
 
     /// True if the lock is free, or if both its holders and the claim are shared.
-    func mayHold(_ place: LockPlace) -> Bool {
+    func mayHold(_ claim: LockClaim) -> Bool {
         guard let holder = holders.first else { return true }
-        return holder.value.isShared && place.isShared
+        return holder.value.isShared && claim.isShared
     }
 
     func isHeld(by owner: TextKey) -> Bool {
@@ -453,37 +458,37 @@ struct Lock: Equatable, Sendable {
     /// The owners that block the claim: the holders, and the waiters numbered below `number`. With
     /// `start`, only the waiters from that number on. `budget` limits how many claims are visited.
     func blockers(
-        of place: LockPlace, from start: UInt64?, before number: UInt64, _ budget: inout Int
+        of claim: LockClaim, from start: UInt64?, before number: UInt64, _ budget: inout Int
     ) -> [TextKey] {
         var blockers: [TextKey] = []
-        func look(at other: LockPlace) {
+        func visit(at other: LockClaim) {
             budget -= 1
-            if other.owner.isEmpty || other.isShared && place.isShared { return }
+            if other.owner.isEmpty || other.isShared && claim.isShared { return }
             blockers.append(TextKey(other.owner))
         }
         if start == nil {
-            for (_, holder) in holders where budget > 0 { look(at: holder) }
+            for (_, holder) in holders where budget > 0 { visit(at: holder) }
         }
         for (other, waiter) in waiters.elements(from: start ?? 0) {
             guard other < number, budget > 0 else { break }
-            look(at: waiter)
+            visit(at: waiter)
         }
         return blockers
     }
 }
 
 /// Identifies a holder or waiter of a lock.
-struct LockPlaceID: Comparable, Sendable {
+struct LockClaimID: Comparable, Sendable {
     let name: TextKey
     let number: UInt64
 
-    static func < (a: LockPlaceID, b: LockPlaceID) -> Bool {
+    static func < (a: LockClaimID, b: LockClaimID) -> Bool {
         (a.name, a.number) < (b.name, b.number)
     }
 }
 
 /// A holder or waiter of a lock.
-struct LockPlace: Wire {
+struct LockClaim: Wire {
     /// Empty if the client is anonymous.
     let owner: String
     let isShared: Bool
@@ -491,12 +496,12 @@ struct LockPlace: Wire {
     /// The command that created the claim; `noCommand` after a renewal.
     var ticket: Ticket
     /// When the lease expires or the wait times out.
-    var end = ClusterTime.zero
+    var expiresAt = ClusterTime.zero
 
-    init(_ wish: LockWish, _ ticket: Ticket) {
-        owner = wish.owner
-        isShared = wish.isShared
-        lease = wish.lease
+    init(_ options: AcquireOptions, _ ticket: Ticket) {
+        owner = options.owner
+        isShared = options.isShared
+        lease = options.lease
         self.ticket = ticket
     }
 
@@ -505,7 +510,7 @@ struct LockPlace: Wire {
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(fields: owner, isShared, lease, ticket, end)
+        writer.write(fields: owner, isShared, lease, ticket, expiresAt)
     }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
@@ -513,6 +518,6 @@ struct LockPlace: Wire {
         isShared = try reader.read()
         lease = try reader.read()
         ticket = try reader.read()
-        end = try reader.read()
+        expiresAt = try reader.read()
     }
 }

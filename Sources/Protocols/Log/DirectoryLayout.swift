@@ -102,7 +102,7 @@ enum FileHeader {
     }
 
     static func seal(_ magic: StaticString, _ fields: [UInt8]) -> [UInt8] {
-        precondition(magic.utf8CodeUnitCount == 8, "a magic has eight bytes")
+        precondition(magic.utf8CodeUnitCount == 8, "the magic must be eight bytes")
         var writer = ByteWriter(capacity: overhead + fields.count)
         magic.withUTF8Buffer { writer.bytes.append(contentsOf: $0) }
         writer.write(fixed32: version)

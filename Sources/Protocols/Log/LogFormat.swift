@@ -34,14 +34,14 @@
 /// (Alagappan et al., "Protocol-aware recovery", FAST 2018). `LogWriter.seal` narrows that window.
 enum LogFormat {
     static let magic: StaticString = "PARLEYLG"
-    static let recordHead = 9
-    static let batchContent = 32
-    static let batchSize = recordHead + batchContent
-    static let hardStateContent = 13
-    static let startContent = 16
-    static let entryHead = 25
+    static let recordHeaderSize = 9
+    static let batchContentSize = 32
+    static let batchSize = recordHeaderSize + batchContentSize
+    static let hardStateSize = 13
+    static let startSize = 16
+    static let entryHeaderSize = 25
     /// The maximum size of a batch, in bytes. Lengths are stored in 32 bits.
-    static let maximumContent = 1 << 30
+    static let maximumBatchSize = 1 << 30
 
     /// The exclusive upper bound on indexes, terms, boots, batch numbers and segment numbers, so
     /// that incrementing a decoded value cannot overflow.
@@ -73,7 +73,7 @@ enum LogFormat {
     /// Verifies the CRC of the record at `offset`, which has `content` bytes of content and must be
     /// in bounds.
     static func verifies(_ bytes: [UInt8], at offset: Int, content: Int, seed: UInt32) -> Bool {
-        let end = offset + recordHead + content
+        let end = offset + recordHeaderSize + content
         return CRC32C.extend(self.seed(seed, offset: offset), bytes, in: offset + 4..<end)
             == bytes.load32(at: offset)
     }
@@ -174,11 +174,11 @@ extension BatchHeader {
     init?(_ bytes: [UInt8], at offset: Int, segmentSeed: UInt32) {
         guard offset + LogFormat.batchSize <= bytes.count,
             bytes[offset + 8] == LogFormat.RecordType.batch.rawValue,
-            bytes.load32(at: offset + 4) == UInt32(LogFormat.batchContent),
+            bytes.load32(at: offset + 4) == UInt32(LogFormat.batchContentSize),
             LogFormat.verifies(
-                bytes, at: offset, content: LogFormat.batchContent, seed: segmentSeed)
+                bytes, at: offset, content: LogFormat.batchContentSize, seed: segmentSeed)
         else { return nil }
-        let content = offset + LogFormat.recordHead
+        let content = offset + LogFormat.recordHeaderSize
         boot = Boot(bytes.load64(at: content))
         number = bytes.load64(at: content + 8)
         synced = Int(truncatingIfNeeded: bytes.load64(at: content + 16))
@@ -205,7 +205,7 @@ struct BatchEncoder {
     var count: Int { position }
 
     mutating func write(_ header: BatchHeader) {
-        let start = begin(.batch, content: LogFormat.batchContent)
+        let start = begin(.batch, content: LogFormat.batchContentSize)
         put(header.boot.rawValue)
         put(header.number)
         put(UInt64(header.synced))
@@ -216,7 +216,7 @@ struct BatchEncoder {
     }
 
     mutating func write(_ hardState: HardState) {
-        let start = begin(.hardState, content: LogFormat.hardStateContent)
+        let start = begin(.hardState, content: LogFormat.hardStateSize)
         put(hardState.term.rawValue)
         put(hardState.vote == nil ? 0 : 1 as UInt8)
         put(hardState.vote?.rawValue ?? 0)
@@ -224,14 +224,14 @@ struct BatchEncoder {
     }
 
     mutating func write(_ point: SnapshotPoint) {
-        let start = begin(.start, content: LogFormat.startContent)
+        let start = begin(.start, content: LogFormat.startSize)
         put(point.index.rawValue)
         put(point.term.rawValue)
         finish(start, seed: seed)
     }
 
     mutating func write(_ entry: Entry) {
-        let start = begin(.entry, content: LogFormat.entryHead + entry.payload.count)
+        let start = begin(.entry, content: LogFormat.entryHeaderSize + entry.payload.count)
         put(entry.index.rawValue)
         put(entry.term.rawValue)
         put(entry.stamp.nanoseconds)

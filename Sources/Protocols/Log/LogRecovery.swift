@@ -5,24 +5,24 @@ public enum Damage: String, Equatable, Sendable {
     /// A batch fails verification, and later data proves that it had been synced.
     case batch = "a record that was synced is damaged"
     /// A valid file or record is in the wrong location.
-    case misplaced = "its content belongs elsewhere"
+    case misplaced = "its content belongs to a different file"
     /// A segment's header does not match the end of the previous segment.
     case chain = "it does not continue the file before it"
     /// A record has a valid checksum but invalid content.
-    case malformed = "a record is of no known form"
-    case termWentBack = "the term goes back"
+    case malformed = "a record is malformed"
+    case termWentBack = "the term decreases"
     /// An entry or start record is inconsistent with the preceding records.
     case order = "an entry does not follow the ones before it"
     /// The log was written by a later boot than the identity file records.
     case bootWentBack = "the identity file is older than the log"
     /// The log ends before the position to which it was synced.
-    case shortened = "records that were synced after it are gone"
+    case shortened = "synced records are missing after this offset"
     /// The file is too short or too long.
     case length = "its length is wrong"
     /// A snapshot chunk fails verification.
     case chunk = "a chunk is damaged"
     /// A snapshot's trailer fails verification.
-    case trailer = "its end is damaged"
+    case trailer = "its trailer is damaged"
     case missing = "it is missing"
     /// The snapshot and the log have different terms for the same index.
     case disagreement = "the log and the snapshot disagree"
@@ -69,10 +69,10 @@ extension RecoveryError: CustomStringConvertible {
 }
 
 /// What to do if damage at the end of the log may have affected acknowledged entries.
-public enum LostTail: Sendable {
+public enum LostTailPolicy: Sendable {
     /// Truncate the log and recover the lost entries from the other nodes. Until then, the node's
     /// vote is restricted (`Raft+Repair.swift`).
-    case askMembers
+    case repairFromPeers
     /// Refuse to start if the damaged data was definitely acknowledged. For a single-node cluster,
     /// which has no other copy.
     case refuse
@@ -81,7 +81,7 @@ public enum LostTail: Sendable {
 }
 
 /// The state recovered from a data directory, and the operations that must run before it is used.
-public struct Recovered: Equatable, Sendable {
+public struct RecoveryResult: Equatable, Sendable {
     /// The state that the node starts from.
     public var durable: DurableState
     /// Truncate a torn tail, delete leftover files, sync what was read, increment the boot counter
@@ -111,9 +111,9 @@ extension DataDirectory {
     ///   a time, so only one has to be in memory.
     public static func recover(
         names: [String], incarnation: Incarnation? = nil, node: NodeID? = nil,
-        segmentLimit: Int = LogWriter.usualSegmentLimit, machine: MachineBoot? = nil,
-        lostTail: LostTail = .askMembers, read: (String) -> [UInt8]?
-    ) throws(RecoveryError) -> Recovered? {
+        segmentLimit: Int = LogWriter.defaultSegmentLimit, machine: MachineBoot? = nil,
+        lostTail: LostTailPolicy = .repairFromPeers, read: (String) -> [UInt8]?
+    ) throws(RecoveryError) -> RecoveryResult? {
         let listing = Listing(names)
         guard listing.hasIdentity else {
             if listing.segments.isEmpty && listing.snapshots.isEmpty { return nil }
@@ -135,19 +135,19 @@ extension DataDirectory {
             snapshot = try Snapshot(
                 decoding: try content(file), file: file, incarnation: identity.incarnation)
         }
-        var opening = Opening(
+        var recovery = DirectoryRecovery(
             listing: listing, identity: identity, snapshot: snapshot, segmentLimit: segmentLimit,
             machine: machine, lostTail: lostTail,
-            replay: LogReplay(identity: identity, covered: snapshot?.point.index ?? .zero))
+            replay: LogReplay(identity: identity, snapshotIndex: snapshot?.point.index ?? .zero))
         if listing.hasSyncMark {
-            opening.takeMark(SyncMark(decoding: try content(DataFile.syncMarkName)))
+            recovery.setSyncMark(SyncMark(decoding: try content(DataFile.syncMarkName)))
         }
-        guard !listing.segments.isEmpty else { return try opening.firstStart() }
+        guard !listing.segments.isEmpty else { return try recovery.firstBoot() }
         for number in listing.segments {
             let file = DataFile.logName(number)
-            if let fresh = try opening.take(number, try content(file)) { return fresh }
+            if let fresh = try recovery.readSegment(number, try content(file)) { return fresh }
         }
-        return try opening.finish()
+        return try recovery.finish()
     }
 }
 
@@ -158,7 +158,7 @@ private struct Listing {
     /// The consecutive segments that end with the newest one, in ascending order.
     var segments: [UInt64] = []
     /// Segments before a gap, whose deletion was interrupted by a crash.
-    var orphanedLists: [UInt64] = []
+    var orphanedSegments: [UInt64] = []
     var snapshots: [LogIndex] = []
     var temporaries: [String] = []
 
@@ -177,19 +177,19 @@ private struct Listing {
         snapshots.sort()
         var first = max(segments.count - 1, 0)
         while first > 0, segments[first - 1] == segments[first] - 1 { first -= 1 }
-        orphanedLists = Array(segments[..<first])
+        orphanedSegments = Array(segments[..<first])
         segments.removeFirst(first)
     }
 }
 
 /// The state of one recovery, which reads the segments oldest first.
-private struct Opening {
+private struct DirectoryRecovery {
     let listing: Listing
     let identity: DirectoryIdentity
     let snapshot: Snapshot?
     let segmentLimit: Int
     let machine: MachineBoot?
-    let lostTail: LostTail
+    let lostTail: LostTailPolicy
     var replay: LogReplay
     var segments: [LogWriter.Segment] = []
     var mark: SyncMark?
@@ -198,26 +198,26 @@ private struct Opening {
     /// The length of the last segment's file.
     var fileLength = 0
     /// The operations that remove what a crash left incomplete.
-    var cuts: [FileOperation] = []
+    var cleanupOperations: [FileOperation] = []
     var tornTail = false
     var mayLackTail = false
 
     /// If the mark is damaged (nil), assume the worst: it may have recorded that entries are
     /// missing.
-    mutating func takeMark(_ mark: SyncMark?) {
+    mutating func setSyncMark(_ mark: SyncMark?) {
         self.mark = mark
         mayLackTail = mark?.mayLackTail ?? true
     }
 
-    private var next: DirectoryIdentity {
-        var next = identity
-        next.boot = Boot(identity.boot.rawValue + 1)
-        return next
+    private var nextIdentity: DirectoryIdentity {
+        var nextIdentity = identity
+        nextIdentity.boot = Boot(identity.boot.rawValue + 1)
+        return nextIdentity
     }
 
     /// Creates the log on the first boot of a formatted directory. On any later boot, a missing log
     /// is corruption.
-    mutating func firstStart() throws(RecoveryError) -> Recovered {
+    mutating func firstBoot() throws(RecoveryError) -> RecoveryResult {
         guard identity.boot == Boot(0), snapshot == nil else {
             throw .corrupt(file: DataFile.logName(1), offset: 0, reason: .missing)
         }
@@ -228,47 +228,50 @@ private struct Opening {
         let mark = newMark(LogPosition(segment: 1, offset: SegmentHeader.size))
         let operations =
             deletions + LogWriter.createOperations(header) + mark.saveOperations()
-            + next.saveOperations()
+            + nextIdentity.saveOperations()
         let writer = LogWriter(
-            identity: next, mark: mark, segmentLimit: segmentLimit,
-            segments: [LogWriter.Segment(number: 1, highest: .zero)], guarded: 0, replay: replay,
+            identity: nextIdentity, mark: mark, segmentLimit: segmentLimit,
+            segments: [LogWriter.Segment(number: 1, highestIndex: .zero)], guarded: 0,
+            replay: replay,
             pendingStart: nil, snapshots: [])
-        return Recovered(
-            durable: DurableState(), operations: operations, writer: writer, identity: next,
+        return RecoveryResult(
+            durable: DurableState(), operations: operations, writer: writer, identity: nextIdentity,
             tornTail: false)
     }
 
     /// Replays a segment. Returns a result only if the log turns out to be unused, in which case
     /// this counts as the first boot.
-    mutating func take(_ number: UInt64, _ bytes: [UInt8]) throws(RecoveryError) -> Recovered? {
+    mutating func readSegment(_ number: UInt64, _ bytes: [UInt8]) throws(RecoveryError)
+        -> RecoveryResult?
+    {
         let file = DataFile.logName(number)
         let isLast = number == listing.segments.last
         switch try replay.read(file, number: number, bytes, isLast: isLast) {
         case .read(let length, let torn):
-            segments.append(LogWriter.Segment(number: number, highest: replay.highest))
+            segments.append(LogWriter.Segment(number: number, highestIndex: replay.highestIndex))
             self.length = length
             fileLength = bytes.count
             if torn {
-                cuts.append(.truncate(file, length: length))
+                cleanupOperations.append(.truncate(file, length: length))
                 tornTail = true
             }
-        case .neverBegun where !segments.isEmpty:
-            cuts.append(.delete(file))
-        case .neverBegun:
+        case .unused where !segments.isEmpty:
+            cleanupOperations.append(.delete(file))
+        case .unused:
             guard number == 1, identity.boot == Boot(0) else {
                 throw .corrupt(file: file, offset: 0, reason: .header)
             }
-            return try firstStart()
+            return try firstBoot()
         }
         return nil
     }
 
     /// Combines the log with the snapshot.
-    mutating func finish() throws(RecoveryError) -> Recovered {
+    mutating func finish() throws(RecoveryError) -> RecoveryResult {
         let end = LogPosition(segment: segments[segments.count - 1].number, offset: length)
-        try judgeTail(end)
+        try checkTail(end)
         let point = snapshot?.point ?? .zero
-        try requireCovered(replay.opened)
+        try requireCovered(replay.initialIndex)
         try requireCovered(replay.base)
         var entries: [Entry] = []
         var pendingStart: SnapshotPoint?
@@ -282,23 +285,23 @@ private struct Opening {
         // Write the mark first. Otherwise a crash right after the truncation would make the log
         // look complete.
         let mark = newMark(end)
-        var operations = deletions + mark.saveOperations() + cuts
-        operations += listing.orphanedLists.map { .delete(DataFile.logName($0)) }
+        var operations = deletions + mark.saveOperations() + cleanupOperations
+        operations += listing.orphanedSegments.map { .delete(DataFile.logName($0)) }
         // What was read may be only in the page cache, and it is about to be treated as durable.
         operations.append(.sync(DataFile.logName(end.segment)))
         operations.append(.syncDirectory)
-        operations += next.saveOperations()
+        operations += nextIdentity.saveOperations()
         var writer = LogWriter(
-            identity: next, mark: mark, segmentLimit: segmentLimit, segments: segments,
-            guarded: replay.recorded, replay: replay, pendingStart: pendingStart,
+            identity: nextIdentity, mark: mark, segmentLimit: segmentLimit, segments: segments,
+            guarded: replay.recordedSyncOffset, replay: replay, pendingStart: pendingStart,
             snapshots: listing.snapshots)
         // This comes last, because the identity file must record the new boot before the log does.
         operations += writer.open()
-        return Recovered(
+        return RecoveryResult(
             durable: DurableState(
                 hardState: replay.tail.hardState, snapshot: snapshot, entries: entries,
                 mayLackTail: mayLackTail),
-            operations: operations, writer: writer, identity: next, tornTail: tornTail)
+            operations: operations, writer: writer, identity: nextIdentity, tornTail: tornTail)
     }
 
     private var deletions: [FileOperation] { listing.temporaries.map { .delete($0) } }
@@ -309,7 +312,7 @@ private struct Opening {
     }
 
     /// Decides whether data lost after the last complete batch may have been acknowledged.
-    private mutating func judgeTail(_ end: LogPosition) throws(RecoveryError) {
+    private mutating func checkTail(_ end: LogPosition) throws(RecoveryError) {
         // Only `accept` clears the flag, not `refuse`: a node may have peers even if its settings
         // list none. If it really has none, `Raft.init` skips the repair.
         defer { if lostTail == .accept { mayLackTail = false } }
@@ -340,8 +343,8 @@ private struct Opening {
             throw .snapshotCorrupt(
                 file: DataFile.snapshotName(point.index), offset: 0, reason: .disagreement)
         }
-        let place = point.index - replay.base
-        guard place > 0 else { return replay.baseTerm == point.term }
-        return place <= replay.entries.count && replay.entries[place - 1].term == point.term
+        let offset = point.index - replay.base
+        guard offset > 0 else { return replay.baseTerm == point.term }
+        return offset <= replay.entries.count && replay.entries[offset - 1].term == point.term
     }
 }

@@ -10,23 +10,23 @@ struct LogReplay: Equatable {
     private(set) var base = LogIndex.zero
     /// The log's last index at the point where replay began. Earlier entries were in deleted
     /// segments.
-    private(set) var opened = LogIndex.zero
+    private(set) var initialIndex = LogIndex.zero
     /// The term at `base`; nil if it was in a segment that was deleted.
     private(set) var baseTerm: Term? = Term.zero
     /// The highest synced offset recorded by any batch of the last segment read.
-    private(set) var recorded = 0
+    private(set) var recordedSyncOffset = 0
     /// The highest index ever written to the last segment read.
-    private(set) var highest = LogIndex.zero
+    private(set) var highestIndex = LogIndex.zero
 
     private var boot = Boot(0)
     private var previousLength: Int?
     private let identity: DirectoryIdentity
     /// The snapshot covers the entries through this index, so their payloads are not kept.
-    private let covered: LogIndex
+    private let snapshotIndex: LogIndex
 
-    init(identity: DirectoryIdentity, covered: LogIndex) {
+    init(identity: DirectoryIdentity, snapshotIndex: LogIndex) {
         self.identity = identity
-        self.covered = covered
+        self.snapshotIndex = snapshotIndex
     }
 
     /// The result of reading a segment.
@@ -35,7 +35,7 @@ struct LogReplay: Equatable {
         case read(length: Int, torn: Bool)
         /// The segment was created but never used: even its header is incomplete. The replay state
         /// is unchanged.
-        case neverBegun
+        case unused
     }
 
     /// Reads one segment; only the last one may end in a torn tail.
@@ -52,20 +52,22 @@ struct LogReplay: Equatable {
                 throw .unsupportedVersion(file: file, version: version)
             case .damaged:
                 // The header is synced before a batch is written, so any batch proves corruption.
-                guard isLast, LogReplay.proof(of: 0, in: bytes, from: 0, seed: seed) == nil else {
+                guard isLast, LogReplay.findSyncProof(of: 0, in: bytes, from: 0, seed: seed) == nil
+                else {
                     throw .corrupt(file: file, offset: 0, reason: .header)
                 }
-                return .neverBegun
+                return .unused
             }
         }
-        try enter(header, file: file, number: number)
-        recorded = 0
-        highest = .zero
+        try applyHeader(header, file: file, number: number)
+        recordedSyncOffset = 0
+        highestIndex = .zero
         var offset = SegmentHeader.size
         while offset < bytes.count {
             guard let batch = try nextBatch(file, bytes, at: offset, seed: seed) else {
                 guard isLast,
-                    LogReplay.proof(of: offset, in: bytes, from: offset + 1, seed: seed) == nil
+                    LogReplay.findSyncProof(of: offset, in: bytes, from: offset + 1, seed: seed)
+                        == nil
                 else { throw .corrupt(file: file, offset: offset, reason: .batch) }
                 break
             }
@@ -78,7 +80,7 @@ struct LogReplay: Equatable {
 
     /// Initializes the state from the first segment's header, and checks each later header against
     /// the state replayed so far.
-    private mutating func enter(
+    private mutating func applyHeader(
         _ header: SegmentHeader, file: String, number: UInt64
     ) throws(RecoveryError) {
         guard header.incarnation == identity.incarnation else {
@@ -95,7 +97,7 @@ struct LogReplay: Equatable {
             else { throw .corrupt(file: file, offset: 0, reason: .chain) }
         } else {
             tail = header.tail
-            opened = tail.end.index
+            initialIndex = tail.end.index
             base = tail.end.index
             baseTerm = tail.end.term
         }
@@ -117,12 +119,12 @@ struct LogReplay: Equatable {
         var record = offset + LogFormat.batchSize
         var count = 0
         while record < end {
-            guard record + LogFormat.recordHead <= end,
+            guard record + LogFormat.recordHeaderSize <= end,
                 case let content = Int(bytes.load32(at: record + 4)),
-                content <= end - record - LogFormat.recordHead,
+                content <= end - record - LogFormat.recordHeaderSize,
                 LogFormat.verifies(bytes, at: record, content: content, seed: recordSeed)
             else { return nil }
-            record += LogFormat.recordHead + content
+            record += LogFormat.recordHeaderSize + content
             count += 1
         }
         guard count == batch.count else { return nil }
@@ -137,18 +139,19 @@ struct LogReplay: Equatable {
     ///
     /// Records from earlier boots also count: they were true when written, and synced data is never
     /// rewritten.
-    private static func proof(
+    private static func findSyncProof(
         of offset: Int, in bytes: [UInt8], from: Int, seed: UInt32
     ) -> Int? {
         let type = LogFormat.RecordType.batch.rawValue
-        var place = from
-        while place + LogFormat.batchSize <= bytes.count {
-            if bytes[place + 8] == type,
-                let batch = BatchHeader(bytes, at: place, segmentSeed: seed), batch.synced > offset
+        var candidate = from
+        while candidate + LogFormat.batchSize <= bytes.count {
+            if bytes[candidate + 8] == type,
+                let batch = BatchHeader(bytes, at: candidate, segmentSeed: seed),
+                batch.synced > offset
             {
-                return place
+                return candidate
             }
-            place += 1
+            candidate += 1
         }
         return nil
     }
@@ -160,10 +163,10 @@ struct LogReplay: Equatable {
     ) throws(RecoveryError) {
         tail.nextBatch += 1
         boot = batch.boot
-        recorded = max(recorded, batch.synced)
+        recordedSyncOffset = max(recordedSyncOffset, batch.synced)
         var record = offset + LogFormat.batchSize
         for _ in 0..<batch.count {
-            let content = record + LogFormat.recordHead
+            let content = record + LogFormat.recordHeaderSize
             let end = content + Int(bytes.load32(at: record + 4))
             if let reason = applyRecord(bytes, type: bytes[record + 8], content..<end) {
                 throw .corrupt(file: file, offset: record, reason: reason)
@@ -176,22 +179,22 @@ struct LogReplay: Equatable {
     private mutating func applyRecord(
         _ bytes: [UInt8], type: UInt8, _ content: Range<Int>
     ) -> Damage? {
-        let place = content.lowerBound
+        let start = content.lowerBound
         switch LogFormat.RecordType(rawValue: type) {
         case .hardState:
-            guard content.count == LogFormat.hardStateContent else { return .malformed }
-            let voted = bytes[place + 8] != 0
+            guard content.count == LogFormat.hardStateSize else { return .malformed }
+            let voted = bytes[start + 8] != 0
             let new = HardState(
-                term: Term(bytes.load64(at: place)),
-                vote: voted ? NodeID(bytes.load32(at: place + 9)) : nil)
+                term: Term(bytes.load64(at: start)),
+                vote: voted ? NodeID(bytes.load32(at: start + 9)) : nil)
             guard new.term.rawValue < LogFormat.numberLimit else { return .malformed }
             guard new.term >= tail.hardState.term else { return .termWentBack }
             tail.hardState = new
         case .start:
-            guard content.count == LogFormat.startContent else { return .malformed }
+            guard content.count == LogFormat.startSize else { return .malformed }
             let point = SnapshotPoint(
-                index: LogIndex(bytes.load64(at: place)),
-                term: Term(bytes.load64(at: place + 8)))
+                index: LogIndex(bytes.load64(at: start)),
+                term: Term(bytes.load64(at: start + 8)))
             guard point.index.rawValue < LogFormat.numberLimit,
                 point.term.rawValue < LogFormat.numberLimit
             else { return .malformed }
@@ -202,21 +205,21 @@ struct LogReplay: Equatable {
             baseTerm = point.term
             entries.removeAll()
         case .entry:
-            guard content.count >= LogFormat.entryHead,
-                let kind = EntryKind(rawValue: bytes[place + 24])
-                    ?? EntryKind(ofVersion1: bytes[place + 24])
+            guard content.count >= LogFormat.entryHeaderSize,
+                let kind = EntryKind(rawValue: bytes[start + 24])
+                    ?? EntryKind(ofVersion1: bytes[start + 24])
             else { return .malformed }
-            let index = LogIndex(bytes.load64(at: place))
-            let term = Term(bytes.load64(at: place + 8))
+            let index = LogIndex(bytes.load64(at: start))
+            let term = Term(bytes.load64(at: start + 8))
             guard term.rawValue < LogFormat.numberLimit else { return .malformed }
             let payload =
-                index > covered
-                ? Array(bytes[place + LogFormat.entryHead..<content.upperBound]) : []
+                index > snapshotIndex
+                ? Array(bytes[start + LogFormat.entryHeaderSize..<content.upperBound]) : []
             return append(
                 Entry(
                     index: index, term: term,
                     stamp: ClusterTime(
-                        nanoseconds: Int64(bitPattern: bytes.load64(at: place + 16))),
+                        nanoseconds: Int64(bitPattern: bytes.load64(at: start + 16))),
                     kind: kind, payload: payload))
         case .batch, nil:
             return .malformed
@@ -241,7 +244,7 @@ struct LogReplay: Equatable {
         if let before = entries.last?.term ?? baseTerm, entry.term < before { return .order }
         entries.append(entry)
         tail.end = SnapshotPoint(index: entry.index, term: entry.term)
-        highest = max(highest, entry.index)
+        highestIndex = max(highestIndex, entry.index)
         return nil
     }
 }

@@ -42,11 +42,11 @@ public struct LogWriter: Equatable, Sendable {
     /// A segment's number and the highest index ever written to it.
     struct Segment: Equatable, Sendable {
         var number: UInt64
-        var highest: LogIndex
+        var highestIndex: LogIndex
     }
 
     /// In bytes.
-    public static let usualSegmentLimit = 16 << 20
+    public static let defaultSegmentLimit = 16 << 20
     /// The size of the records, in bytes, above which a batch is split.
     var batchLimit = 64 << 20
 
@@ -78,7 +78,7 @@ public struct LogWriter: Equatable, Sendable {
         identity: DirectoryIdentity, mark: SyncMark, segmentLimit: Int, segments: [Segment],
         guarded: Int, replay: LogReplay, pendingStart: SnapshotPoint?, snapshots: [LogIndex]
     ) {
-        precondition(!segments.isEmpty, "a log has a segment")
+        precondition(!segments.isEmpty, "a log must have a segment")
         let length = mark.position.offset
         machine = mark.machine
         mayLackTail = mark.mayLackTail
@@ -149,15 +149,15 @@ public struct LogWriter: Equatable, Sendable {
     }
 
     /// The operations that save a snapshot. Call `saved` when they complete.
-    public func save(_ snapshot: Snapshot) -> SnapshotSteps {
-        SnapshotSteps(snapshot, incarnation: incarnation)
+    public func save(_ snapshot: Snapshot) -> SnapshotOperations {
+        SnapshotOperations(snapshot, incarnation: incarnation)
     }
 
     /// Records that the snapshot at `index` is durable under its final name.
     public mutating func saved(_ index: LogIndex) {
         guard !snapshots.contains(index) else { return }
-        let place = snapshots.firstIndex { $0 > index } ?? snapshots.count
-        snapshots.insert(index, at: place)
+        let position = snapshots.firstIndex { $0 > index } ?? snapshots.count
+        snapshots.insert(index, at: position)
     }
 
     /// The operations that delete the oldest segments that have no entry after `index`, and all
@@ -169,7 +169,7 @@ public struct LogWriter: Equatable, Sendable {
         guard let newest = snapshots.last, newest >= index else {
             preconditionFailure("only a durable snapshot allows compaction through \(index)")
         }
-        let covered = segments.dropLast().prefix { $0.highest <= index }.count
+        let covered = segments.dropLast().prefix { $0.highestIndex <= index }.count
         guard covered > 0 || snapshots.count > 1 else { return [] }
         var operations = segments.prefix(covered).map {
             FileOperation.delete(DataFile.logName($0.number))
@@ -193,7 +193,8 @@ public struct LogWriter: Equatable, Sendable {
             part.append(
                 LogWrite(hardState: write.hardState, startAfter: write.startAfter, entries: []))
             for entry in write.entries {
-                let size = LogFormat.recordHead + LogFormat.entryHead + entry.payload.count
+                let size =
+                    LogFormat.recordHeaderSize + LogFormat.entryHeaderSize + entry.payload.count
                 if length + size > batchLimit, length > 0 {
                     parts.append(part)
                     part = [LogWrite(entries: [])]
@@ -213,14 +214,14 @@ public struct LogWriter: Equatable, Sendable {
         for write in writes {
             if write.hardState != nil {
                 count += 1
-                length += LogFormat.recordHead + LogFormat.hardStateContent
+                length += LogFormat.recordHeaderSize + LogFormat.hardStateSize
             }
             if write.startAfter != nil {
                 count += 1
-                length += LogFormat.recordHead + LogFormat.startContent
+                length += LogFormat.recordHeaderSize + LogFormat.startSize
             }
             count += write.entries.count
-            length += write.entries.count * (LogFormat.recordHead + LogFormat.entryHead)
+            length += write.entries.count * (LogFormat.recordHeaderSize + LogFormat.entryHeaderSize)
             for entry in write.entries { length += entry.payload.count }
         }
         return (count, length)
@@ -234,9 +235,9 @@ public struct LogWriter: Equatable, Sendable {
         var (count, length) = LogWriter.measure(writes)
         if pendingStart != nil {
             count += 1
-            length += LogFormat.recordHead + LogFormat.startContent
+            length += LogFormat.recordHeaderSize + LogFormat.startSize
         }
-        precondition(length <= LogFormat.maximumContent, "a batch of \(length) bytes is too long")
+        precondition(length <= LogFormat.maximumBatchSize, "a batch of \(length) bytes is too long")
         let size = LogFormat.batchSize + length
         let synced = afterSync ? offset : syncedOffset
         let header = BatchHeader(
@@ -251,10 +252,10 @@ public struct LogWriter: Equatable, Sendable {
                 if let point = write.startAfter { encoder.write(point) }
                 for entry in write.entries { encoder.write(entry) }
             }
-            precondition(encoder.count == size, "a batch is as long as was measured")
+            precondition(encoder.count == size, "the encoded batch differs from its computed size")
             written = size
         }
-        follow(writes)
+        updateTail(writes)
         tail.nextBatch += 1
         recordedOffset = synced
         offset += size
@@ -266,12 +267,12 @@ public struct LogWriter: Equatable, Sendable {
     }
 
     /// Updates `tail` to the state that a replay would reach after these writes.
-    private mutating func follow(_ writes: [LogWrite]) {
-        if let point = pendingStart { startAnew(after: point) }
+    private mutating func updateTail(_ writes: [LogWrite]) {
+        if let point = pendingStart { resetTail(after: point) }
         pendingStart = nil
         for write in writes {
             if let hardState = write.hardState { tail.hardState = hardState }
-            if let point = write.startAfter { startAnew(after: point) }
+            if let point = write.startAfter { resetTail(after: point) }
             for entry in write.entries {
                 precondition(
                     entry.index <= tail.end.index.next && entry.index > tail.start.index,
@@ -279,13 +280,13 @@ public struct LogWriter: Equatable, Sendable {
                 )
                 tail.end = SnapshotPoint(index: entry.index, term: entry.term)
                 let current = segments.count - 1
-                segments[current].highest = max(segments[current].highest, entry.index)
+                segments[current].highestIndex = max(segments[current].highestIndex, entry.index)
             }
         }
     }
 
-    private mutating func startAnew(after point: SnapshotPoint) {
-        precondition(point.index >= tail.start.index, "a log's start never goes back")
+    private mutating func resetTail(after point: SnapshotPoint) {
+        precondition(point.index >= tail.start.index, "the log's start must not decrease")
         tail.start = point
         tail.end = point
     }
@@ -298,7 +299,7 @@ public struct LogWriter: Equatable, Sendable {
         let header = SegmentHeader(
             incarnation: incarnation, segment: number, boot: boot, tail: tail,
             previousLength: offset)
-        segments.append(Segment(number: number, highest: .zero))
+        segments.append(Segment(number: number, highestIndex: .zero))
         name = DataFile.logName(number)
         segmentSeed = LogFormat.seed(incarnation: incarnation, segment: number)
         offset = SegmentHeader.size

@@ -15,7 +15,7 @@ enum SnapshotFormat {
     static let magic: StaticString = "PARLEYSN"
     static let fieldBytes = 36
     static let headerSize = FileHeader.overhead + fieldBytes
-    static let chunkHead = 8
+    static let chunkHeaderSize = 8
     static let trailerSize = 4
 
     static func seed(_ incarnation: Incarnation, _ point: SnapshotPoint) -> UInt32 {
@@ -29,7 +29,7 @@ enum SnapshotFormat {
 ///
 /// They are generated lazily, because checksumming a large snapshot takes time. The chunks are not
 /// copied.
-public struct SnapshotSteps: Sequence, IteratorProtocol, Sendable {
+public struct SnapshotOperations: Sequence, IteratorProtocol, Sendable {
     private let snapshot: Snapshot
     private let seed: UInt32
     private let temporary: String
@@ -49,7 +49,7 @@ public struct SnapshotSteps: Sequence, IteratorProtocol, Sendable {
 
     public mutating func next() -> FileOperation? {
         if ready.isEmpty, number <= snapshot.chunks.count {
-            if number < snapshot.chunks.count { addChunk() } else { addEnd() }
+            if number < snapshot.chunks.count { addChunk() } else { addTrailer() }
             number += 1
         }
         return ready.popFirst()
@@ -57,12 +57,12 @@ public struct SnapshotSteps: Sequence, IteratorProtocol, Sendable {
 
     private mutating func addChunk() {
         let chunk = snapshot.chunks[number]
-        precondition(chunk.count <= Snapshot.maximumChunk, "a chunk is bounded")
+        precondition(chunk.count <= Snapshot.maximumChunk, "a snapshot chunk exceeds the limit")
         let length = UInt32(chunk.count)
         let crc = withUnsafeBytes(of: length.littleEndian) {
             CRC32C.extend(seed ^ UInt32(number), $0)
         }
-        var head = ByteWriter(capacity: SnapshotFormat.chunkHead)
+        var head = ByteWriter(capacity: SnapshotFormat.chunkHeaderSize)
         head.write(fixed32: CRC32C.extend(crc, chunk, in: chunk.indices))
         head.write(fixed32: length)
         trailer = CRC32C.extend(trailer, head.bytes, in: 0..<4)
@@ -70,7 +70,7 @@ public struct SnapshotSteps: Sequence, IteratorProtocol, Sendable {
         if !chunk.isEmpty { ready.append(.append(temporary, chunk)) }
     }
 
-    private mutating func addEnd() {
+    private mutating func addTrailer() {
         var tail = ByteWriter(capacity: SnapshotFormat.trailerSize)
         tail.write(fixed32: trailer)
         ready = [
@@ -123,9 +123,9 @@ extension Snapshot {
         guard DataFile(name: file) == .snapshot(point.index) else {
             throw .snapshotCorrupt(file: file, offset: 0, reason: .misplaced)
         }
-        let room = bytes.count - SnapshotFormat.headerSize - SnapshotFormat.trailerSize
-        guard room >= 0, count <= room / SnapshotFormat.chunkHead,
-            size == UInt64(room - count * SnapshotFormat.chunkHead)
+        let bodySize = bytes.count - SnapshotFormat.headerSize - SnapshotFormat.trailerSize
+        guard bodySize >= 0, count <= bodySize / SnapshotFormat.chunkHeaderSize,
+            size == UInt64(bodySize - count * SnapshotFormat.chunkHeaderSize)
         else { throw .snapshotCorrupt(file: file, offset: bytes.count, reason: .length) }
 
         let seed = SnapshotFormat.seed(expected, point)
@@ -135,7 +135,7 @@ extension Snapshot {
         var chunks: [[UInt8]] = []
         chunks.reserveCapacity(count)
         for number in 0..<count {
-            let content = offset + SnapshotFormat.chunkHead
+            let content = offset + SnapshotFormat.chunkHeaderSize
             guard content <= bytes.count - SnapshotFormat.trailerSize,
                 case let length = Int(bytes.load32(at: offset + 4)),
                 length <= Snapshot.maximumChunk,

@@ -13,44 +13,44 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
     func deadline(_ node: NodeCore) -> Instant? {
         earliest(first.deadline(node), rest.deadline(node))
     }
-    mutating func act(_ node: inout NodeCore) {
-        first.act(&node)
-        rest.act(&node)
+    mutating func afterStep(_ node: inout NodeCore) {
+        first.afterStep(&node)
+        rest.afterStep(&node)
     }
-    mutating func tidy(_ node: inout NodeCore) {
-        first.tidy(&node)
-        rest.tidy(&node)
+    mutating func runPeriodicWork(_ node: inout NodeCore) {
+        first.runPeriodicWork(&node)
+        rest.runPeriodicWork(&node)
     }
-    mutating func goOn(_ node: inout NodeCore) {
-        first.goOn(&node)
-        rest.goOn(&node)
+    mutating func resume(_ node: inout NodeCore) {
+        first.resume(&node)
+        rest.resume(&node)
     }
 
     // MARK: Requests
 
-    mutating func acceptsBeyondLimits(
+    mutating func handleIfExempt(
         _ request: ClientRequest, from connection: ConnectionID, _ pendingCount: Int,
         _ node: inout NodeCore
     ) -> Bool {
-        first.acceptsBeyondLimits(request, from: connection, pendingCount, &node)
-            || rest.acceptsBeyondLimits(request, from: connection, pendingCount, &node)
+        first.handleIfExempt(request, from: connection, pendingCount, &node)
+            || rest.handleIfExempt(request, from: connection, pendingCount, &node)
     }
-    func facts(of request: ClientRequest, _ node: inout NodeCore) -> RequestFacts? {
-        first.facts(of: request, &node) ?? rest.facts(of: request, &node)
+    func requestInfo(of request: ClientRequest, _ node: inout NodeCore) -> RequestInfo? {
+        first.requestInfo(of: request, &node) ?? rest.requestInfo(of: request, &node)
     }
     func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
-        first.refusal(of: request, facts, from: connection, &node)
-            ?? rest.refusal(of: request, facts, from: connection, &node)
+        first.refusal(of: request, info, from: connection, &node)
+            ?? rest.refusal(of: request, info, from: connection, &node)
     }
-    mutating func answersRefused(
+    mutating func handleRefused(
         _ request: ClientRequest, _ refusal: RequestError, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> Bool {
-        first.answersRefused(request, refusal, from: connection, &node)
-            || rest.answersRefused(request, refusal, from: connection, &node)
+        first.handleRefused(request, refusal, from: connection, &node)
+            || rest.handleRefused(request, refusal, from: connection, &node)
     }
     mutating func onRequest(
         _ request: ClientRequest, from connection: ConnectionID, _ node: inout NodeCore
@@ -73,22 +73,23 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.onLateOutcome(of: number, outcome, &node)
         rest.onLateOutcome(of: number, outcome, &node)
     }
-    mutating func goesOn(
+    mutating func shouldKeepRetrying(
         _ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore
     ) -> Bool {
-        first.goesOn(number, mayHaveHappened, &node) || rest.goesOn(number, mayHaveHappened, &node)
+        first.shouldKeepRetrying(number, mayHaveHappened, &node)
+            || rest.shouldKeepRetrying(number, mayHaveHappened, &node)
     }
-    mutating func onGivenUp(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore) {
-        first.onGivenUp(number, mayHaveHappened: mayHaveHappened, &node)
-        rest.onGivenUp(number, mayHaveHappened: mayHaveHappened, &node)
+    mutating func onAbandoned(_ number: UInt64, mayHaveHappened: Bool, _ node: inout NodeCore) {
+        first.onAbandoned(number, mayHaveHappened: mayHaveHappened, &node)
+        rest.onAbandoned(number, mayHaveHappened: mayHaveHappened, &node)
     }
-    mutating func mayRead(_ number: UInt64, _ node: inout NodeCore) {
-        first.mayRead(number, &node)
-        rest.mayRead(number, &node)
+    mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
+        first.onReadReady(number, &node)
+        rest.onReadReady(number, &node)
     }
-    mutating func cannotRead(_ number: UInt64, _ node: inout NodeCore) {
-        first.cannotRead(number, &node)
-        rest.cannotRead(number, &node)
+    mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
+        first.onReadFailed(number, &node)
+        rest.onReadFailed(number, &node)
     }
 
     // MARK: Events
@@ -97,49 +98,51 @@ struct AgentPair<First: ServiceAgent, Rest: ServiceAgent>: ServiceAgent {
         first.onEvent(event, &node)
         rest.onEvent(event, &node)
     }
-    mutating func onNews(_ news: StateEffect, _ node: inout NodeCore) {
-        first.onNews(news, &node)
-        rest.onNews(news, &node)
+    mutating func onStateEvent(_ effect: StateEffect, _ node: inout NodeCore) {
+        first.onStateEvent(effect, &node)
+        rest.onStateEvent(effect, &node)
     }
-    mutating func changed(_ keys: [ServiceKey], _ node: inout NodeCore) {
-        first.changed(keys, &node)
-        rest.changed(keys, &node)
+    mutating func onKeysChanged(_ keys: [ServiceKey], _ node: inout NodeCore) {
+        first.onKeysChanged(keys, &node)
+        rest.onKeysChanged(keys, &node)
     }
-    mutating func membersChanged(_ node: NodeCore) {
-        first.membersChanged(node)
-        rest.membersChanged(node)
+    mutating func onMembersChanged(_ node: NodeCore) {
+        first.onMembersChanged(node)
+        rest.onMembersChanged(node)
     }
-    mutating func memberLeft(_ node: inout NodeCore) {
-        first.memberLeft(&node)
-        rest.memberLeft(&node)
+    mutating func onPeerSessionEnded(_ node: inout NodeCore) {
+        first.onPeerSessionEnded(&node)
+        rest.onPeerSessionEnded(&node)
     }
-    mutating func onTaken(by connection: ConnectionID, _ node: inout NodeCore) {
-        first.onTaken(by: connection, &node)
-        rest.onTaken(by: connection, &node)
+    mutating func onBacklogCleared(by connection: ConnectionID, _ node: inout NodeCore) {
+        first.onBacklogCleared(by: connection, &node)
+        rest.onBacklogCleared(by: connection, &node)
     }
-    mutating func disconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
-        first.disconnected(connection, &node)
-        rest.disconnected(connection, &node)
+    mutating func onDisconnected(_ connection: ConnectionID, _ node: inout NodeCore) {
+        first.onDisconnected(connection, &node)
+        rest.onDisconnected(connection, &node)
     }
     mutating func forget(_ connection: ConnectionID) {
         first.forget(connection)
         rest.forget(connection)
     }
-    mutating func beforeJump(from old: ReplicatedState, _ node: inout NodeCore) {
-        first.beforeJump(from: old, &node)
-        rest.beforeJump(from: old, &node)
+    mutating func onStateReplaced(from old: ReplicatedState, _ node: inout NodeCore) {
+        first.onStateReplaced(from: old, &node)
+        rest.onStateReplaced(from: old, &node)
     }
-    mutating func afterJump(_ node: inout NodeCore) {
-        first.afterJump(&node)
-        rest.afterJump(&node)
+    mutating func afterStateReplaced(_ node: inout NodeCore) {
+        first.afterStateReplaced(&node)
+        rest.afterStateReplaced(&node)
     }
 
     // MARK: Inspection
 
-    func holdings(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
-        first.holdings(node) + rest.holdings(node)
+    func resourceCounts(_ node: NodeCore) -> [(name: StaticString, count: Int)] {
+        first.resourceCounts(node) + rest.resourceCounts(node)
     }
-    func vainWork(_ node: NodeCore) -> StaticString? { first.vainWork(node) ?? rest.vainWork(node) }
+    func orphanedWork(_ node: NodeCore) -> StaticString? {
+        first.orphanedWork(node) ?? rest.orphanedWork(node)
+    }
     func digest(into digest: inout Digest) {
         first.digest(into: &digest)
         rest.digest(into: &digest)

@@ -26,7 +26,7 @@ public struct Backup: Equatable, Sendable {
     }
 
     /// The header of a section.
-    public struct Head: Equatable, Sendable {
+    public struct Header: Equatable, Sendable {
         public let kind: Kind
         /// The size of the body.
         public let length: Int
@@ -38,7 +38,7 @@ public struct Backup: Equatable, Sendable {
         /// Returns nil if the bytes are not a valid header.
         public init?(_ bytes: [UInt8]) {
             var reader = ByteReader(bytes)
-            guard bytes.count == Head.length, let kind = (try? reader.byte()).flatMap(Kind.init),
+            guard bytes.count == Header.length, let kind = (try? reader.byte()).flatMap(Kind.init),
                 let checksum = try? reader.fixed32(), let length = try? reader.fixed64(),
                 length <= 1 << 30
             else { return nil }
@@ -63,7 +63,7 @@ public struct Backup: Equatable, Sendable {
     // MARK: Writing
 
     public static func section(_ kind: Kind, _ body: [UInt8]) -> [UInt8] {
-        var writer = ByteWriter(capacity: body.count + Head.length)
+        var writer = ByteWriter(capacity: body.count + Header.length)
         writer.write(byte: kind.rawValue)
         writer.write(fixed32: CRC32C.extend(0, body, in: body.indices))
         writer.write(fixed64: UInt64(body.count))
@@ -89,7 +89,7 @@ public struct Backup: Equatable, Sendable {
             guard entry < backup.entries.count else { return nil }
             var writer = ByteWriter(capacity: Backup.sectionBytes)
             while entry < backup.entries.count, writer.bytes.count < Backup.sectionBytes {
-                writer.write(backed: backup.entries[entry])
+                writer.write(backupEntry: backup.entries[entry])
                 entry += 1
             }
             return Backup.section(.entries, writer.bytes)
@@ -103,12 +103,12 @@ public struct Backup: Equatable, Sendable {
 
     /// The total size of `sections`.
     public var length: Int {
-        var length = chunks.reduce(0) { $0 + $1.count + 16 + Head.length }
+        var length = chunks.reduce(0) { $0 + $1.count + 16 + Header.length }
         var filled = 0
         for entry in entries {
-            if filled == 0 { length += Head.length }
-            filled += ByteWriter.backedLength(entry)
-            length += ByteWriter.backedLength(entry)
+            if filled == 0 { length += Header.length }
+            filled += ByteWriter.backupLength(entry)
+            length += ByteWriter.backupLength(entry)
             if filled >= Backup.sectionBytes { filled = 0 }
         }
         return length
@@ -117,29 +117,29 @@ public struct Backup: Equatable, Sendable {
     // MARK: Reading
 
     /// Adds the next section.
-    public mutating func add(_ head: Head, _ body: [UInt8]) throws(DecodeError) {
-        guard CRC32C.extend(0, body, in: body.indices) == head.checksum else { throw .malformed }
+    public mutating func add(_ header: Header, _ body: [UInt8]) throws(DecodeError) {
+        guard CRC32C.extend(0, body, in: body.indices) == header.checksum else { throw .malformed }
         var reader = ByteReader(body)
-        switch head.kind {
+        switch header.kind {
         case .chunk:
             point = SnapshotPoint(
                 index: LogIndex(try reader.fixed64()), term: Term(try reader.fixed64()))
             chunks.append(Array(body.dropFirst(16)))
-        case .entries: while !reader.isAtEnd { entries.append(try reader.backedEntry()) }
+        case .entries: while !reader.isAtEnd { entries.append(try reader.readBackupEntry()) }
         case .image, .end: break
         }
     }
 
     /// Adds all sections of an answer to `GET /backup`.
     public mutating func add(sections bytes: [UInt8]) throws(DecodeError) {
-        var place = 0
-        while place < bytes.count {
-            let start = place + Head.length
-            guard let head = Head(Array(bytes[place...].prefix(Head.length))),
-                bytes.count - start >= head.length
+        var offset = 0
+        while offset < bytes.count {
+            let start = offset + Header.length
+            guard let header = Header(Array(bytes[offset...].prefix(Header.length))),
+                bytes.count - start >= header.length
             else { throw .malformed }
-            place = start + head.length
-            try add(head, Array(bytes[start..<place]))
+            offset = start + header.length
+            try add(header, Array(bytes[start..<offset]))
         }
     }
 
@@ -154,9 +154,9 @@ public struct Backup: Equatable, Sendable {
     public func state() throws(DecodeError) -> ReplicatedState {
         let snapshot = chunks.isEmpty ? nil : Snapshot(point: point, chunks: chunks)
         let durable = DurableState(snapshot: snapshot, entries: entries)
-        guard let held = try? FirstVersion.open(durable) else { throw .malformed }
+        guard let opened = try? FirstVersion.open(durable) else { throw .malformed }
         var state = ReplicatedState()
-        if let snapshot = held.snapshot {
+        if let snapshot = opened.snapshot {
             state = try ReplicatedState(snapshotChunks: snapshot.chunks)
         }
         guard state.applied == point else { throw .malformed }
@@ -181,7 +181,7 @@ extension ReplicatedState {
     /// This state as the initial state of a new cluster with these members. All its counters are
     /// above any that the old cluster issued after the backup. Only images whose files exist are
     /// kept. `round` distinguishes several clusters that start from the same state.
-    public func refounded(
+    public func restoredAsNewCluster(
         by members: [NodeID], images: Set<String>, round: UInt64 = 1
     ) -> ReplicatedState {
         var state = self
@@ -189,21 +189,21 @@ extension ReplicatedState {
         // The new cluster has no members that run an older release.
         state.clusterVersion = state.newestVersion
         state.founders = members.sorted().map {
-            Member(id: $0, incarnation: newDirectory(of: $0, round: round))
+            Member(id: $0, incarnation: newIncarnation(of: $0, round: round))
         }
         state.members = state.founders
         state.learners = []
-        state.sessions.forgetDirectories()
+        state.sessions.resetIncarnations()
         state.services.change(Members.self) { $0 = Members() }
         state.services.change(Images.self) { $0.keep(images, at: members) }
-        state.services.chat.raiseNumbers(by: round << 40)
+        state.services.chat.shiftSequences(by: round << 40)
         return state
     }
 
     /// The incarnation of a node in the restored cluster. It is deterministic, so each member knows
     /// those of the others. It includes the program version, because different versions produce
     /// different states and must refuse each other.
-    public func newDirectory(of id: NodeID, round: UInt64 = 1) -> Incarnation {
+    public func newIncarnation(of id: NodeID, round: UInt64 = 1) -> Incarnation {
         var digest = Digest(rollingDigest)
         digest.combine(epoch + round)
         digest.combine(UInt64(newestVersion))
@@ -211,16 +211,16 @@ extension ReplicatedState {
         return Incarnation(digest.value | 1)
     }
 
-    public var wholeImages: [(id: String, name: String, length: UInt64)] {
-        images.table.values.filter { $0.value.isWhole }
+    public var completeImages: [(id: String, name: String, length: UInt64)] {
+        images.table.values.filter { $0.value.isComplete }
             .map { ($0.key.text, $0.value.name, $0.value.length) }
     }
 }
 
 extension ByteWriter {
-    fileprivate static func backedLength(_ entry: Entry) -> Int { entry.payload.count + 29 }
+    fileprivate static func backupLength(_ entry: Entry) -> Int { entry.payload.count + 29 }
 
-    fileprivate mutating func write(backed entry: Entry) {
+    fileprivate mutating func write(backupEntry entry: Entry) {
         write(fixed64: entry.index.rawValue)
         write(fixed64: entry.term.rawValue)
         write(fixed64: UInt64(bitPattern: entry.stamp.nanoseconds))
@@ -231,7 +231,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    fileprivate mutating func backedEntry() throws(DecodeError) -> Entry {
+    fileprivate mutating func readBackupEntry() throws(DecodeError) -> Entry {
         let index = LogIndex(try fixed64())
         let term = Term(try fixed64())
         let stamp = ClusterTime(nanoseconds: Int64(bitPattern: try fixed64()))

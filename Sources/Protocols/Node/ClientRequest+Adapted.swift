@@ -5,8 +5,8 @@ extension ClientRequest {
     /// a new image carries the node's quota, so that uploads started at several nodes at once
     /// cannot exceed it together.
     func adapted(to node: NodeCore) -> ClientRequest {
-        let knowsOwners = node.state.spokenVersion >= Command.callerSince
-        let knowsRefunds = node.state.spokenVersion >= Queues.refundSince
+        let knowsOwners = node.state.effectiveVersion >= Command.callerSince
+        let knowsRefunds = node.state.effectiveVersion >= Queues.refundSince
         let quota =
             knowsOwners && node.configuration.access == .closed
             ? node.configuration.limits.imageQuota : 0

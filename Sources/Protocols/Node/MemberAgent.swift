@@ -6,11 +6,11 @@ extension MemberAgent: ServiceAgent {
     public init(_ configuration: NodeConfiguration, _ now: Instant) {}
 
     public func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
         _ node: inout NodeCore
     ) -> RequestError? {
         // A lazy sequence would keep a copy of the whole node.
-        for message in facts.messages {
+        for message in info.messages {
             if let error = refusal(of: message, node) { return error }
         }
         return nil
@@ -28,8 +28,8 @@ extension MemberAgent: ServiceAgent {
         }
         guard let leaver else { return nil }
         guard node.members.contains(leaver) else {
-            return node.state.lastDirectory(of: leaver) == nil ? .invalidRequest : nil
+            return node.state.lastIncarnation(of: leaver) == nil ? .invalidRequest : nil
         }
-        return node.canDecide(without: leaver) ? nil : .majorityAtRisk
+        return node.hasQuorum(without: leaver) ? nil : .majorityAtRisk
     }
 }

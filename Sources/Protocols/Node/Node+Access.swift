@@ -5,64 +5,68 @@
 extension Node {
     /// Why the caller lacks this permission; nil if it has it. For requests that drivers answer
     /// themselves, such as metrics.
-    public func refusal(of need: Need, by access: Access?) -> RequestError? {
+    public func refusal(of permission: Permission, by access: Access?) -> RequestError? {
         guard core.configuration.access != .open else { return nil }
-        return core.refusal(of: [need], by: access)
+        return core.refusal(of: [permission], by: access)
     }
 
     /// Why the caller may not run this query; nil if it may. For queries that drivers answer from
     /// the local state.
-    public func refusal(of question: ServiceMessage, by access: Access?) -> RequestError? {
+    public func refusal(of query: ServiceMessage, by access: Access?) -> RequestError? {
         guard core.configuration.access != .open else { return nil }
-        let request = ClientRequest.service(question, request: nil)
+        let request = ClientRequest.service(query, request: nil)
         return core.refusal(
-            of: request.needs(RequestFacts(question), core.state).rights, by: access)
+            of: request.requirements(RequestInfo(query), core.state).permissions, by: access)
     }
 
     /// A client has presented a token, or continues without one.
     mutating func onAccess(_ access: Access?, of connection: ConnectionID, lasts: Bool) {
         guard core.clients.isOpen(connection) else { return }
-        let former = core.clients.access(of: connection)
+        let previous = core.clients.access(of: connection)
         core.clients.setAccess(access, of: connection)
-        core.callers.move(from: former, to: access)
+        core.callers.move(from: previous, to: access)
         guard core.configuration.access == .closed else { return }
         guard lasts else {
-            let end = access.map { core.now + $0.remaining(at: core.wallTime) }
-            return core.callers.endWaits(of: connection, at: end)
+            let end = access.map { core.now + $0.remainingLifetime(at: core.wallTime) }
+            return core.callers.setWaitDeadline(of: connection, at: end)
         }
         // The driver may have accepted the token just before it was revoked.
         if let access, core.state.isRevoked(access) { return drop(connection, .noAccess) }
         // The client may be in rooms that the new token does not allow, so it must reconnect and
         // rejoin. Earlier HTTP requests on the connection do not count: they may have come from
         // other callers.
-        if let former, core.callers.lasts(connection), access.map({ $0.includes(former) }) != true {
+        if let previous, core.callers.isLongLived(connection),
+            access.map({ $0.includes(previous) }) != true
+        {
             return drop(connection, .noAccess)
         }
-        let end = access.map { core.now + $0.remaining(at: core.wallTime) }
-        core.callers.expect(connection, until: end ?? core.now + Callers.patience)
+        let end = access.map { core.now + $0.remainingLifetime(at: core.wallTime) }
+        core.callers.setTokenDeadline(
+            connection, until: end ?? core.now + Callers.authenticationTimeout)
     }
 
     /// Returns true if the request may proceed. Otherwise the client gets an error, or the request
     /// is deferred until this node has caught up and knows whether the room exists.
-    mutating func admits(
-        _ request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID,
-        isKnown: Bool
+    mutating func authorize(
+        _ request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID,
+        isCaughtUp: Bool
     ) -> Bool {
-        if request.isContinued {
+        if request.isContinuation {
             guard core.hasLostAccess(connection) else { return true }
             core.mark(.accessEnded)
             drop(connection, .noAccess)
             return false
         }
         let access = core.clients.access(of: connection)
-        let needs = request.needs(facts, core.state, for: access, isKnown: isKnown)
-        guard var error = core.refusal(of: needs.rights, by: access) else {
-            return !isOneTooMany(request, facts, of: access, connection)
+        let requirements = request.requirements(
+            info, core.state, for: access, isCaughtUp: isCaughtUp)
+        guard var error = core.refusal(of: requirements.permissions, by: access) else {
+            return !exceedsCallerLimits(request, info, of: access, connection)
         }
-        if error == .forbidden, needs.hasUnknownRoom {
-            guard isKnown else {
+        if error == .forbidden, requirements.hasUnknownRoom {
+            guard isCaughtUp else {
                 // A deferred request counts against the limits like any other.
-                if let error = refusal(of: request, facts, from: connection) {
+                if let error = refusal(of: request, info, from: connection) {
                     core.emit(.reply(connection, request.failure(error)))
                     return false
                 }
@@ -81,8 +85,9 @@ extension Node {
                 .note(
                     .accessRefused(
                         connection, caller: access?.caller,
-                        needs: needs.rights.isEmpty
-                            ? "a token" : needs.rights.map(\.description).joined(separator: ", "),
+                        needs: requirements.permissions.isEmpty
+                            ? "a token"
+                            : requirements.permissions.map(\.description).joined(separator: ", "),
                         isRefused: isRefused)))
         }
         if isRefused { core.emit(.reply(connection, request.failure(error))) }
@@ -91,24 +96,24 @@ extension Node {
 
     /// Refuses the request if the caller is over its limits. A caller with many connections must
     /// not slow down the others or fill the table of waiting requests.
-    private mutating func isOneTooMany(
-        _ request: ClientRequest, _ facts: RequestFacts, of access: Access?,
+    private mutating func exceedsCallerLimits(
+        _ request: ClientRequest, _ info: RequestInfo, of access: Access?,
         _ connection: ConnectionID
     ) -> Bool {
         guard let access, core.configuration.access == .closed else { return false }
         if core.exceedsRequestShare(
-            access.callerKey, pendingCount: pendingCount, waits: facts.patience > .zero)
+            access.callerKey, pendingCount: pendingCount, waits: info.maxWait > .zero)
         {
             core.mark(.overloadRefused)
             core.emit(.reply(connection, request.failure(.overloaded)))
             return true
         }
         let limits = core.configuration.limits
-        let most = limits.callerConnections
+        let maxConnections = limits.callerConnections
         let isWithin =
-            (most == 0 || core.callers.connections(of: access) <= most)
-            && core.callers.spend(
-                access, facts.cost, rate: limits.callerRate, burst: 2 * limits.callerRate, core.now)
+            (maxConnections == 0 || core.callers.connections(of: access) <= maxConnections)
+            && core.callers.tryConsume(
+                access, info.cost, rate: limits.callerRate, burst: 2 * limits.callerRate, core.now)
         guard !isWithin else { return false }
         core.mark(.rateLimitHit)
         core.emit(.reply(connection, request.failure(.rateLimited)))
@@ -120,16 +125,18 @@ extension Node {
         let shift = reading.milliseconds - core.wallTime.milliseconds
         core.setWallTime(reading)
         guard abs(shift) > 1_000 else { return }
-        for connection in core.callers.lasting { core.callers.expect(connection, until: core.now) }
-        for connection in core.callers.transient {
-            core.callers.endWaits(of: connection, at: core.now)
+        for connection in core.callers.longLived {
+            core.callers.setTokenDeadline(connection, until: core.now)
         }
-        endAccess()
+        for connection in core.callers.shortLived {
+            core.callers.setWaitDeadline(of: connection, at: core.now)
+        }
+        endExpiredAccess()
     }
 
     /// Ends the connections and the waiting requests whose token has expired.
-    mutating func endAccess() {
-        while let connection = core.callers.overdue(core.now) {
+    mutating func endExpiredAccess() {
+        while let connection = core.callers.popOverdue(core.now) {
             guard let access = core.clients.access(of: connection),
                 core.refusal(of: [], by: access) == nil
             else {
@@ -137,27 +144,27 @@ extension Node {
                 drop(connection, .noAccess)
                 continue
             }
-            let rest = max(access.remaining(at: core.wallTime), .seconds(1))
-            core.callers.expect(connection, until: core.now + rest)
+            let remaining = max(access.remainingLifetime(at: core.wallTime), .seconds(1))
+            core.callers.setTokenDeadline(connection, until: core.now + remaining)
         }
-        while let connection = core.callers.overdueWaits(core.now) {
+        while let connection = core.callers.popOverdueWait(core.now) {
             guard let access = core.clients.access(of: connection) else { continue }
             if core.hasLostAccess(connection) { core.endWaits(of: connection) }
             // A revocation may be lifted, and the token then still has to expire.
-            guard !access.isOver(at: core.wallTime) else { continue }
-            let rest = max(access.remaining(at: core.wallTime), .milliseconds(1))
-            core.callers.endWaits(of: connection, at: core.now + rest)
+            guard !access.isExpired(at: core.wallTime) else { continue }
+            let remaining = max(access.remainingLifetime(at: core.wallTime), .milliseconds(1))
+            core.callers.setWaitDeadline(of: connection, at: core.now + remaining)
         }
     }
 
     /// Ends the connections and the waiting requests whose token was revoked.
-    mutating func endRevoked() {
-        for connection in core.callers.lasting {
+    mutating func endRevokedAccess() {
+        for connection in core.callers.longLived {
             if let access = core.clients.access(of: connection), core.state.isRevoked(access) {
                 drop(connection, .noAccess)
             }
         }
-        for connection in core.callers.transient where core.hasLostAccess(connection) {
+        for connection in core.callers.shortLived where core.hasLostAccess(connection) {
             core.endWaits(of: connection)
         }
     }

@@ -3,12 +3,12 @@ extension Node {
     mutating func onConnected(_ connection: ConnectionID) {
         core.clients.open(connection, core.now)
         // The client was already connecting when the drain started.
-        if core.upkeep.isDraining { drop(connection, .serviceRestart) }
+        if core.maintenance.isDraining { drop(connection, .serviceRestart) }
     }
 
     /// Handles a request. One that `authorize` deferred comes back with `isCaughtUp` set.
     mutating func onRequest(
-        _ request: ClientRequest, from connection: ConnectionID, isKnown: Bool = false
+        _ request: ClientRequest, from connection: ConnectionID, isCaughtUp: Bool = false
     ) {
         guard core.clients.touch(connection, core.now) else { return }
         let request = request.adapted(to: core)
@@ -16,21 +16,21 @@ extension Node {
             core.caller = core.clients.access(of: connection)?.callerKey
         }
         defer { core.caller = nil }
-        var facts = facts(of: request)
-        if let caller = core.caller, let name = facts.name {
-            facts.name = IdempotencyKeys.scope(name, to: caller.text)
+        var info = requestInfo(of: request)
+        if let caller = core.caller, let key = info.idempotencyKey {
+            info.idempotencyKey = IdempotencyKeys.scope(key, to: caller.text)
         }
         if core.configuration.access != .open,
-            !admits(request, facts, from: connection, isKnown: isKnown)
+            !authorize(request, info, from: connection, isCaughtUp: isCaughtUp)
         {
             return
         }
-        if agents.acceptsBeyondLimits(request, from: connection, pendingCount, &core) { return }
-        if let error = refusal(of: request, facts, from: connection) {
+        if agents.handleIfExempt(request, from: connection, pendingCount, &core) { return }
+        if let error = refusal(of: request, info, from: connection) {
             if error == .overloaded { core.mark(.overloadRefused) }
             if error == .stateFull { core.mark(.stateLimitHit) }
             if error == .rateLimited { core.mark(.rateLimitHit) }
-            if !agents.answersRefused(request, error, from: connection, &core) {
+            if !agents.handleRefused(request, error, from: connection, &core) {
                 core.emit(.reply(connection, request.failure(error)))
             }
             return
@@ -40,11 +40,11 @@ extension Node {
         case .service(let query, _) where query.isQuery:
             core.read(query, for: connection)
         case .service(let command, let numbering):
-            noteAdministration(facts, by: connection)
-            let isScoped = core.caller != nil && facts.name != nil
+            logAdministration(info, by: connection)
+            let isScoped = core.caller != nil && info.idempotencyKey != nil
             let command =
-                isScoped ? ServiceMessage(Batch(facts.messages, key: facts.name)) : command
-            core.submit(.service(command), numbering: numbering, for: connection, facts)
+                isScoped ? ServiceMessage(Batch(info.messages, key: info.idempotencyKey)) : command
+            core.submit(.service(command), numbering: numbering, for: connection, info)
         case .watch(let query, let known, let wait):
             core.watch(query, known: known, wait: wait, for: connection)
         // Agents handle all other requests.
@@ -52,60 +52,62 @@ extension Node {
         }
     }
 
-    private mutating func facts(of request: ClientRequest) -> RequestFacts {
+    private mutating func requestInfo(of request: ClientRequest) -> RequestInfo {
         switch request {
-        case .openSession: return RequestFacts(growth: .full)
+        case .openSession: return RequestInfo(growth: .full)
         case .service(let message, let numbering):
-            return RequestFacts(message, numbering: numbering)
+            return RequestInfo(message, numbering: numbering)
         case .watch(let query, _, let wait):
-            var facts = RequestFacts(query)
-            facts.patience = wait
-            if !query.isQuery || wait > Watches.longestWait { facts.fault = .invalidRequest }
-            return facts
-        default: return agents.facts(of: request, &core) ?? RequestFacts()
+            var requestInfo = RequestInfo(query)
+            requestInfo.maxWait = wait
+            if !query.isQuery || wait > Watches.maxWait {
+                requestInfo.validationError = .invalidRequest
+            }
+            return requestInfo
+        default: return agents.requestInfo(of: request, &core) ?? RequestInfo()
         }
     }
 
     /// Admission control: why a request is refused before any work is done.
     mutating func refusal(
-        of request: ClientRequest, _ facts: RequestFacts, from connection: ConnectionID
+        of request: ClientRequest, _ info: RequestInfo, from connection: ConnectionID
     ) -> RequestError? {
         let limits = core.configuration.limits
         guard
-            core.clients.spend(
-                connection, facts.cost, rate: limits.rateLimit, burst: limits.rateBurst, core.now)
+            core.clients.tryConsume(
+                connection, info.cost, rate: limits.rateLimit, burst: limits.rateBurst, core.now)
         else { return .rateLimited }
-        if let fault = facts.fault { return fault }
+        if let validationError = info.validationError { return validationError }
         if core.clients.refusesRequests(of: connection) || notReady?.lasts == true {
             return .unavailable
         }
         // Older members could not apply it. A node that has not applied the log yet assumes the
         // oldest version, which every cluster supports.
-        if facts.since > core.state.spokenVersion { return .unavailable }
+        if info.since > core.state.effectiveVersion { return .unavailable }
         guard pendingCount - core.requests.endingWaits < limits.pendingRequests,
             core.requests.bytes < limits.pendingBytes
         else { return .overloaded }
         // Waiting requests have their own limit, so that they cannot crowd out immediate ones.
-        if core.waitCount >= Waiting.limit
+        if core.waitCount >= WaitingCommands.limit
             || core.requests.waiting.bytes >= limits.pendingBytes,
-            facts.patience > .zero
+            info.maxWait > .zero
         {
             return .overloaded
         }
-        if let error = core.growthRefusal(facts), !isAnswered(facts.name) { return error }
-        return agents.refusal(of: request, facts, from: connection, &core)
+        if let error = core.growthRefusal(info), !isAnswered(info.idempotencyKey) { return error }
+        return agents.refusal(of: request, info, from: connection, &core)
     }
 
     /// True if this idempotency key has a stored answer, so the request adds nothing to the state.
     @inline(__always)  // A call would copy the node.
-    private func isAnswered(_ name: String?) -> Bool {
-        guard let name else { return false }
-        return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(name)] != nil
+    private func isAnswered(_ key: String?) -> Bool {
+        guard let key else { return false }
+        return core.state.services.state(of: IdempotencyKeys.self)?.table[TextKey(key)] != nil
     }
 
     /// Writes an audit log line for each administrative command.
-    private mutating func noteAdministration(_ facts: RequestFacts, by connection: ConnectionID) {
-        for message in facts.messages where Services.scope(of: message.service) == Need.node {
+    private mutating func logAdministration(_ info: RequestInfo, by connection: ConnectionID) {
+        for message in info.messages where Services.scope(of: message.service) == Permission.node {
             core.emit(
                 .note(
                     .administered(
@@ -116,7 +118,7 @@ extension Node {
 
     mutating func onDisconnected(_ connection: ConnectionID) {
         guard core.close(connection) else { return }
-        agents.disconnected(connection, &core)
+        agents.onDisconnected(connection, &core)
     }
 
     mutating func onBacklog(_ bytes: Int, of connection: ConnectionID) {
@@ -127,7 +129,7 @@ extension Node {
             return drop(connection, .tooSlow)
         }
         core.clients.setBacklog(bytes, of: connection)
-        if bytes == 0 { agents.onTaken(by: connection, &core) }
+        if bytes == 0 { agents.onBacklogCleared(by: connection, &core) }
     }
 
     /// Closes a client's connection and releases what it held.

@@ -8,31 +8,31 @@ extension Node {
     /// How much each connection adds to the span.
     static let drainPause = Interval.milliseconds(2)
     /// How long the node waits for pending requests after the span.
-    static let drainPatience = Interval.seconds(3)
+    static let drainGracePeriod = Interval.seconds(3)
     /// How often a connection with pending requests is checked again.
     static let drainRetry = Interval.milliseconds(20)
 
     mutating func onDrain() {
-        guard !core.upkeep.isDraining else { return }
+        guard !core.maintenance.isDraining else { return }
         let open = core.clients.connections
         let span = min(core.configuration.limits.drainSpan, Node.drainPause * Int64(open.count))
-        var drain = Drain(until: core.now + span + Node.drainPatience)
+        var drain = Drain(until: core.now + span + Node.drainGracePeriod)
         for connection in open {
             let pause = core.prng.interval(from: .zero, to: span)
             drain.closing.schedule(connection, at: core.now + pause)
         }
-        core.upkeep.drain = drain
-        core.drive(.transfer(nil))
-        goOnDraining()
+        core.maintenance.drain = drain
+        core.stepRaft(.transfer(nil))
+        continueDraining()
     }
 
-    mutating func goOnDraining() {
-        guard core.upkeep.isDraining else { return }
-        while let (connection, _) = core.upkeep.drain?.closing.popFirst(through: core.now) {
+    mutating func continueDraining() {
+        guard core.maintenance.isDraining else { return }
+        while let (connection, _) = core.maintenance.drain?.closing.popFirst(through: core.now) {
             core.clients.refuseRequests(of: connection)
             core.endWatch(of: connection)
             if core.requests.isWaiting(connection) || agents.isWaiting(connection) {
-                core.upkeep.drain?.closing.schedule(connection, at: core.now + Node.drainRetry)
+                core.maintenance.drain?.closing.schedule(connection, at: core.now + Node.drainRetry)
             } else if core.clients.isOpen(connection) {
                 drop(connection, .serviceRestart)
             }
@@ -40,7 +40,9 @@ extension Node {
         let isIdle =
             core.clients.count == 0 && pendingCount == 0 && core.requests.waiting.count == 0
             && (core.raft.role != .leader || core.raft.quorum.voters.count == 1)
-        guard isIdle || core.upkeep.drain.map({ core.now >= $0.until }) ?? false else { return }
+        guard isIdle || core.maintenance.drain.map({ core.now >= $0.until }) ?? false else {
+            return
+        }
         closeAll()
         core.halt(.drained)
     }

@@ -28,27 +28,30 @@ extension Node {
     /// The members that receive the log but do not vote yet.
     public var learners: [NodeID] { core.state.learners.map(\.id) }
     /// The nodes that ask to join and that no operator has added.
-    public var newcomers: [NodeID] { core.wishes.map(core.newcomers) ?? [] }
+    public var newcomers: [NodeID] { core.desiredMembers.map(core.newcomers) ?? [] }
     /// The members that are marked for removal.
     public var leavers: [NodeID] {
-        members.filter { core.wishes?[$0]?.wish == .leaves }
+        members.filter { core.desiredMembers?[$0]?.desiredState == .leaves }
     }
     /// The peer addresses that nodes have announced.
     public var addresses: [(id: NodeID, address: String)] {
-        let rows = core.wishes?.rows ?? []
-        return rows.filter { $0.wish != .leaves && !$0.address.isEmpty }.map { ($0.id, $0.address) }
+        let rows = core.desiredMembers?.rows ?? []
+        return rows.filter { $0.desiredState != .leaves && !$0.address.isEmpty }.map {
+            ($0.id, $0.address)
+        }
     }
     /// The log index of the last leadership transfer request that this node handled; nil if the
     /// node is itself marked for removal.
-    public var followedWish: UInt64? {
-        core.wishes?[configuration.id]?.wish == .leaves ? nil : core.upkeep.handedOver
+    public var lastTransferRequest: UInt64? {
+        core.desiredMembers?[configuration.id]?.desiredState == .leaves
+            ? nil : core.maintenance.lastTransferRequest
     }
     /// The connected peers that this node accepts.
     public var connectedMembers: [NodeID] { core.peering.accepted }
     /// The voters that this node can reach, including itself if it is one, ascending.
     public var liveMembers: [NodeID] {
-        let reached = connectedMembers
-        return members.filter { $0 == configuration.id || reached.contains($0) }.sorted()
+        let connected = connectedMembers
+        return members.filter { $0 == configuration.id || connected.contains($0) }.sorted()
     }
     /// The unsent bytes for a client, as last reported by the driver; `nil` if it is not connected.
     public func backlog(of connection: ConnectionID) -> Int? {
@@ -57,7 +60,7 @@ extension Node {
 
     /// Answers a query from the local state, which may be stale; nil if no service can decode it.
     public func answer(_ query: ServiceMessage, at now: Instant) -> ServiceMessage? {
-        core.copied(query, at: now)
+        core.localAnswer(query, at: now)
     }
 
     /// How stale the local state may be. Nil until the node first catches up.
@@ -67,21 +70,21 @@ extension Node {
     ///
     /// The simulator calls this after each step, so it takes a pointer: `self` would be copied.
     public static func waitingSince(_ node: UnsafePointer<Node>) -> Instant? {
-        node.pointee.core.requests.ownDeadline.map {
+        node.pointee.core.requests.pendingDeadline.map {
             $0 - node.pointee.core.configuration.limits.requestTimeout
         }
     }
 
     /// Describes work that the node still does for a disconnected client; nil if there is none.
-    public var vainWork: StaticString? {
+    public var orphanedWork: StaticString? {
         let isOpen = core.clients.isOpen
-        if !core.requests.waiting.areForClients(where: isOpen) { return "a place in a line" }
-        return agents.vainWork(core)
+        if !core.requests.waiting.hasOnlyClients(where: isOpen) { return "a wait queue entry" }
+        return agents.orphanedWork(core)
     }
 
     /// The node's resources by name, for leak checks. All counts return to zero once all clients
     /// have left and the node is idle.
-    public var holdings: [(name: StaticString, count: Int)] {
+    public var resourceCounts: [(name: StaticString, count: Int)] {
         [
             ("connections", core.clients.count),
             ("requests", pendingCount),
@@ -89,10 +92,10 @@ extension Node {
             ("bytes of requests", pendingBytes + waitingBytes),
             ("numbered requests", core.requests.numberedCount),
             ("watches", core.watches.count),
-            ("snapshots under way", core.encoder.count + core.restoration.count),
+            ("snapshots in progress", core.encoder.count + core.restoration.count),
             ("tickets", state.sessions.tickets.waitingCount),
             ("client sessions", state.sessions.clientCount),
-        ] + agents.holdings(core) + raft.holdings
+        ] + agents.resourceCounts(core) + raft.resourceCounts
     }
 
     /// Hashes the whole state.
@@ -104,7 +107,7 @@ extension Node {
         digest.combine(core.restoration.first?.decoder.work ?? 0)
     }
 
-    private func digestOwn(into digest: inout Digest) {
+    private func digestLocalState(into digest: inout Digest) {
         core.peering.digest(into: &digest)
         core.requests.digest(into: &digest)
         agents.digest(into: &digest)
@@ -129,7 +132,7 @@ extension Node {
     public func abstractDigest(at now: Instant, names: [UInt32], into digest: inout Digest) {
         raft.abstractDigest(at: now, names: names, into: &digest)
         digest.combine(state.applied.index.rawValue)
-        digestOwn(into: &digest)
+        digestLocalState(into: &digest)
         agents.abstractDigest(into: &digest)
         for (number, pending) in core.requests.commands {
             digest.combine(number)
@@ -137,7 +140,7 @@ extension Node {
             digest.combine(pending.mayHaveHappened)
             pending.operation.digest(into: &digest)
         }
-        digest.combine(core.upkeep.isDraining)
+        digest.combine(core.maintenance.isDraining)
     }
 
     /// Hashes what determines the next step, at a cost independent of the size of log and state.
@@ -147,7 +150,7 @@ extension Node {
         state.applied.digest(into: &digest)
         digest.combine(state.rollingDigest)
         digest.combine(state.byteCount)
-        digestOwn(into: &digest)
+        digestLocalState(into: &digest)
         // The earliest deadline stands in for the maintenance and election timers.
         digest.combine(UInt64(bitPattern: deadline?.nanoseconds ?? -1))
     }

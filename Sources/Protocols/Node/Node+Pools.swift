@@ -8,7 +8,7 @@ extension Node {
                 caller: core.ledger.largestHolder),
             core.state.idempotencyKeyUsage(hasOwners: core.configuration.access != .open),
             PoolUsage(
-                "waiting_requests", used: core.waitCount, limit: Waiting.limit,
+                "waiting_requests", used: core.waitCount, limit: WaitingCommands.limit,
                 caller: core.callerWithMostWaits),
         ]
     }

@@ -1,27 +1,27 @@
 extension Node {
     mutating func onTick() {
-        core.upkeep.continued(core.now)
+        core.maintenance.didResume(core.now)
         core.answeredBytes = 0
-        core.drive(.tick)
-        core.watchDisk()
-        core.goOnWithSnapshot()
+        core.stepRaft(.tick)
+        core.checkDisk()
+        core.resumeSnapshot()
         guard core.halted == nil else { return }
-        noticeJump()
+        handleReplacedState()
         expireRequests()
         while let client = core.watches.overdue(core.now) { core.endWatch(of: client) }
-        endAccess()
-        agents.goOn(&core)
-        goOnDraining()
+        endExpiredAccess()
+        agents.resume(&core)
+        continueDraining()
         core.expireState()
-        guard core.upkeep.isDue(core.now) else { return }
-        core.callers.tidy(core.now)
+        guard core.maintenance.isDue(core.now) else { return }
+        core.callers.removeIdle(core.now)
         releaseWaiters()
-        core.keepSession()
+        core.maintainSession()
         core.announceMembers()
-        agents.tidy(&core)
+        agents.runPeriodicWork(&core)
         core.proposePending(before: core.now - core.configuration.limits.proposalRetry)
         core.detectFailures()
-        if core.raft.role == .leader { core.keepCluster() }
+        if core.raft.role == .leader { core.maintainCluster() }
     }
 
     /// Without a leader this node cannot be granted locks or messages. Once its session must have
@@ -29,12 +29,13 @@ extension Node {
     /// fail over.
     private mutating func releaseWaiters() {
         if notReady?.lasts == true { releaseClients() }
-        guard core.raft.leader == nil else { return core.upkeep.ledAt = core.now }
-        guard core.now - core.upkeep.ledAt >= core.configuration.state.nodeSessionLife else {
+        guard core.raft.leader == nil else { return core.maintenance.leaderSeenAt = core.now }
+        guard core.now - core.maintenance.leaderSeenAt >= core.configuration.state.nodeSessionLife
+        else {
             return
         }
         // Clients that connect from now on get the full wait again.
-        core.upkeep.ledAt = core.now
+        core.maintenance.leaderSeenAt = core.now
         for client in core.requests.waiting.connections + core.watches.connections {
             drop(client, .serviceRestart)
         }
@@ -47,15 +48,15 @@ extension Node {
             guard let pending = core.requests.commands[number] else { continue }
             // A cancellation is retried until it succeeds.
             let isCancel = if case .cancel = pending.operation { true } else { false }
-            if isCancel || agents.goesOn(number, pending.mayHaveHappened, &core) {
-                core.requests.setUnlimited(number)
+            if isCancel || agents.shouldKeepRetrying(number, pending.mayHaveHappened, &core) {
+                core.requests.disableTimeout(number)
                 continue
             }
-            giveUpAndTakeBack(number)
+            abandonAndRevoke(number)
         }
         while let first = core.requests.reads.first, first.value.deadline <= core.now {
             core.mark(.requestTimedOut)
-            giveUpRead(first.key)
+            abandonRead(first.key)
         }
         while let ticket = core.requests.waiting.overdue(core.now) {
             core.mark(.requestTimedOut)
@@ -65,20 +66,20 @@ extension Node {
     }
 
     /// Abandons a command. If it is applied after all, its grants are revoked.
-    mutating func giveUpAndTakeBack(_ number: UInt64) {
+    mutating func abandonAndRevoke(_ number: UInt64) {
         guard let pending = core.requests.commands[number] else { return }
-        giveUp(number)
+        abandon(number)
         if pending.mayHaveHappened, let session = core.session {
-            core.takeBack(Ticket(session: session, sequence: number), pending)
+            core.revokeGrants(Ticket(session: session, sequence: number), pending)
         }
     }
 
     /// Fails a read that no leader has confirmed.
-    mutating func giveUpRead(_ number: UInt64) {
+    mutating func abandonRead(_ number: UInt64) {
         guard let read = core.requests.removeRead(number) else { return }
         if let late = read.late {
             core.fail(late.command, .outcomeUnknown)
-            core.giveBack(late)
+            core.revokeUndelivered(late)
         } else if let client = read.client, let query = read.query {
             if core.clients.isOpen(client) { core.refuse(query, .unavailable, to: client) }
         } else if let client = read.client, let request = read.request.first {
@@ -86,14 +87,14 @@ extension Node {
                 core.emit(.reply(client, request.failure(.unavailable)))
             }
         } else {
-            agents.cannotRead(number, &core)
+            agents.onReadFailed(number, &core)
         }
     }
 
     /// Abandons a command, and tells its client whether it may have been applied.
-    mutating func giveUp(_ number: UInt64) {
+    mutating func abandon(_ number: UInt64) {
         guard let pending = core.requests.removeCommand(number) else { return }
         core.fail(pending, pending.mayHaveHappened ? .outcomeUnknown : .unavailable)
-        agents.onGivenUp(number, mayHaveHappened: pending.mayHaveHappened, &core)
+        agents.onAbandoned(number, mayHaveHappened: pending.mayHaveHappened, &core)
     }
 }

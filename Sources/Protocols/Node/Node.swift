@@ -32,10 +32,10 @@ public struct Node: Machine {
     ) {
         guard core.halted == nil else { return }
         core.begin(now, &out)
-        let before = core.raft.standing
-        take(event)
-        settle(since: before)
-        agents.act(&core)
+        let before = core.raft.status
+        handle(event)
+        afterEvent(since: before)
+        agents.afterStep(&core)
         core.end(&out)
         updateDeadline()
     }
@@ -45,16 +45,16 @@ public struct Node: Machine {
         deadline = core.halted == nil ? earliest(core.nextDeadline(), agents.deadline(core)) : nil
     }
 
-    private mutating func take(_ event: NodeEvent) {
+    private mutating func handle(_ event: NodeEvent) {
         switch event {
         case .tick: onTick()
         case .peerUp(let peer): core.emit(.send(peer, .hello(core.peering.hello)))
         case .peerDown(let peer): core.peering.forget(peer)
         case .peer(let peer, .hello(let hello)): core.onHello(hello, from: peer)
         case .peer(let peer, .raft(let message)):
-            core.failureDetector.heard(from: peer, at: core.now)
-            if core.peering.accepts(peer) { core.drive(.message(peer, message)) }
-        case .peer(let peer, .takeName(let id)):
+            core.failureDetector.recordContact(from: peer, at: core.now)
+            if core.peering.accepts(peer) { core.stepRaft(.message(peer, message)) }
+        case .peer(let peer, .assignID(let id)):
             // The node may have adopted the peer's cluster before the new ID arrived.
             let isBlank = core.peering.founders.isEmpty
             if !core.raft.isMember, isBlank || core.peering.accepts(peer) {
@@ -62,8 +62,8 @@ public struct Node: Machine {
             }
         case .peer(_, .removed): core.halt(.removed)
         case .peer(let peer, _): if core.peering.accepts(peer) { agents.onEvent(event, &core) }
-        case .persisted(let token): core.drive(.persisted(token))
-        case .snapshotSaved(let token): core.drive(.snapshotSaved(token))
+        case .persisted(let token): core.stepRaft(.persisted(token))
+        case .snapshotSaved(let token): core.stepRaft(.snapshotSaved(token))
         case .connected(let connection): onConnected(connection)
         case .access(let connection, let access, let lasts):
             onAccess(access, of: connection, lasts: lasts)
@@ -72,37 +72,37 @@ public struct Node: Machine {
         case .backlog(let connection, let bytes): onBacklog(bytes, of: connection)
         case .wallClock(let reading): onWallClock(reading)
         case .drain: onDrain()
-        case .transfer(let target): core.drive(.transfer(target))
-        case .found: core.upkeep.mustFound = core.peering.founders.isEmpty
+        case .transfer(let target): core.stepRaft(.transfer(target))
+        case .found: core.maintenance.mustBootstrap = core.peering.founders.isEmpty
         // Agents handle all other events.
         default: agents.onEvent(event, &core)
         }
     }
 
     /// Applies committed entries, then does the work that this has unblocked.
-    private mutating func settle(since before: Standing) {
+    private mutating func afterEvent(since before: RaftStatus) {
         guard core.halted == nil else { return }
-        if core.upkeep.mustFound { core.found([core.peering.own]) }
-        noticeJump()
+        if core.maintenance.mustBootstrap { core.bootstrap([core.peering.localMember]) }
+        handleReplacedState()
         applyCommitted()
         guard core.halted == nil else { return }
-        core.noteFreshness()
+        core.updateFreshness()
         // Check even without new entries: the applied ones may only now be durable here.
         core.takeSnapshotIfDue()
-        if core.upkeep.mustPropose {
-            core.upkeep.mustPropose = false
+        if core.maintenance.mustPropose {
+            core.maintenance.mustPropose = false
             core.proposePending(before: core.now)
         }
         // The session was opened by an entry proposed after this boot, so the log is complete up to
         // it.
         if core.session != nil, core.raft.isInRepair {
-            core.drive(.rejoined(at: core.state.applied.index))
+            core.stepRaft(.rejoined(at: core.state.applied.index))
         }
-        let standing = core.raft.standing
-        if standing != before {
+        let status = core.raft.status
+        if status != before {
             core.emit(
-                .note(.roleChanged(standing.role, standing.term, leader: standing.leader)))
-            if standing.leader != nil { core.proposePending(before: core.now) }
+                .note(.roleChanged(status.role, status.term, leader: status.leader)))
+            if status.leader != nil { core.proposePending(before: core.now) }
         }
         while core.raft.leader != nil, core.session != nil,
             let number = core.requests.releaseHeldBack(
@@ -124,8 +124,8 @@ public struct Node: Machine {
         core.appliedAt = core.now
         var budget = core.configuration.limits.applyBatch
         while core.state.applied.index < core.raft.commitIndex {
-            guard budget > 0, !core.hasAnsweredMuch else {
-                return core.upkeep.continueAt(core.now)
+            guard budget > 0, !core.isReplyBudgetSpent else {
+                return core.maintenance.scheduleResume(core.now)
             }
             let index = core.state.applied.index.next
             guard let entry = core.raft.log.entry(at: index) else {
@@ -133,7 +133,7 @@ public struct Node: Machine {
             }
             // Large entries, such as batches, use more of the budget.
             budget -= 1 + entry.payload.count >> 9
-            core.upkeep.logBytes += entry.size
+            core.maintenance.logBytes += entry.size
             let version = core.state.clusterVersion
             let isMetered = core.needsLedger(adding: entry.payload.count)
             let report = core.state.apply(entry, into: &effects, isMetered: isMetered)
@@ -141,7 +141,7 @@ public struct Node: Machine {
             if version == FirstVersion.number, core.state.clusterVersion != version {
                 // Version 1 refuses a current snapshot, whereas it would silently skip newer
                 // entries.
-                core.upkeep.mustTakeSnapshot(
+                core.maintenance.forceSnapshot(
                     atLeast: core.configuration.limits.snapshotLogBytes)
             }
             core.merge(report.marks)
@@ -153,25 +153,25 @@ public struct Node: Machine {
                 }
                 core.emit(.note(.clusterVersion(version)))
             }
-            if entry.kind == .membership { changeMembers() }
-            for position in effects.indices { hear(effects[position]) }
+            if entry.kind == .membership { onMembersChanged() }
+            for position in effects.indices { onStateEffect(effects[position]) }
             effects.removeAll(keepingCapacity: true)
             if report.changed.contains(where: { $0.service == Members.number }) {
-                core.judgePeers()
+                core.revalidatePeers()
             }
             core.wakeWatchers(of: report.changed)
-            agents.changed(report.changed, &core)
-            if ReplicatedState.mayRevoke(report.changed) { endRevoked() }
+            agents.onKeysChanged(report.changed, &core)
+            if ReplicatedState.mayRevoke(report.changed) { endRevokedAccess() }
         }
         core.expireState()
     }
 
-    private mutating func changeMembers() {
+    private mutating func onMembersChanged() {
         core.membersChanged()
-        agents.membersChanged(core)
+        agents.onMembersChanged(core)
     }
 
-    private mutating func hear(_ effect: StateEffect) {
+    private mutating func onStateEffect(_ effect: StateEffect) {
         switch effect {
         case .outcome(let session, let sequence, let outcome):
             onOutcome(outcome, Ticket(session: session, sequence: sequence))
@@ -179,26 +179,26 @@ public struct Node: Machine {
             let configuration = core.configuration
             if node == configuration.id, boot == configuration.boot {
                 core.session = opened
-                core.readClock()
+                core.calibrateClock()
                 core.proposePending(before: core.now)
             }
         case .nodeSessionEnded(_, let ended):
-            if ended == core.session { loseSession() } else { agents.memberLeft(&core) }
+            if ended == core.session { loseSession() } else { agents.onPeerSessionEnded(&core) }
         // Agents handle all other effects.
-        default: agents.onNews(effect, &core)
+        default: agents.onStateEvent(effect, &core)
         }
     }
 
-    private mutating func onOutcome(_ told: Outcome, _ ticket: Ticket) {
+    private mutating func onOutcome(_ reported: Outcome, _ ticket: Ticket) {
         // A node that has just started cannot tell how old this outcome is. Client-numbered
         // requests are proposed again once the node has a session.
         guard core.clock != nil || core.session != nil else { return }
         // The log may contain a command several times. For one that waits or has waited, the ticket
         // has the real outcome, not the later copy.
-        let outcome = core.state.sessions.tickets.outcome(of: ticket) ?? told
-        let number = core.requests.number(of: ticket, own: core.session)
-        let isAskedAgain = number.map { core.requests.commands.contains($0) } ?? false
-        if core.requests.waiting[ticket] != nil, !isAskedAgain {
+        let outcome = core.state.sessions.tickets.outcome(of: ticket) ?? reported
+        let number = core.requests.number(of: ticket, nodeSession: core.session)
+        let isResubmitted = number.map { core.requests.commands.contains($0) } ?? false
+        if core.requests.waiting[ticket] != nil, !isResubmitted {
             guard outcome != .waiting, let pending = core.requests.removeWaiting(ticket) else {
                 return
             }
@@ -213,7 +213,7 @@ public struct Node: Machine {
             }
             return
         }
-        core.readClock(by: pending)
+        core.calibrateClock(by: pending)
         if outcome == .waiting { return core.wait(ticket, pending) }
         guard let client = pending.client else {
             return agents.onOutcome(outcome, of: number, &core)
@@ -222,18 +222,18 @@ public struct Node: Machine {
             core.answer(pending, outcome, to: client)
         } else {
             core.fail(pending, .unauthenticated)
-            core.takeBack(ticket, pending)
+            core.revokeGrants(ticket, pending)
         }
     }
 
     /// Answers the reads whose index is applied.
     private mutating func answerReads() {
-        while !core.hasAnsweredMuch {
+        while !core.isReplyBudgetSpent {
             guard let (number, read) = core.requests.nextRead(at: core.state.applied.index) else {
                 return
             }
             if let late = read.late {
-                core.tell(late)
+                core.deliver(late)
             } else if let client = read.client, let query = read.query {
                 if core.hasLostAccess(client) {
                     core.refuse(query, .unauthenticated, to: client)
@@ -241,41 +241,41 @@ public struct Node: Machine {
                     core.answer(query, to: client)
                 }
             } else if let client = read.client, let request = read.request.first {
-                onRequest(request, from: client, isKnown: true)
+                onRequest(request, from: client, isCaughtUp: true)
             } else {
-                agents.mayRead(number, &core)
+                agents.onReadReady(number, &core)
             }
         }
-        core.upkeep.continueAt(core.now)
+        core.maintenance.scheduleResume(core.now)
     }
 
     // MARK: Installed snapshots
 
     /// Reconciles the session, requests and agents after a snapshot has replaced the state, so that
     /// no client sees a gap.
-    mutating func noticeJump() {
-        guard let replaced = core.replaced.popLast() else { return }
-        agents.beforeJump(from: replaced, &core)
+    mutating func handleReplacedState() {
+        guard let replaced = core.replacedState.popLast() else { return }
+        agents.onStateReplaced(from: replaced, &core)
         let restored = core.state.openSession(
             of: core.configuration.id, boot: core.configuration.boot)
         if core.session != nil, core.session != restored { loseSession() }
         core.session = restored
-        if restored != nil { core.readClock() }
+        if restored != nil { core.calibrateClock() }
         // The state has the outcomes of requests decided within the snapshot. Propose the rest
         // again.
-        core.requests.forgetProposals()
-        answerRemembered()
-        agents.afterJump(&core)
-        endRevoked()
-        changeMembers()
+        core.requests.resetProposals()
+        answerFromSnapshot()
+        agents.afterStateReplaced(&core)
+        endRevokedAccess()
+        onMembersChanged()
         // Anything may have changed.
         for connection in core.watches.connections { core.endWatch(of: connection) }
-        core.upkeep.mustPropose = true
+        core.maintenance.mustPropose = true
     }
 
     /// Answers the requests that were decided within a snapshot. Proposing all of them again would
     /// grow the leader's log, which could trigger another snapshot, and so on forever.
-    private mutating func answerRemembered() {
+    private mutating func answerFromSnapshot() {
         for number in core.requests.proposedCommands {
             guard let pending = core.requests.commands[number],
                 let session = pending.numbering?.session ?? core.session
@@ -299,7 +299,7 @@ public struct Node: Machine {
     private mutating func loseSession() {
         core.mark(.nodeSessionSuperseded)
         core.session = nil
-        for number in core.requests.proposedCommands { giveUp(number) }
+        for number in core.requests.proposedCommands { abandon(number) }
         for ticket in core.requests.waiting.tickets {
             if let pending = core.requests.removeWaiting(ticket) {
                 core.fail(pending, .outcomeUnknown)

@@ -15,7 +15,7 @@ public enum Services {
 
     /// The service's name in tokens. Only a token for everything covers an unknown service.
     public static func scope(of service: UInt8) -> String {
-        empty.type(of: service)?.scope ?? Need.everything
+        empty.type(of: service)?.scope ?? Permission.everything
     }
 }
 

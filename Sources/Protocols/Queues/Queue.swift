@@ -4,38 +4,38 @@ struct Queue: Equatable, Sendable {
     /// By number, in order of arrival.
     private(set) var consumers = OrderedMap<UInt64, Consumer>()
     /// Recent deduplication keys, each with the message that was sent with it.
-    private var keys = OrderedMap<TextKey, SentKey>()
+    private var keys = OrderedMap<TextKey, DeduplicationRecord>()
     /// Estimated memory use.
     private(set) var byteCount = 0
 
     // Indexes, all derived from the three tables above.
 
     /// The messages that can be received, in order.
-    private var ready = OrderedMap<Turn, Nothing>()
+    private var ready = OrderedMap<ReadyKey, Nothing>()
     private var dead = OrderedMap<UInt64, Nothing>()
-    private var takenCount = 0
+    private var inFlightCount = 0
     /// When delays, deliveries, waits and deduplication keys expire.
-    private var ends = OrderedMap<End, Nothing>()
+    private var expiries = OrderedMap<Expiry, Nothing>()
     /// In-flight messages and waiting consumers, by the ticket of their `receive` command.
-    private var asked = OrderedMap<Pair<Ticket, UInt64>, Nothing>()
+    private var byTicket = OrderedMap<Pair<Ticket, UInt64>, Nothing>()
 
     /// Higher priorities come first, then older messages.
-    private struct Turn: Comparable, Sendable {
+    private struct ReadyKey: Comparable, Sendable {
         let priority: Int
         let message: UInt64
 
-        static func < (a: Turn, b: Turn) -> Bool {
+        static func < (a: ReadyKey, b: ReadyKey) -> Bool {
             a.priority == b.priority ? a.message < b.message : a.priority > b.priority
         }
     }
 
-    private struct End: Comparable, Sendable {
+    private struct Expiry: Comparable, Sendable {
         let time: ClusterTime
         /// The number of a message or consumer. For a key, the number of the message sent with it.
         let number: UInt64
         let key: TextKey?
 
-        static func < (a: End, b: End) -> Bool {
+        static func < (a: Expiry, b: Expiry) -> Bool {
             (a.time, a.number, a.key == nil ? 0 : 1) < (b.time, b.number, b.key == nil ? 0 : 1)
         }
     }
@@ -53,15 +53,15 @@ struct Queue: Equatable, Sendable {
     var deadCount: Int { dead.count }
 
     /// When the next delay, delivery, wait or key expires.
-    var nextEnd: ClusterTime? { ends.first?.key.time }
+    var nextExpiry: ClusterTime? { expiries.first?.key.time }
 
     /// The counts reported by `stats`.
     func view(at stamp: ClusterTime) -> QueueView {
         var view = QueueView()
         view.ready = ready.count
-        view.taken = takenCount
+        view.taken = inFlightCount
         view.dead = dead.count
-        view.delayed = messages.count - ready.count - takenCount - dead.count
+        view.delayed = messages.count - ready.count - inFlightCount - dead.count
         view.waiting = consumers.count
         view.bytes = byteCount
         if let oldest = messages.first?.value.sentAt { view.oldest = max(.zero, stamp - oldest) }
@@ -71,38 +71,38 @@ struct Queue: Equatable, Sendable {
     // MARK: - Commands
 
     mutating func apply(
-        _ command: QueueCommand, _ entry: inout Applied, _ numbers: inout UInt64
+        _ command: QueueCommand, _ entry: inout AppliedEntry, _ numbers: inout UInt64
     ) -> Reply<QueueAnswer> {
         switch command {
         case .send(let new): return .done(send(new, &entry, &numbers))
-        case .receive(let wish): return receive(wish, &entry, &numbers)
+        case .receive(let options): return receive(options, &entry, &numbers)
         case .acknowledge(let receipts):
-            guard receipts.allSatisfy(holds) else { return .done(.stale) }
+            guard receipts.allSatisfy(isCurrent) else { return .done(.stale) }
             for receipt in receipts { remove(receipt.message) }
             return .done(.acknowledged)
         case .giveBack(let receipt, let delay):
-            guard holds(receipt) else { return .done(.stale) }
-            giveBack(receipt.message, delay: delay, at: entry.stamp)
+            guard isCurrent(receipt) else { return .done(.stale) }
+            requeue(receipt.message, delay: delay, at: entry.stamp)
             deliver(&entry, &numbers)
             return .done(.givenBack)
         case .refund(let receipt, let delay):
-            if holds(receipt) { move(receipt.message) { $0.deliveries -= 1 } }
+            if isCurrent(receipt) { updateMessage(receipt.message) { $0.deliveries -= 1 } }
             return apply(.giveBack(receipt, delay: delay), &entry, &numbers)
         case .extend(let receipt, let time):
-            guard holds(receipt) else { return .done(.stale) }
+            guard isCurrent(receipt) else { return .done(.stale) }
             // The worker evidently has this message. Detach it from its ticket, so that it is not
             // revoked along with other messages that the same batch received.
             let ticket = entry.version >= 7 ? Ticket.noCommand : entry.ticket
-            move(receipt.message) { message in
-                message.place = .taken(receipt.delivery, ticket, until: entry.stamp + time)
+            updateMessage(receipt.message) { message in
+                message.state = .inFlight(receipt.delivery, ticket, until: entry.stamp + time)
             }
             return .done(.extended)
         case .revive:
             var count = 0
-            while count < Queues.stepLimit, let number = dead.first?.key {
-                move(number) { message in
+            while count < Queues.maxWorkPerEntry, let number = dead.first?.key {
+                updateMessage(number) { message in
                     message.deliveries = 0
-                    message.place = .ready
+                    message.state = .ready
                 }
                 count += 1
             }
@@ -115,74 +115,80 @@ struct Queue: Equatable, Sendable {
             self = rest
             return .done(.purged(count))
         case .purgeDead:
-            let numbers = dead.prefix(Queues.stepLimit).map(\.key)
+            let numbers = dead.prefix(Queues.maxWorkPerEntry).map(\.key)
             for number in numbers { remove(number) }
             return .done(.purged(numbers.count))
         }
     }
 
     private mutating func send(
-        _ new: NewMessage, _ entry: inout Applied, _ numbers: inout UInt64
+        _ new: NewMessage, _ entry: inout AppliedEntry, _ numbers: inout UInt64
     ) -> QueueAnswer {
         let key = TextKey(new.key)
         if !new.key.isEmpty, let sent = keys[key] { return .sent(sent.message, isRepeated: true) }
         guard messages.count < new.limit else { return .full(messages.count) }
-        let number = entry.count(&numbers)
+        let number = entry.increment(&numbers)
         var message = QueuedMessage(new, at: entry.stamp)
-        if new.delay > .zero { message.place = .delayed(until: entry.stamp + new.delay) }
+        if new.delay > .zero { message.state = .delayed(until: entry.stamp + new.delay) }
         add(message, number)
         if !new.key.isEmpty {
-            remember(key, SentKey(message: number, end: entry.stamp + Queues.keyLife))
+            addKey(
+                key,
+                DeduplicationRecord(
+                    message: number, expiresAt: entry.stamp + Queues.deduplicationWindow))
         }
         deliver(&entry, &numbers)
         return .sent(number, isRepeated: false)
     }
 
     private mutating func receive(
-        _ wish: QueueWish, _ entry: inout Applied, _ numbers: inout UInt64
+        _ options: ReceiveOptions, _ entry: inout AppliedEntry, _ numbers: inout UInt64
     ) -> Reply<QueueAnswer> {
-        let found = take(wish, for: entry.ticket, &entry, &numbers)
+        let found = takeMessages(options, for: entry.ticket, &entry, &numbers)
         if !found.isEmpty { return .done(.received(found)) }
-        guard wish.wait > .zero else { return .done(.empty) }
-        let consumer = Consumer(wish: wish, ticket: entry.ticket, end: entry.stamp + wish.wait)
-        add(consumer, entry.count(&numbers))
+        guard options.wait > .zero else { return .done(.empty) }
+        let consumer = Consumer(
+            options: options, ticket: entry.ticket, expiresAt: entry.stamp + options.wait)
+        add(consumer, entry.increment(&numbers))
         return .waiting
     }
 
     /// Takes the next ready messages, up to the requested count and the size limit of an answer.
-    private mutating func take(
-        _ wish: QueueWish, for ticket: Ticket, _ entry: inout Applied, _ numbers: inout UInt64
+    private mutating func takeMessages(
+        _ options: ReceiveOptions, for ticket: Ticket, _ entry: inout AppliedEntry,
+        _ numbers: inout UInt64
     ) -> [Delivery] {
         var found: [Delivery] = []
         var bytes = 0
-        while found.count < wish.count, bytes < Queues.answerBytes, let turn = ready.first?.key {
-            let delivery = entry.count(&numbers)
-            move(turn.message) { message in
+        while found.count < options.count, bytes < Queues.maxAnswerBytes, let key = ready.first?.key
+        {
+            let delivery = entry.increment(&numbers)
+            updateMessage(key.message) { message in
                 message.deliveries += 1
-                message.place = .taken(delivery, ticket, until: entry.stamp + wish.visibility)
+                message.state = .inFlight(delivery, ticket, until: entry.stamp + options.visibility)
                 found.append(
                     Delivery(
-                        receipt: QueueReceipt(message: turn.message, delivery: delivery),
-                        count: message.deliveries, body: wish.isFinal ? message.body : nil))
+                        receipt: QueueReceipt(message: key.message, delivery: delivery),
+                        count: message.deliveries, body: options.isFinal ? message.body : nil))
                 bytes += message.body.count
             }
-            if wish.isFinal { remove(turn.message) }
+            if options.isFinal { remove(key.message) }
         }
         return found
     }
 
     /// Delivers messages to waiting consumers, in order of arrival.
-    private mutating func deliver(_ entry: inout Applied, _ numbers: inout UInt64) {
+    private mutating func deliver(_ entry: inout AppliedEntry, _ numbers: inout UInt64) {
         while !ready.isEmpty, let (number, consumer) = consumers.first {
-            leave(number)
-            let found = take(consumer.wish, for: consumer.ticket, &entry, &numbers)
+            removeConsumer(number)
+            let found = takeMessages(consumer.options, for: consumer.ticket, &entry, &numbers)
             entry.settle(consumer.ticket, QueueAnswer.received(found))
         }
     }
 
     /// True if the receipt is for the latest delivery and its visibility timeout has not expired.
-    func holds(_ receipt: QueueReceipt) -> Bool {
-        guard case .taken(receipt.delivery, _, _)? = messages[receipt.message]?.place else {
+    func isCurrent(_ receipt: QueueReceipt) -> Bool {
+        guard case .inFlight(receipt.delivery, _, _)? = messages[receipt.message]?.state else {
             return false
         }
         return true
@@ -190,9 +196,9 @@ struct Queue: Equatable, Sendable {
 
     /// Makes the message available again, immediately or after the delay. A message that has used
     /// its last attempt becomes a dead letter.
-    private mutating func giveBack(_ number: UInt64, delay: Interval, at stamp: ClusterTime) {
-        move(number) { message in
-            message.place =
+    private mutating func requeue(_ number: UInt64, delay: Interval, at stamp: ClusterTime) {
+        updateMessage(number) { message in
+            message.state =
                 message.deliveries >= message.attempts
                 ? .dead : delay > .zero ? .delayed(until: stamp + delay) : .ready
         }
@@ -202,14 +208,14 @@ struct Queue: Equatable, Sendable {
 
     /// Undoes a `receive` whose client disconnected before the answer: ends its wait, and requeues
     /// its messages without counting the delivery.
-    mutating func cancel(_ ticket: Ticket, _ entry: inout Applied, _ numbers: inout UInt64) {
-        for number in asked.partners(of: ticket, from: 0) {
+    mutating func cancel(_ ticket: Ticket, _ entry: inout AppliedEntry, _ numbers: inout UInt64) {
+        for number in byTicket.secondKeys(of: ticket, from: 0) {
             if consumers.contains(number) {
-                leave(number)
+                removeConsumer(number)
             } else {
-                move(number) { message in
+                updateMessage(number) { message in
                     message.deliveries -= 1
-                    message.place = .ready
+                    message.state = .ready
                 }
             }
         }
@@ -218,19 +224,19 @@ struct Queue: Equatable, Sendable {
 
     /// Expires up to `budget` delays, deliveries, waits and keys that are due.
     mutating func expire(
-        _ entry: inout Applied, _ numbers: inout UInt64, _ budget: inout Int
+        _ entry: inout AppliedEntry, _ numbers: inout UInt64, _ budget: inout Int
     ) {
-        while budget > 0, let end = ends.first?.key, end.time <= entry.stamp {
+        while budget > 0, let expiry = expiries.first?.key, expiry.time <= entry.stamp {
             budget -= 1
-            if let key = end.key {
-                forget(key)
-            } else if let consumer = consumers[end.number] {
-                leave(end.number)
+            if let key = expiry.key {
+                removeKey(key)
+            } else if let consumer = consumers[expiry.number] {
+                removeConsumer(expiry.number)
                 entry.settle(consumer.ticket, QueueAnswer.empty)
-            } else if case .delayed? = messages[end.number]?.place {
-                move(end.number) { $0.place = .ready }
+            } else if case .delayed? = messages[expiry.number]?.state {
+                updateMessage(expiry.number) { $0.state = .ready }
             } else {
-                giveBack(end.number, delay: .zero, at: entry.stamp)
+                requeue(expiry.number, delay: .zero, at: entry.stamp)
             }
             deliver(&entry, &numbers)
         }
@@ -240,60 +246,60 @@ struct Queue: Equatable, Sendable {
 
     mutating func add(_ message: QueuedMessage, _ number: UInt64) {
         messages[number] = message
-        byteCount += QueuedMessage.weight + message.body.count
-        index(message, number, isThere: true)
+        byteCount += QueuedMessage.overheadBytes + message.body.count
+        index(message, number, isPresent: true)
     }
 
     private mutating func remove(_ number: UInt64) {
         guard let message = messages.removeValue(forKey: number) else { return }
-        byteCount -= QueuedMessage.weight + message.body.count
-        index(message, number, isThere: false)
+        byteCount -= QueuedMessage.overheadBytes + message.body.count
+        index(message, number, isPresent: false)
     }
 
-    private mutating func move(_ number: UInt64, _ change: (inout QueuedMessage) -> Void) {
+    private mutating func updateMessage(_ number: UInt64, _ change: (inout QueuedMessage) -> Void) {
         guard let before = messages[number] else { return }
-        index(before, number, isThere: false)
+        index(before, number, isPresent: false)
         messages.update(number, change)
-        if let after = messages[number] { index(after, number, isThere: true) }
+        if let after = messages[number] { index(after, number, isPresent: true) }
     }
 
-    private mutating func index(_ message: QueuedMessage, _ number: UInt64, isThere: Bool) {
-        let mark: Nothing? = isThere ? Nothing() : nil
-        switch message.place {
-        case .ready: ready[Turn(priority: message.priority, message: number)] = mark
-        case .delayed(let end): ends[End(time: end, number: number, key: nil)] = mark
-        case .taken(_, let ticket, let end):
-            ends[End(time: end, number: number, key: nil)] = mark
-            asked[Pair(ticket, number)] = mark
-            takenCount += isThere ? 1 : -1
+    private mutating func index(_ message: QueuedMessage, _ number: UInt64, isPresent: Bool) {
+        let mark: Nothing? = isPresent ? Nothing() : nil
+        switch message.state {
+        case .ready: ready[ReadyKey(priority: message.priority, message: number)] = mark
+        case .delayed(let end): expiries[Expiry(time: end, number: number, key: nil)] = mark
+        case .inFlight(_, let ticket, let end):
+            expiries[Expiry(time: end, number: number, key: nil)] = mark
+            byTicket[Pair(ticket, number)] = mark
+            inFlightCount += isPresent ? 1 : -1
         case .dead: dead[number] = mark
         }
     }
 
     mutating func add(_ consumer: Consumer, _ number: UInt64) {
         consumers[number] = consumer
-        byteCount += Consumer.weight
-        ends[End(time: consumer.end, number: number, key: nil)] = Nothing()
-        asked[Pair(consumer.ticket, number)] = Nothing()
+        byteCount += Consumer.overheadBytes
+        expiries[Expiry(time: consumer.expiresAt, number: number, key: nil)] = Nothing()
+        byTicket[Pair(consumer.ticket, number)] = Nothing()
     }
 
-    private mutating func leave(_ number: UInt64) {
+    private mutating func removeConsumer(_ number: UInt64) {
         guard let consumer = consumers.removeValue(forKey: number) else { return }
-        byteCount -= Consumer.weight
-        ends.removeValue(forKey: End(time: consumer.end, number: number, key: nil))
-        asked.removeValue(forKey: Pair(consumer.ticket, number))
+        byteCount -= Consumer.overheadBytes
+        expiries.removeValue(forKey: Expiry(time: consumer.expiresAt, number: number, key: nil))
+        byTicket.removeValue(forKey: Pair(consumer.ticket, number))
     }
 
-    mutating func remember(_ key: TextKey, _ sent: SentKey) {
+    mutating func addKey(_ key: TextKey, _ sent: DeduplicationRecord) {
         keys[key] = sent
-        byteCount += SentKey.weight + 2 * key.text.utf8.count
-        ends[End(time: sent.end, number: sent.message, key: key)] = Nothing()
+        byteCount += DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count
+        expiries[Expiry(time: sent.expiresAt, number: sent.message, key: key)] = Nothing()
     }
 
-    private mutating func forget(_ key: TextKey) {
+    private mutating func removeKey(_ key: TextKey) {
         guard let sent = keys.removeValue(forKey: key) else { return }
-        byteCount -= SentKey.weight + 2 * key.text.utf8.count
-        ends.removeValue(forKey: End(time: sent.end, number: sent.message, key: key))
+        byteCount -= DeduplicationRecord.overheadBytes + 2 * key.text.utf8.count
+        expiries.removeValue(forKey: Expiry(time: sent.expiresAt, number: sent.message, key: key))
     }
 
     // MARK: - Queries
@@ -303,7 +309,7 @@ struct Queue: Equatable, Sendable {
         var found: [Delivery] = []
         var bytes = 0
         for (number, _) in dead.elements(from: first) {
-            guard found.count < 100, bytes < Queues.answerBytes else {
+            guard found.count < 100, bytes < Queues.maxAnswerBytes else {
                 return .dead(found, next: number)
             }
             guard let message = messages[number] else { continue }
@@ -328,7 +334,7 @@ struct Queue: Equatable, Sendable {
 struct QueueParts: Sendable {
     var messages: OrderedMap<UInt64, QueuedMessage>.Iterator
     var consumers: OrderedMap<UInt64, Consumer>.Iterator
-    var keys: OrderedMap<TextKey, SentKey>.Iterator
+    var keys: OrderedMap<TextKey, DeduplicationRecord>.Iterator
 }
 
 /// A message in a queue.
@@ -338,24 +344,24 @@ struct QueuedMessage: Wire {
     let attempts: Int
     let sentAt: ClusterTime
     var deliveries = 0
-    var place = Place.ready
+    var state = State.ready
 
     /// Estimated memory use in bytes, without the body.
-    static let weight = 300
+    static let overheadBytes = 300
 
-    enum Place: Wire {
+    enum State: Wire {
         case ready
         case delayed(until: ClusterTime)
         /// The delivery number and the command that received it; `noCommand` once the worker has
         /// extended the visibility timeout.
-        case taken(UInt64, Ticket, until: ClusterTime)
+        case inFlight(UInt64, Ticket, until: ClusterTime)
         case dead
 
         func write(to writer: inout ByteWriter) {
             switch self {
             case .ready: writer.write(byte: 0)
             case .delayed(let end): writer.write(kind: 1, end)
-            case .taken(let delivery, let ticket, let end):
+            case .inFlight(let delivery, let ticket, let end):
                 writer.write(kind: 2, delivery, ticket, end)
             case .dead: writer.write(byte: 3)
             }
@@ -365,7 +371,7 @@ struct QueuedMessage: Wire {
             switch try reader.byte() {
             case 0: self = .ready
             case 1: self = .delayed(until: try reader.read())
-            case 2: self = .taken(try reader.read(), try reader.read(), until: try reader.read())
+            case 2: self = .inFlight(try reader.read(), try reader.read(), until: try reader.read())
             case 3: self = .dead
             default: throw .malformed
             }
@@ -380,7 +386,7 @@ struct QueuedMessage: Wire {
     }
 
     func write(to writer: inout ByteWriter) {
-        writer.write(fields: body, priority, attempts, sentAt, deliveries, place)
+        writer.write(fields: body, priority, attempts, sentAt, deliveries, state)
     }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
@@ -389,40 +395,41 @@ struct QueuedMessage: Wire {
         attempts = try reader.read()
         sentAt = try reader.read()
         deliveries = try reader.read()
-        place = try reader.read()
+        state = try reader.read()
     }
 }
 
 /// A client that waits for a message.
 struct Consumer {
-    let wish: QueueWish
+    let options: ReceiveOptions
     let ticket: Ticket
-    let end: ClusterTime
+    let expiresAt: ClusterTime
 
-    static let weight = 300
+    static let overheadBytes = 300
 }
 
 extension Consumer: Wire {
-    func write(to writer: inout ByteWriter) { writer.write(fields: wish, ticket, end) }
+    func write(to writer: inout ByteWriter) { writer.write(fields: options, ticket, expiresAt) }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(wish: try reader.read(), ticket: try reader.read(), end: try reader.read())
+        self.init(
+            options: try reader.read(), ticket: try reader.read(), expiresAt: try reader.read())
     }
 }
 
 /// The message that was sent with a deduplication key. Until `end`, another message with the same
 /// key is a duplicate.
-struct SentKey {
+struct DeduplicationRecord {
     let message: UInt64
-    let end: ClusterTime
+    let expiresAt: ClusterTime
 
-    static let weight = 200
+    static let overheadBytes = 200
 }
 
-extension SentKey: Wire {
-    func write(to writer: inout ByteWriter) { writer.write(fields: message, end) }
+extension DeduplicationRecord: Wire {
+    func write(to writer: inout ByteWriter) { writer.write(fields: message, expiresAt) }
 
     init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(message: try reader.read(), end: try reader.read())
+        self.init(message: try reader.read(), expiresAt: try reader.read())
     }
 }

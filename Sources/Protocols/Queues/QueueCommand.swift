@@ -3,7 +3,7 @@ public enum QueueCommand: Wire {
     /// Adds a message.
     case send(NewMessage)
     /// Receives messages, or waits for one.
-    case receive(QueueWish)
+    case receive(ReceiveOptions)
     /// Removes messages that were processed. If any receipt is stale, none is removed.
     case acknowledge([QueueReceipt])
     /// Makes a received message available again after the delay.
@@ -22,7 +22,7 @@ public enum QueueCommand: Wire {
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .send(let message): writer.write(kind: 0, message)
-        case .receive(let wish): writer.write(kind: 1, wish)
+        case .receive(let options): writer.write(kind: 1, options)
         case .acknowledge(let receipts): writer.write(kind: 2, receipts)
         case .giveBack(let receipt, let delay): writer.write(kind: 3, receipt, delay)
         case .extend(let receipt, let time): writer.write(kind: 4, receipt, time)
@@ -59,7 +59,7 @@ public struct NewMessage: Wire {
     /// After this many deliveries without an acknowledgement, the message becomes a dead letter.
     public var attempts = 5
     /// The message is rejected if the queue already holds this many.
-    public var limit = Queues.longestQueue
+    public var limit = Queues.maxLength
     /// The deduplication key, or empty. Another message with the same key within five minutes is
     /// not added.
     public var key = ""
@@ -81,7 +81,7 @@ public struct NewMessage: Wire {
 }
 
 /// Options for receiving messages.
-public struct QueueWish: Wire {
+public struct ReceiveOptions: Wire {
     /// The maximum number of messages.
     public var count = 1
     /// The visibility timeout: messages not acknowledged within it are delivered again.

@@ -15,7 +15,7 @@
 public struct QueueCopy: Machine {
     public enum Event: Sendable {
         /// The deadline has passed. Carries the current state of the queues.
-        case tick(QueueSight)
+        case tick(QueueCopyInput)
         /// The connection is open.
         case connected
         /// The connection was closed, or could not be opened.
@@ -33,10 +33,10 @@ public struct QueueCopy: Machine {
         case send([[UInt8]])
     }
 
-    private enum Link: UInt8 { case away, connecting, open }
+    private enum Link: UInt8 { case disconnected, connecting, open }
 
     /// What the next reply from Redis should contain.
-    private enum Awaited: Equatable, Sendable {
+    private enum ExpectedReply: Equatable, Sendable {
         case nothing
         case password
         /// The names of the queues that have a list.
@@ -50,10 +50,10 @@ public struct QueueCopy: Machine {
     private let node: NodeID
     private let user: [UInt8]
     private let password: [UInt8]
-    private var link = Link.away
+    private var link = Link.disconnected
     private var wakeAt = Instant.zero
     private var sentAt = Instant.zero
-    private var awaited: [Awaited] = []
+    private var expectedReplies: [ExpectedReply] = []
     /// For each list that this node writes, the numbers of its messages, ascending.
     private var lists = OrderedMap<TextKey, [UInt64]>()
     /// Lists whose queue may be empty or gone.
@@ -65,24 +65,24 @@ public struct QueueCopy: Machine {
     /// When all queues were last compared with their lists; nil if some were deferred.
     private var allComparedAt: Instant?
     /// The last error since the copy was last complete.
-    public private(set) var complaint: String?
+    public private(set) var lastError: String?
     /// When the copy was last complete; nil if it never was.
     public private(set) var completeAt: Instant?
 
     /// How often changes are copied.
-    static let pause = Interval.milliseconds(100)
+    static let syncInterval = Interval.milliseconds(100)
     /// How long to wait for a reply. Connecting may take twice as long.
-    static let patience = Interval.seconds(5)
+    static let timeout = Interval.seconds(5)
     /// The delay after a failure.
-    static let retry = Interval.seconds(1)
+    static let retryDelay = Interval.seconds(1)
     /// How often all lengths and a part of the contents are verified.
-    static let checkPause = Interval.seconds(30)
+    static let checkInterval = Interval.seconds(30)
     /// The approximate number of bytes sent or read back at once.
     static let batchBytes = 1 << 20
     /// The key of the set with the names of all copied queues.
     static let names = Array("parley:queues".utf8)
     /// Marks list elements for removal by `LREM`. No message can equal it.
-    private static let gone = [UInt8(0)] + Array("gone".utf8)
+    private static let tombstone = [UInt8(0)] + Array("gone".utf8)
     private static let zero = Array("0".utf8)
     private static let two = Array("2".utf8)
     /// Starts an empty list. An existing key that no node wrote may hold another program's jobs, so
@@ -114,7 +114,7 @@ public struct QueueCopy: Machine {
 
     public mutating func step(_ event: Event, at now: Instant, into out: inout Outbox<Effect>) {
         switch event {
-        case .tick(let sight): if wakeAt <= now { wake(sight, now, &out) }
+        case .tick(let input): if wakeAt <= now { onTick(input, now, &out) }
         case .connected:
             guard link == .connecting else { return }
             link = .open
@@ -123,64 +123,64 @@ public struct QueueCopy: Machine {
             }
             send("SMEMBERS", [Self.names], .names, &out)
             sentAt = now
-            wakeAt = now + Self.patience
-        case .closed: if link != .away { lose(now) }
-        case .answered(let value): take(value, now, &out)
+            wakeAt = now + Self.timeout
+        case .closed: if link != .disconnected { onDisconnected(now) }
+        case .answered(let value): onReply(value, now, &out)
         }
     }
 
-    private mutating func lose(_ now: Instant) {
-        link = .away
-        awaited = []
+    private mutating func onDisconnected(_ now: Instant) {
+        link = .disconnected
+        expectedReplies = []
         lists.removeAll()
         orphanedLists = []
         allComparedAt = nil
-        wakeAt = now + Self.retry
+        wakeAt = now + Self.retryDelay
     }
 
-    private mutating func close(_ why: String, _ now: Instant, _ out: inout Outbox<Effect>) {
-        complaint = why
+    private mutating func close(_ reason: String, _ now: Instant, _ out: inout Outbox<Effect>) {
+        lastError = reason
         out.emit(.close)
-        lose(now)
+        onDisconnected(now)
     }
 
-    private mutating func wake(
-        _ sight: QueueSight, _ now: Instant, _ out: inout Outbox<Effect>
+    private mutating func onTick(
+        _ input: QueueCopyInput, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
         switch link {
-        case .away:
+        case .disconnected:
             out.emit(.connect)
             link = .connecting
-            wakeAt = now + Self.patience * 2
+            wakeAt = now + Self.timeout * 2
         case .connecting: close("no connection in time", now, &out)
         case .open:
-            guard awaited.isEmpty else { return close("no answer in time", now, &out) }
-            wakeAt = now + Self.pause
+            guard expectedReplies.isEmpty else { return close("no answer in time", now, &out) }
+            wakeAt = now + Self.syncInterval
             // A node without a leader may be partitioned, and other nodes may have taken over its
             // queues.
-            guard sight.hasLeader else { return }
-            look(sight, now, &out)
-            guard !awaited.isEmpty else {
-                if allComparedAt != nil { (completeAt, complaint) = (now, nil) }
+            guard input.hasLeader else { return }
+            synchronize(input, now, &out)
+            guard !expectedReplies.isEmpty else {
+                if allComparedAt != nil { (completeAt, lastError) = (now, nil) }
                 return
             }
             sentAt = now
-            wakeAt = now + Self.patience
+            wakeAt = now + Self.timeout
         }
     }
 
     // MARK: Replies
 
-    private mutating func take(
+    private mutating func onReply(
         _ value: RedisValue, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
-        guard link == .open, !awaited.isEmpty else { return }
+        guard link == .open, !expectedReplies.isEmpty else { return }
         // After a failover, the host name points to the new primary, but this connection is still
         // to the old one.
         if let error = value.firstError, error.contains("READONLY") {
             return close(error, now, &out)
         }
-        switch (awaited.removeFirst(), value) {
+        switch (expectedReplies.removeFirst(), value) {
         case (.nothing, _): break
         case (.password, .error(let text)): return close(text, now, &out)
         // `WRONGTYPE` means that another program uses the set's key. `beginList` renames that key.
@@ -194,44 +194,44 @@ public struct QueueCopy: Machine {
             }
         case (.names, _): break
         case (.length(let name, let count), _):
-            judge(name, value, isRight: value.lastNumber == count)
+            checkReply(name, value, isExpected: value.lastNumber == count)
         case (.contents(let name, let expected), _):
-            judge(name, value, isRight: value == expected)
+            checkReply(name, value, isExpected: value == expected)
         }
-        guard awaited.isEmpty else { return }
+        guard expectedReplies.isEmpty else { return }
         if let time = allComparedAt {
             completeAt = time
-            complaint = nil
+            lastError = nil
         }
-        wakeAt = now + (complaint == nil ? Self.pause : Self.retry)
+        wakeAt = now + (lastError == nil ? Self.syncInterval : Self.retryDelay)
     }
 
     /// Forgets a list whose reply is wrong, so that it is rebuilt.
-    private mutating func judge(_ name: TextKey, _ value: RedisValue, isRight: Bool) {
+    private mutating func checkReply(_ name: TextKey, _ value: RedisValue, isExpected: Bool) {
         let error = value.firstError
-        guard error != nil || !isRight else { return }
-        complaint = error ?? complaint
+        guard error != nil || !isExpected else { return }
+        lastError = error ?? lastError
         lists.removeValue(forKey: name)
         allComparedAt = nil
     }
 
     // MARK: Changes
 
-    private mutating func look(
-        _ sight: QueueSight, _ now: Instant, _ out: inout Outbox<Effect>
+    private mutating func synchronize(
+        _ input: QueueCopyInput, _ now: Instant, _ out: inout Outbox<Effect>
     ) {
-        if live != sight.live {
-            live = sight.live
+        if live != input.live {
+            live = input.live
             for (name, _) in lists where !isHome(of: name) { lists.removeValue(forKey: name) }
             // Until all nodes agree on who is live, two of them may write to the same list, so
             // verify the lists soon.
-            checkAt = min(checkAt, now + Self.patience)
+            checkAt = min(checkAt, now + Self.timeout)
             // This node may now be the home of queues that are empty but still have a list.
             send("SMEMBERS", [Self.names], .names, &out)
         }
         var budget = Self.batchBytes
         allComparedAt = now
-        for (name, queue) in sight.queues.table where lists.contains(name) || isHome(of: name) {
+        for (name, queue) in input.queues.table where lists.contains(name) || isHome(of: name) {
             guard budget > 0 else {
                 allComparedAt = nil
                 break
@@ -239,7 +239,7 @@ public struct QueueCopy: Machine {
             if !queue.messages.isEmpty { update(name, queue.messages, &budget, &out) }
         }
         for name in orphanedLists + lists.map(\.key)
-        where isHome(of: name) && sight.queues.table[name]?.messages.isEmpty ?? true {
+        where isHome(of: name) && input.queues.table[name]?.messages.isEmpty ?? true {
             let text = Array(name.text.utf8)
             // Use a transaction, because another node may be writing to the list.
             send("MULTI", [], .nothing, &out)
@@ -250,11 +250,11 @@ public struct QueueCopy: Machine {
         }
         orphanedLists = []
         guard now >= checkAt else { return }
-        checkAt = now + Self.checkPause
+        checkAt = now + Self.checkInterval
         for (name, list) in lists {
             send("LLEN", [Array(name.text.utf8)], .length(name, list.count), &out)
         }
-        if allComparedAt != nil { compareContents(sight.queues, &out) }
+        if allComparedAt != nil { compareContents(input.queues, &out) }
     }
 
     /// Reads back the next part of the contents, wrapping around after the last list.
@@ -327,41 +327,44 @@ public struct QueueCopy: Machine {
         _ list: inout [UInt64], _ messages: OrderedMap<UInt64, QueuedMessage>, _ text: [UInt8],
         _ out: inout Outbox<Effect>
     ) {
-        var left: [UInt64] = []
+        var remaining: [UInt64] = []
         var others = messages.makeIterator()
         var next = others.next()?.key
         var missing: [Int] = []
-        for (place, number) in list.enumerated() {
+        for (index, number) in list.enumerated() {
             while let other = next, other < number { next = others.next()?.key }
-            if next == number { left.append(number) } else { missing.append(place) }
+            if next == number { remaining.append(number) } else { missing.append(index) }
         }
         guard !missing.isEmpty else { return }
         // Removed messages are usually the oldest, at the tail of the list, where one `LTRIM`
         // removes them all.
         let oldest = missing.enumerated().prefix { $0.offset == $0.element }.count
-        for place in missing.dropFirst(oldest) {
-            let fromLeft = Array("\(list.count - 1 - place)".utf8)
-            send("LSET", [text, fromLeft, Self.gone], .nothing, &out)
+        for index in missing.dropFirst(oldest) {
+            let fromLeft = Array("\(list.count - 1 - index)".utf8)
+            send("LSET", [text, fromLeft, Self.tombstone], .nothing, &out)
         }
-        if missing.count > oldest { send("LREM", [text, Self.zero, Self.gone], .nothing, &out) }
+        if missing.count > oldest {
+            send("LREM", [text, Self.zero, Self.tombstone], .nothing, &out)
+        }
         if oldest == list.count {
             send("DEL", [text], .nothing, &out)
         } else if oldest > 0 {
             send("LTRIM", [text, Self.zero, Array("\(-oldest - 1)".utf8)], .nothing, &out)
         }
-        list = left
+        list = remaining
     }
 
     private mutating func send(
-        _ verb: String, _ arguments: [[UInt8]], _ awaited: Awaited, _ out: inout Outbox<Effect>
+        _ verb: String, _ arguments: [[UInt8]], _ expected: ExpectedReply,
+        _ out: inout Outbox<Effect>
     ) {
         out.emit(.send([Array(verb.utf8)] + arguments))
-        self.awaited.append(awaited)
+        self.expectedReplies.append(expected)
     }
 }
 
 /// The part of a node's state that `QueueCopy` reads.
-public struct QueueSight: Sendable {
+public struct QueueCopyInput: Sendable {
     let queues: Queues
     let live: [NodeID]
     let hasLeader: Bool

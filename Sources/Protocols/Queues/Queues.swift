@@ -14,7 +14,7 @@ public struct Queues: Service {
     /// The queues that are not empty.
     private(set) var table = OrderedMap<TextKey, Queue>()
     /// The next expiry of each queue.
-    private var ends = TimerHeap<ClusterTime, TextKey>()
+    private var expiries = TimerHeap<ClusterTime, TextKey>()
     /// The last number assigned to a message, delivery or consumer.
     private(set) var lastNumber: UInt64 = 0
     /// Estimated memory use.
@@ -33,43 +33,43 @@ public struct Queues: Service {
     /// The first cluster version that supports `refund`.
     public static let refundSince: UInt32 = 11
     /// The shortest visibility timeout that a client may request.
-    public static let shortestVisibility = Interval.milliseconds(100)
+    public static let minVisibility = Interval.milliseconds(100)
     /// The maximum number of messages in a queue.
-    public static let longestQueue = 1_000_000
+    public static let maxLength = 1_000_000
     /// The upper bound of both delays and visibility timeouts.
-    public static let longestDelay = Interval.seconds(7 * 24 * 3_600)
-    public static let longestWait = Interval.seconds(3_600)
+    public static let maxDelay = Interval.seconds(7 * 24 * 3_600)
+    public static let maxWait = Interval.seconds(3_600)
     /// The maximum number of messages in one `receive` or `acknowledge`.
-    public static let mostAtOnce = 100
+    public static let maxMessagesPerCommand = 100
     /// How long a deduplication key is kept.
-    static let keyLife = Interval.seconds(300)
+    static let deduplicationWindow = Interval.seconds(300)
     /// The maximum number of delays, deliveries, waits and keys that one entry expires, and of dead
     /// letters that it revives or removes.
-    static let stepLimit = 1_000
+    static let maxWorkPerEntry = 1_000
     /// An answer is full once its messages reach this size. The last message may exceed it.
-    static let answerBytes = 1 << 20
+    static let maxAnswerBytes = 1 << 20
     private static let queueBytes = 400
 
     public init() {}
 
     /// Checks the bounds of times, counts and sizes.
-    public static func isSound(_ command: QueueCommand, for name: String) -> Bool {
-        func isTime(_ time: Interval, _ most: Interval) -> Bool { time >= .zero && time <= most }
+    public static func isValid(_ command: QueueCommand, for name: String) -> Bool {
+        func isTime(_ time: Interval, _ limit: Interval) -> Bool { time >= .zero && time <= limit }
         return switch command {
         case .send(let message):
             (0...9).contains(message.priority) && (1...1_000).contains(message.attempts)
-                && (1...longestQueue).contains(message.limit) && message.body.count <= answerBytes
-                && isTime(message.delay, longestDelay)
-                && (message.key.isEmpty || TextRules.isLabel(message.key))
-        case .receive(let wish):
-            (1...mostAtOnce).contains(wish.count) && isTime(wish.wait, longestWait)
-                && wish.visibility > .zero && isTime(wish.visibility, longestDelay)
+                && (1...maxLength).contains(message.limit) && message.body.count <= maxAnswerBytes
+                && isTime(message.delay, maxDelay)
+                && (message.key.isEmpty || TextRules.hasValidNameLength(message.key))
+        case .receive(let options):
+            (1...maxMessagesPerCommand).contains(options.count) && isTime(options.wait, maxWait)
+                && options.visibility > .zero && isTime(options.visibility, maxDelay)
         case .acknowledge(let receipts):
             receipts.count == 1
-                || (2...mostAtOnce).contains(receipts.count)
+                || (2...maxMessagesPerCommand).contains(receipts.count)
                     && Set(receipts).count == receipts.count
-        case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, longestDelay)
-        case .extend(_, let time): time > .zero && isTime(time, longestDelay)
+        case .giveBack(_, let delay), .refund(_, let delay): isTime(delay, maxDelay)
+        case .extend(_, let time): time > .zero && isTime(time, maxDelay)
         case .revive, .purge, .purgeDead: true
         }
     }
@@ -79,14 +79,14 @@ public struct Queues: Service {
     public static func isAdmissible(_ command: QueueCommand, for name: String) -> Bool {
         switch command {
         case .send(let message): JSONSyntax.isObject(message.body)
-        case .receive(let wish): wish.visibility >= shortestVisibility
-        case .extend(_, let time): time >= shortestVisibility
+        case .receive(let options): options.visibility >= minVisibility
+        case .extend(_, let time): time >= minVisibility
         case .acknowledge, .giveBack, .refund, .revive, .purge, .purgeDead: true
         }
     }
 
     /// False if the command had no effect, for example because there was no message.
-    public static func isDone(_ answer: QueueAnswer) -> Bool {
+    public static func isSuccess(_ answer: QueueAnswer) -> Bool {
         switch answer {
         case .sent, .received, .acknowledged, .givenBack, .extended, .revived, .purged: true
         case .full, .empty, .stale, .state, .list, .dead: false
@@ -95,15 +95,15 @@ public struct Queues: Service {
 
     /// True if the queue has room for a full batch, the receipts are current, or a message is
     /// ready, depending on the command.
-    public func isSure(_ command: QueueCommand, of name: String, isFirst: Bool) -> Bool {
+    public func cannotFail(_ command: QueueCommand, of name: String, isFirst: Bool) -> Bool {
         switch command {
         case .send(let new):
             (table.read(TextKey(name)) { $0.messages.count } ?? 0) + CommandLimits.batchCount
                 <= new.limit
         case .acknowledge(let receipts):
-            isFirst && table.read(TextKey(name)) { receipts.allSatisfy($0.holds) } == true
+            isFirst && table.read(TextKey(name)) { receipts.allSatisfy($0.isCurrent) } == true
         case .giveBack(let receipt, _), .refund(let receipt, _), .extend(let receipt, _):
-            isFirst && table.read(TextKey(name)) { $0.holds(receipt) } == true
+            isFirst && table.read(TextKey(name)) { $0.isCurrent(receipt) } == true
         case .receive: isFirst && table.read(TextKey(name)) { $0.hasReady } == true
         case .revive, .purge, .purgeDead: true
         }
@@ -114,58 +114,60 @@ public struct Queues: Service {
     public static func traits(of command: QueueCommand) -> CommandTraits {
         switch command {
         case .send: CommandTraits()
-        case .receive(let wish): CommandTraits(gives: true, adds: false, patience: wish.wait)
-        case .acknowledge, .giveBack, .extend, .revive, .purge: CommandTraits(adds: false)
-        case .purgeDead: CommandTraits(adds: false, since: purgeDeadSince)
-        case .refund: CommandTraits(adds: false, since: refundSince)
+        case .receive(let options):
+            CommandTraits(grantsResource: true, growsState: false, maxWait: options.wait)
+        case .acknowledge, .giveBack, .extend, .revive, .purge: CommandTraits(growsState: false)
+        case .purgeDead: CommandTraits(growsState: false, since: purgeDeadSince)
+        case .refund: CommandTraits(growsState: false, since: refundSince)
         }
     }
 
     public mutating func apply(
-        _ command: QueueCommand, to name: String, _ entry: inout Applied
+        _ command: QueueCommand, to name: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<QueueAnswer> {
-        guard Queues.isSound(command, for: name) else { throw .malformed }
+        guard Queues.isValid(command, for: name) else { throw .malformed }
         return change(TextKey(name), &entry) { $0.apply(command, &$1, &$2) }
     }
 
     /// Revokes what the command received, because its client has disconnected.
-    public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout Applied) {
+    public mutating func cancel(_ ticket: Ticket, of name: String, _ entry: inout AppliedEntry) {
         change(TextKey(name), &entry) { $0.cancel(ticket, &$1, &$2) }
     }
 
     /// When the next delay, delivery, wait or key expires.
-    public var nextExpiry: ClusterTime? { ends.next }
+    public var nextExpiry: ClusterTime? { expiries.next }
 
     /// Expires the delays, deliveries, waits and keys that are due.
-    public mutating func expire(_ entry: inout Applied) {
-        var budget = Queues.stepLimit
-        while budget > 0, let (name, _) = ends.popFirst(through: entry.stamp) {
+    public mutating func expire(_ entry: inout AppliedEntry) {
+        var budget = Queues.maxWorkPerEntry
+        while budget > 0, let (name, _) = expiries.popFirst(through: entry.stamp) {
             change(name, &entry) { $0.expire(&$1, &$2, &budget) }
             entry.changed.append(ServiceKey(Queues.number, name))
         }
     }
 
     private mutating func change<Result>(
-        _ name: TextKey, _ entry: inout Applied,
-        _ change: (inout Queue, inout Applied, inout UInt64) -> Result
+        _ name: TextKey, _ entry: inout AppliedEntry,
+        _ change: (inout Queue, inout AppliedEntry, inout UInt64) -> Result
     ) -> Result {
         var numbers = lastNumber
-        let before = table.read(name) { Queues.weight($0) } ?? 0
-        let (result, end, after, died) = table.update(name, default: Queue()) { queue in
+        let before = table.read(name) { Queues.size($0) } ?? 0
+        let (result, expiry, after, deadCountChange) = table.update(name, default: Queue()) {
+            queue in
             let dead = queue.deadCount
             let result = change(&queue, &entry, &numbers)
-            let weight = queue.isEmpty ? 0 : Queues.weight(queue)
-            return (result, queue.nextEnd, weight, queue.deadCount - dead)
+            let size = queue.isEmpty ? 0 : Queues.size(queue)
+            return (result, queue.nextExpiry, size, queue.deadCount - dead)
         }
-        deadCount += died
+        deadCount += deadCountChange
         lastNumber = numbers
         byteCount += after - before
         if after == 0 { table.removeValue(forKey: name) }
-        if let end { ends.schedule(name, at: end) } else { ends.cancel(name) }
+        if let expiry { expiries.schedule(name, at: expiry) } else { expiries.cancel(name) }
         return result
     }
 
-    private static func weight(_ queue: Queue) -> Int { queueBytes + queue.byteCount }
+    private static func size(_ queue: Queue) -> Int { queueBytes + queue.byteCount }
 
     // MARK: - Queries
 
@@ -197,13 +199,13 @@ public struct Queues: Service {
 
     /// Fills in the message bodies, which sessions do not store. Omits messages that the client no
     /// longer holds.
-    public func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+    public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         guard case .received(let found)? = answer.answer(of: Queues.self) else { return answer }
         let queue = table[TextKey(answer.key)]
         let messages = found.compactMap { delivery -> Delivery? in
             if delivery.body != nil { return delivery }
             guard let message = queue?.messages[delivery.receipt.message],
-                case .taken(delivery.receipt.delivery, _, _) = message.place
+                case .inFlight(delivery.receipt.delivery, _, _) = message.state
             else { return nil }
             var delivery = delivery
             delivery.body = message.body
@@ -262,7 +264,7 @@ public struct Queues: Service {
         let name = TextKey(try reader.stream.read())
         guard table.last?.key ?? name <= name else { throw .malformed }
         var queue = table[name] ?? Queue()
-        let before = queue.isEmpty ? 0 : Queues.weight(queue)
+        let before = queue.isEmpty ? 0 : Queues.size(queue)
         // Drop the table's reference, so that changing the queue does not copy it.
         table[name] = Queue()
         switch kind {
@@ -272,7 +274,7 @@ public struct Queues: Service {
                 throw .malformed
             }
             let message: QueuedMessage = try reader.stream.read()
-            if message.place == .dead { deadCount += 1 }
+            if message.state == .dead { deadCount += 1 }
             queue.add(message, number)
         case 3:
             let number: UInt64 = try reader.stream.read()
@@ -280,11 +282,11 @@ public struct Queues: Service {
                 throw .malformed
             }
             queue.add(try reader.stream.read() as Consumer, number)
-        case 4: queue.remember(TextKey(try reader.stream.read()), try reader.stream.read())
+        case 4: queue.addKey(TextKey(try reader.stream.read()), try reader.stream.read())
         default: throw .malformed
         }
-        byteCount += Queues.weight(queue) - before
-        if let end = queue.nextEnd { ends.schedule(name, at: end) }
+        byteCount += Queues.size(queue) - before
+        if let expiry = queue.nextExpiry { expiries.schedule(name, at: expiry) }
         table[name] = queue
     }
 }

@@ -25,7 +25,7 @@ public struct Progress: Equatable, Sendable {
     /// When the leader last received a response from the follower.
     public var lastContact: Instant
     /// A leadership transfer to this follower timed out, for example because it is in repair.
-    var hasDeclined = false
+    var hasFailedTransfer = false
     /// When the follower's read lease expires at the latest, by the leader's clock.
     public var leasedUntil = Instant.zero
     /// The latest heartbeat round that the follower has acknowledged.
@@ -48,13 +48,13 @@ public struct Progress: Equatable, Sendable {
     }
 
     /// Called when the follower lacks entries that it acknowledged, so its log is unknown again.
-    mutating func forgetMatch() { match = .zero }
+    mutating func resetMatch() { match = .zero }
 
     package func digest(into digest: inout Digest) {
         digest.combine(match.rawValue)
         digest.combine(next.rawValue)
         digest.combine(confirmedRound)
-        digest.combine(hasDeclined)
+        digest.combine(hasFailedTransfer)
         digest.combine(leaderCommit.rawValue)
         digest.combine(UInt64(bitPattern: lastContact.nanoseconds))
         digest.combine(UInt64(bitPattern: leasedUntil.nanoseconds))

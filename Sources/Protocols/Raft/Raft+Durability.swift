@@ -7,7 +7,7 @@ package struct Durability: Equatable, Sendable {
         var issuedAt: Instant
     }
 
-    struct Held: Equatable, Sendable {
+    struct HeldMessage: Equatable, Sendable {
         var sequence: UInt64
         var recipient: NodeID
         var message: RaftMessage
@@ -17,7 +17,7 @@ package struct Durability: Equatable, Sendable {
     struct Outgoing: Equatable, Sendable {
         var recipient: NodeID
         var message: RaftMessage
-        var after: Raft.Promise
+        var after: Raft.SendBarrier
     }
 
     /// The highest durable index.
@@ -37,7 +37,7 @@ package struct Durability: Equatable, Sendable {
     /// Writes in progress, oldest first.
     var writes: [Write] = []
     /// Messages that wait for a write to complete.
-    var held: [Held] = []
+    var held: [HeldMessage] = []
     /// Messages from the current step, in order.
     var outgoing: [Outgoing] = []
 
@@ -64,15 +64,15 @@ package struct Durability: Equatable, Sendable {
     /// Holds a message until a write is durable. Responses that wait for the same write are merged,
     /// so that a disk that recovers from a long stall does not release thousands at once.
     mutating func hold(_ message: RaftMessage, to recipient: NodeID, until sequence: UInt64) {
-        for place in held.indices
-        where held[place].sequence == sequence && held[place].recipient == recipient
-            && held[place].message.term == message.term
+        for index in held.indices
+        where held[index].sequence == sequence && held[index].recipient == recipient
+            && held[index].message.term == message.term
         {
-            guard let both = held[place].message.body.joined(with: message.body) else { continue }
-            held[place].message.body = both
+            guard let merged = held[index].message.body.merged(with: message.body) else { continue }
+            held[index].message.body = merged
             return
         }
-        held.append(Held(sequence: sequence, recipient: recipient, message: message))
+        held.append(HeldMessage(sequence: sequence, recipient: recipient, message: message))
     }
 
     /// Records that the log was reset to a durable snapshot.
@@ -103,7 +103,7 @@ package struct Durability: Equatable, Sendable {
 
 extension Raft {
     /// What must be durable before a message is sent.
-    enum Promise: Equatable, Sendable {
+    enum SendBarrier: Equatable, Sendable {
         /// The message does not depend on persistent state.
         case nothing
         /// The hard state: term and vote.
@@ -122,10 +122,11 @@ extension Raft {
 
     /// Queues a message, to be sent once the state that it depends on is durable.
     mutating func send(
-        _ recipient: NodeID, _ body: RaftMessage.Body, in other: Term? = nil, after promise: Promise
+        _ recipient: NodeID, _ body: RaftMessage.Body, in other: Term? = nil,
+        after barrier: SendBarrier
     ) {
         let message = RaftMessage(group: group, term: other ?? term, body: body)
-        durability.outgoing.append(.init(recipient: recipient, message: message, after: promise))
+        durability.outgoing.append(.init(recipient: recipient, message: message, after: barrier))
     }
 
     /// Requests an immediate tick, which writes and sends everything batched until then.
@@ -135,7 +136,7 @@ extension Raft {
 
     /// Issues the step's write, then sends its messages or holds them until the write completes.
     mutating func finishStep(_ step: inout Step) {
-        endRepairIfProven(&step)
+        endRepairIfComplete(&step)
         if flushAt == nil || role != .leader || durability.hardStateChanged
             || durability.startAfter != nil
         {

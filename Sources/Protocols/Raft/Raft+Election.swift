@@ -9,7 +9,7 @@ extension Raft {
 
     /// True if this node is the leader, or has had contact with one within the minimum election
     /// timeout.
-    func hearsLeader(_ now: Instant) -> Bool {
+    func hasRecentLeader(_ now: Instant) -> Bool {
         if role == .leader { return true }
         guard leader != nil, let contact = lastLeaderContact else { return false }
         return now - contact < configuration.electionLower
@@ -27,21 +27,21 @@ extension Raft {
             vote = nil
             durability.hardStateChanged = true
         }
-        let led = role == .leader
+        let wasLeader = role == .leader
         role = .follower
         self.leader = leader
-        agreed = .zero
+        verifiedIndex = .zero
         leaderCommit = .zero
         votes.removeAll()
-        if led { resignLeadership(&step) }
+        if wasLeader { resignLeadership(&step) }
         // A higher term alone is no evidence of a leader, so it does not reset the election timer.
-        if led || leader != nil { resetElectionTimer(step.now) }
+        if wasLeader || leader != nil { resetElectionTimer(step.now) }
     }
 
     /// Starts a pre-vote, to find out whether this node could win an election.
     mutating func onElectionTimeout(_ step: inout Step) {
         resetElectionTimer(step.now)
-        if isDiskStalled(at: step.now) || step.now < leases.pledge { return }
+        if isDiskStalled(at: step.now) || step.now < leases.voteBlockedUntil { return }
         step.mark(.preVoteStarted)
         role = .preCandidate
         leader = nil
@@ -50,7 +50,7 @@ extension Raft {
         for peer in quorum.voters where peer != id {
             send(peer, .preVoteRequest(request), in: term.next, after: .term)
         }
-        if wins { campaign(transfer: false, &step) }
+        if hasWonElection { campaign(transfer: false, &step) }
     }
 
     /// Starts an election in a new term and votes for itself. `transfer` is true if the leader
@@ -84,48 +84,51 @@ extension Raft {
         quorumCheckAt = step.now + configuration.electionUpper
         reads = LeaderReads()
         // All leases granted by earlier leaders have expired.
-        leases.pledge = .zero
-        leases.barrier = .zero
-        leases.areOver = false
-        handover = nil
+        leases.voteBlockedUntil = .zero
+        leases.commitBlockedUntil = .zero
+        leases.hasStoppedGranting = false
+        pendingTransfer = nil
         progress = [:]
         for peer in others {
             progress[peer] = Progress(next: log.lastIndex.next, now: step.now)
         }
-        appendOwn(.noop, payload: [], step.now)
+        appendAsLeader(.noop, payload: [], step.now)
         broadcastHeartbeat(&step)
     }
 
-    private var wins: Bool {
-        isInRepair ? winsInRepair() : quorum.isMet { votes[$0] == true }
+    private var hasWonElection: Bool {
+        isInRepair ? hasWonInRepair() : quorum.isMet { votes[$0] == true }
     }
 
-    private var loses: Bool { quorum.isMet { votes[$0] == false } }
+    private var hasLostElection: Bool { quorum.isMet { votes[$0] == false } }
 
     // MARK: Requests
 
     mutating func onPreVoteRequest(
-        _ request: VoteRequest, term asked: Term, from sender: NodeID, _ step: inout Step
+        _ request: VoteRequest, term requestedTerm: Term, from sender: NodeID, _ step: inout Step
     ) {
         let granted =
-            asked > term && !hearsLeader(step.now) && step.now >= leases.pledge
+            requestedTerm > term && !hasRecentLeader(step.now)
+            && step.now >= leases.voteBlockedUntil
             && (mayVote(for: request.last) || needsLogEnd(sender))
         if !granted { step.mark(.preVoteDenied) }
         // A granted pre-vote is not binding and carries the requested term. A rejection carries
         // this node's term.
-        send(sender, .preVoteResponse(granted: granted), in: granted ? asked : term, after: .term)
+        send(
+            sender, .preVoteResponse(granted: granted), in: granted ? requestedTerm : term,
+            after: .term)
     }
 
     mutating func onVoteRequest(_ request: VoteRequest, from sender: NodeID, _ step: inout Step) {
-        let free = vote == nil ? leader == nil : vote == sender
-        noteLogEnd(sender, request.last, isWhole: !request.isInRepair)
-        let covered = mayVote(for: request.last)
-        if !free { step.mark(.voteRefusedAlreadyVoted) }
-        if !covered { step.mark(isInRepair ? .voteRefusedInRepair : .voteRefusedStaleLog) }
+        let canVote = vote == nil ? leader == nil : vote == sender
+        recordLogEnd(sender, request.last, isComplete: !request.isInRepair)
+        let isUpToDate = mayVote(for: request.last)
+        if !canVote { step.mark(.voteRefusedAlreadyVoted) }
+        if !isUpToDate { step.mark(isInRepair ? .voteRefusedInRepair : .voteRefusedStaleLog) }
         // A leader that transfers leadership has already waited for the leases to expire.
-        let isEarly = !request.transfer && step.now < leases.pledge
+        let isEarly = !request.transfer && step.now < leases.voteBlockedUntil
         if isEarly { step.mark(.voteRefusedForLease) }
-        let granted = free && covered && !isEarly
+        let granted = canVote && isUpToDate && !isEarly
         if granted {
             if vote != sender {
                 vote = sender
@@ -140,13 +143,13 @@ extension Raft {
     // MARK: Responses
 
     mutating func onPreVoteResponse(
-        _ granted: Bool, term answered: Term, from sender: NodeID, _ step: inout Step
+        _ granted: Bool, term responseTerm: Term, from sender: NodeID, _ step: inout Step
     ) {
-        guard role == .preCandidate, answered == (granted ? term.next : term) else { return }
+        guard role == .preCandidate, responseTerm == (granted ? term.next : term) else { return }
         if votes[sender] == nil { votes[sender] = granted }
-        if wins {
+        if hasWonElection {
             campaign(transfer: false, &step)
-        } else if loses {
+        } else if hasLostElection {
             role = .follower
             votes.removeAll()
         }
@@ -155,10 +158,10 @@ extension Raft {
     mutating func onVoteResponse(_ granted: Bool, from sender: NodeID, _ step: inout Step) {
         guard role == .candidate else { return }
         if votes[sender] == nil { votes[sender] = granted }
-        if granted { noteLogEnd(sender, log.last, isWhole: true) }
-        if wins {
+        if granted { recordLogEnd(sender, log.last, isComplete: true) }
+        if hasWonElection {
             becomeLeader(&step)
-        } else if loses {
+        } else if hasLostElection {
             becomeFollower(in: term, of: nil, &step)
         }
     }
@@ -172,37 +175,41 @@ extension Raft {
     }
 
     mutating func onTransfer(to target: NodeID?, _ step: inout Step) {
-        guard role == .leader, handover == nil else { return }
+        guard role == .leader, pendingTransfer == nil else { return }
         // Waiting for an unreachable target would block all writes to no purpose.
-        guard let best = target ?? bestSuccessor(step.now), quorum.contains(best),
-            let known = progress[best],
-            known.lastContact + configuration.electionLower > step.now
+        guard let best = target ?? bestTransferee(step.now), quorum.contains(best),
+            let follower = progress[best],
+            follower.lastContact + configuration.electionLower > step.now
         else { return }
         step.mark(.transferStarted)
-        let begin = max(step.now, leases.pledge)
-        handover = Handover(
-            target: best, begin: begin, deadline: begin + configuration.electionUpper)
-        completeHandover(&step)
+        let start = max(step.now, leases.voteBlockedUntil)
+        pendingTransfer = LeadershipTransfer(
+            target: best, start: start, deadline: start + configuration.electionUpper)
+        advanceTransfer(&step)
     }
 
     /// The recently active voter with the highest match index. Voters to which a transfer has
     /// failed are the last resort.
-    private func bestSuccessor(_ now: Instant) -> NodeID? {
-        let live = progress.filter { peer, known in
-            quorum.contains(peer) && known.lastContact + configuration.electionLower > now
+    private func bestTransferee(_ now: Instant) -> NodeID? {
+        let live = progress.filter { peer, follower in
+            quorum.contains(peer) && follower.lastContact + configuration.electionLower > now
         }
-        let willing = live.filter { !$0.value.hasDeclined }
-        return (willing.isEmpty ? live : willing).max { $0.value.match < $1.value.match }?.key
+        let preferred = live.filter { !$0.value.hasFailedTransfer }
+        return (preferred.isEmpty ? live : preferred).max { $0.value.match < $1.value.match }?.key
     }
 
     /// Sends `timeoutNow` once the leases have expired and the target's log has caught up.
-    mutating func completeHandover(_ step: inout Step) {
-        guard let handover, !handover.asked, let target = progress[handover.target] else { return }
-        guard step.now >= handover.begin else { return scheduleCheck(at: handover.begin) }
+    mutating func advanceTransfer(_ step: inout Step) {
+        guard let pendingTransfer, !pendingTransfer.hasSentTimeoutNow,
+            let target = progress[pendingTransfer.target]
+        else { return }
+        guard step.now >= pendingTransfer.start else {
+            return scheduleCheck(at: pendingTransfer.start)
+        }
         if target.match == log.lastIndex {
-            leases.areOver = true
-            self.handover?.asked = true
-            send(handover.target, .timeoutNow, after: .nothing)
+            leases.hasStoppedGranting = true
+            self.pendingTransfer?.hasSentTimeoutNow = true
+            send(pendingTransfer.target, .timeoutNow, after: .nothing)
         } else {
             scheduleFlush(step.now)
         }
@@ -210,12 +217,12 @@ extension Raft {
 }
 
 /// A leadership transfer in progress.
-struct Handover: Equatable, Sendable {
+struct LeadershipTransfer: Equatable, Sendable {
     /// The intended new leader.
     var target: NodeID
     /// When all read leases will have expired. Proposals are dropped from then on.
-    var begin: Instant
+    var start: Instant
     /// When the transfer is aborted and proposals are accepted again.
     var deadline: Instant
-    var asked = false
+    var hasSentTimeoutNow = false
 }

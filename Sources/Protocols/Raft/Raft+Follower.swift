@@ -1,7 +1,7 @@
 /// Log replication on a follower (Raft section 5.3).
 extension Raft {
     /// Accepts the sender as the leader of the current term. A term has at most one leader.
-    mutating func hearLeader(_ sender: NodeID, _ step: inout Step) {
+    mutating func followLeader(_ sender: NodeID, _ step: inout Step) {
         precondition(role != .leader, "\(id) leads \(term) and would follow \(sender)")
         if role != .follower || leader != sender {
             becomeFollower(in: term, of: sender, &step)
@@ -12,10 +12,10 @@ extension Raft {
     }
 
     mutating func onAppend(_ request: AppendRequest, from sender: NodeID, _ step: inout Step) {
-        hearLeader(sender, &step)
+        followLeader(sender, &step)
         leaderCommit = max(leaderCommit, request.commit)
-        if let place = contradiction(in: request) {
-            contradicted(by: sender, at: place, &step)
+        if let conflictIndex = contradiction(in: request) {
+            reportContradiction(by: sender, at: conflictIndex, &step)
             return
         }
         guard request.previous.index >= commitIndex else {
@@ -44,7 +44,7 @@ extension Raft {
         isContradicted = false
         append(request.entries, &step)
         let lastNew = request.previous.index + request.entries.count
-        agreed = max(agreed, lastNew)
+        verifiedIndex = max(verifiedIndex, lastNew)
         commit(through: min(request.commit, lastNew))
         send(sender, .appendResponse(.matched(lastNew)), after: .everything)
     }
@@ -56,20 +56,20 @@ extension Raft {
     /// restored from older data.
     private func contradiction(in request: AppendRequest) -> LogIndex? {
         guard request.previous.index <= commitIndex else { return nil }
-        if differs(request.previous) { return request.previous.index }
+        if hasConflict(request.previous) { return request.previous.index }
         return request.entries.prefix { $0.index <= commitIndex }
-            .first { differs(SnapshotPoint(index: $0.index, term: $0.term)) }?.index
+            .first { hasConflict(SnapshotPoint(index: $0.index, term: $0.term)) }?.index
     }
 
     /// True if the local log has an entry with that index and a different term.
-    func differs(_ point: SnapshotPoint) -> Bool {
+    func hasConflict(_ point: SnapshotPoint) -> Bool {
         log.term(at: point.index).map { $0 != point.term } ?? false
     }
 
     /// Stops accepting and acknowledging entries until a leader's log matches again, and reports
     /// this once. Following the leader could destroy the last copy of committed entries, and
     /// acknowledging could help to commit others in their place.
-    mutating func contradicted(by leader: NodeID, at index: LogIndex, _ step: inout Step) {
+    mutating func reportContradiction(by leader: NodeID, at index: LogIndex, _ step: inout Step) {
         guard !isContradicted else { return }
         isContradicted = true
         step.emit(.contradicted(by: leader, at: index))
@@ -78,18 +78,19 @@ extension Raft {
     /// Appends the entries that are not in the log yet, truncating the log at the first conflict.
     private mutating func append(_ entries: [Entry], _ step: inout Step) {
         for (offset, entry) in entries.enumerated() {
-            if let own = log.term(at: entry.index) {
-                if own == entry.term { continue }
-                precondition(entry.index > commitIndex, "\(id) would cut committed \(entry.index)")
+            if let localTerm = log.term(at: entry.index) {
+                if localTerm == entry.term { continue }
+                precondition(
+                    entry.index > commitIndex, "\(id) would truncate committed \(entry.index)")
                 step.mark(.truncatedConflictingSuffix)
                 log.truncate(from: entry.index)
-                forgetMemberships(from: entry.index)
+                rollBackMemberships(from: entry.index)
                 durability.truncated(to: log.last)
             }
             log.append(entries[offset...])
             for entry in entries[offset...] where entry.kind == .membership {
-                noteMembership(in: entry)
-                adoptMembership()
+                recordMembership(in: entry)
+                activateMembership()
             }
             return
         }
@@ -98,8 +99,8 @@ extension Raft {
     mutating func onHeartbeat(
         commit: LogIndex, round: UInt64, from sender: NodeID, _ step: inout Step
     ) {
-        hearLeader(sender, &step)
-        pledge(step.now)
+        followLeader(sender, &step)
+        blockVotes(step.now)
         // `commit` never exceeds what this node has acknowledged as durable, but its disk may have
         // lost entries since. So commit only what is known to match the leader's log now.
         if commit > max(log.lastIndex, lostThrough) {
@@ -107,7 +108,7 @@ extension Raft {
             step.emit(.entriesLost(after: log.lastIndex, through: commit))
             lostThrough = commit
         }
-        self.commit(through: min(commit, agreed))
+        self.commit(through: min(commit, verifiedIndex))
         send(sender, .heartbeatResponse(round: round), after: .term)
     }
 

@@ -21,7 +21,7 @@ extension Raft {
         digest.combine(name(vote))
         digest.combine(UInt64(role.rawValue))
         digest.combine(name(leader))
-        digest.combine(hearsLeader(now))
+        digest.combine(hasRecentLeader(now))
         digest.combine(commitIndex.rawValue)
         digest.combine(flushAt != nil)
         digest.combine(uncommittedBytes)
@@ -36,16 +36,16 @@ extension Raft {
             part.combine(granted)
             members &+= part.value
         }
-        for (peer, known) in progress {
+        for (peer, follower) in progress {
             var part = Digest()
             part.combine(name(peer))
-            known.abstractDigest(at: now, overdueAfter: configuration.electionLower, into: &part)
+            follower.abstractDigest(at: now, overdueAfter: configuration.electionLower, into: &part)
             members &+= part.value
         }
         digest.combine(members)
         reads.digest(into: &digest)
-        digest.combine(name(handover?.target))
-        digest.combine(handover?.asked ?? false)
+        digest.combine(name(pendingTransfer?.target))
+        digest.combine(pendingTransfer?.hasSentTimeoutNow ?? false)
         if let incoming {
             digest.combine(incoming.point.index.rawValue)
             digest.combine(incoming.point.term.rawValue)
@@ -67,7 +67,7 @@ extension Raft {
 
     /// True for a follower whose last contact with a leader was less than `electionLower` ago.
     public func followsLiveLeader(at now: Instant) -> Bool {
-        role != .leader && hearsLeader(now)
+        role != .leader && hasRecentLeader(now)
     }
 
     /// The peer's match index on a leader; 0 in other roles.
@@ -76,7 +76,7 @@ extension Raft {
     }
 
     /// True if the peer has acknowledged entries from this leader and has responded recently.
-    package func hasAnswered(_ peer: NodeID, _ now: Instant) -> Bool {
+    package func isRecentlyActive(_ peer: NodeID, _ now: Instant) -> Bool {
         progress.read(peer) {
             $0.match > .zero && $0.lastContact + configuration.electionUpper > now
         } ?? false
@@ -84,8 +84,8 @@ extension Raft {
 
     /// True for a leader that is sending a snapshot.
     public var sendsSnapshot: Bool {
-        for (_, known) in progress {
-            if case .snapshot = known.state { return true }
+        for (_, follower) in progress {
+            if case .snapshot = follower.state { return true }
         }
         return false
     }
@@ -213,9 +213,11 @@ extension RaftMessage {
         case .forward(let kind, let payload):
             combine(14, UInt64(kind.rawValue))
             digest.combine(payload)
-        case .readRequest(let read, let asked):
+        case .readRequest(let read, let leaseRequestedAt):
             combine(15, read.boot.rawValue, read.sequence)
-            if let asked { digest.combine(UInt64(bitPattern: asked.nanoseconds)) }
+            if let leaseRequestedAt {
+                digest.combine(UInt64(bitPattern: leaseRequestedAt.nanoseconds))
+            }
         case .readResponse(let read, let index, let until):
             combine(16, read.boot.rawValue, read.sequence)
             digest.combine(index?.rawValue ?? 0)
@@ -226,14 +228,14 @@ extension RaftMessage {
 
 extension Raft {
     /// Counts the operations in progress, for the simulator's leak checks.
-    package var holdings: [(name: StaticString, count: Int)] {
+    package var resourceCounts: [(name: StaticString, count: Int)] {
         [
             ("reads", reads.count),
             ("writes", durability.writes.count),
             ("held messages", durability.held.count),
-            ("snapshots on their way to disk", savingSnapshots.count),
-            ("parts of a snapshot", incoming?.chunks.count ?? 0),
-            ("handovers", handover == nil ? 0 : 1),
+            ("snapshots being saved", savingSnapshots.count),
+            ("snapshot chunks", incoming?.chunks.count ?? 0),
+            ("leadership transfers", pendingTransfer == nil ? 0 : 1),
         ]
     }
 }

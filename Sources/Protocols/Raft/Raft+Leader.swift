@@ -3,16 +3,16 @@ extension Raft {
     // MARK: Timers
 
     mutating func tickLeader(_ step: inout Step) {
-        if let handover, step.now >= handover.deadline {
+        if let pendingTransfer, step.now >= pendingTransfer.deadline {
             // The target did not take over. Abort the transfer, or writes would be blocked forever.
             step.mark(.transferTimedOut)
-            self.handover = nil
-            progress.update(handover.target) { $0.hasDeclined = true }
+            self.pendingTransfer = nil
+            progress.update(pendingTransfer.target) { $0.hasFailedTransfer = true }
         }
         if let time = leases.checkAt, step.now >= time {
             leases.checkAt = nil
             advanceCommit(&step)
-            completeHandover(&step)
+            advanceTransfer(&step)
         }
         if isDiskStalled(at: step.now) {
             step.mark(.steppedDownOnStalledDisk)
@@ -20,7 +20,7 @@ extension Raft {
             becomeFollower(in: term, of: nil, &step)
             return
         }
-        if step.now >= quorumCheckAt, !hearsQuorum(step.now) {
+        if step.now >= quorumCheckAt, !checkQuorum(step.now) {
             step.mark(.steppedDownWithoutQuorum)
             becomeFollower(in: term, of: nil, &step)
             return
@@ -31,19 +31,19 @@ extension Raft {
     /// CheckQuorum: a leader that has had no response from a majority for an election timeout
     /// cannot commit and must step down (thesis 6.2). It has its own timer, because reads postpone
     /// the heartbeat timer.
-    private mutating func hearsQuorum(_ now: Instant) -> Bool {
-        let heard = quorum.reached { peer in
+    private mutating func checkQuorum(_ now: Instant) -> Bool {
+        let quorumContact = quorum.reached { peer in
             peer == id ? now : progress.read(peer) { $0.lastContact } ?? .zero
         }
-        quorumCheckAt = (heard ?? .zero) + configuration.electionUpper
+        quorumCheckAt = (quorumContact ?? .zero) + configuration.electionUpper
         return quorumCheckAt > now
     }
 
     mutating func broadcastHeartbeat(_ step: inout Step) {
         heartbeatAt = step.now + configuration.heartbeat
-        for (peer, known) in progress {
+        for (peer, follower) in progress {
             send(
-                peer, .heartbeat(commit: min(known.match, commitIndex), round: reads.round),
+                peer, .heartbeat(commit: min(follower.match, commitIndex), round: reads.round),
                 after: .nothing)
         }
     }
@@ -51,7 +51,7 @@ extension Raft {
     /// Clears all leader-only state.
     mutating func resignLeadership(_ step: inout Step) {
         progress = [:]
-        handover = nil
+        pendingTransfer = nil
         uncommittedBytes = 0
         flushAt = nil
         leases.checkAt = nil
@@ -70,7 +70,7 @@ extension Raft {
             }
             return
         }
-        guard handover.map({ step.now < $0.begin }) ?? true else {
+        guard pendingTransfer.map({ step.now < $0.start }) ?? true else {
             step.mark(.proposalDropped)
             return
         }
@@ -78,7 +78,7 @@ extension Raft {
             step.mark(.uncommittedLimitHit)
             return
         }
-        appendOwn(kind, payload: payload, step.now)
+        appendAsLeader(kind, payload: payload, step.now)
     }
 
     /// Handles a proposal forwarded by a follower. It must be a command: only the leader creates
@@ -88,14 +88,14 @@ extension Raft {
     ) {
         guard role == .leader else { return }
         guard kind == .command else {
-            refuse(sender, .foreignEntry, &step)
+            reportFaultyPeer(sender, .foreignEntry, &step)
             return
         }
         onPropose(kind, payload, &step)
     }
 
     /// Appends an entry in the current term. The next flush writes and replicates it.
-    mutating func appendOwn(_ kind: EntryKind, payload: [UInt8], _ now: Instant) {
+    mutating func appendAsLeader(_ kind: EntryKind, payload: [UInt8], _ now: Instant) {
         let entry = Entry(
             index: log.lastIndex.next, term: term, stamp: clock.read(now), kind: kind,
             payload: payload)
@@ -120,35 +120,35 @@ extension Raft {
     /// `probing`, sends an empty append even if there is neither, to learn whether earlier appends
     /// arrived. Entries are resent only after the follower has rejected an append.
     mutating func sendAppends(to peer: NodeID, probing: Bool = false, _ step: inout Step) {
-        guard var known = takeProgress(of: peer) else { return }
-        defer { progress.exchange(peer, with: known) }
-        if case .snapshot = known.state { return }
-        guard known.next > log.start.index else {
-            beginSnapshot(to: peer, &known, &step)
+        guard var follower = takeProgress(of: peer) else { return }
+        defer { progress.exchange(peer, with: follower) }
+        if case .snapshot = follower.state { return }
+        guard follower.next > log.start.index else {
+            beginSnapshot(to: peer, &follower, &step)
             return
         }
-        switch known.state {
+        switch follower.state {
         case .snapshot: return
         case .probe(let waiting):
             guard !waiting || probing else { return }
             let bytes = waiting ? nil : configuration.appendBytes
-            sendAppend(to: peer, &known, bytes: bytes, &step)
-            known.state = .probe(waiting: true)
+            sendAppend(to: peer, &follower, bytes: bytes, &step)
+            follower.state = .probe(waiting: true)
         case .replicate(var inflight):
-            known.state = .probe(waiting: true)  // Keeps the window uniquely referenced.
-            while known.next <= log.lastIndex {
+            follower.state = .probe(waiting: true)  // Keeps the window uniquely referenced.
+            while follower.next <= log.lastIndex {
                 guard !inflight.isFull(configuration) else {
                     step.mark(.inflightLimitHit)
                     break
                 }
                 let (last, bytes) = sendAppend(
-                    to: peer, &known, bytes: configuration.appendBytes, &step)
+                    to: peer, &follower, bytes: configuration.appendBytes, &step)
                 inflight.add(last: last, bytes: bytes)
-                known.next = last.next
+                follower.next = last.next
             }
-            known.state = .replicate(inflight)
-            if probing || known.leaderCommit < commitIndex {
-                sendAppend(to: peer, &known, bytes: nil, &step)
+            follower.state = .replicate(inflight)
+            if probing || follower.leaderCommit < commitIndex {
+                sendAppend(to: peer, &follower, bytes: nil, &step)
             }
         }
     }
@@ -163,14 +163,14 @@ extension Raft {
     /// its last index and size.
     @discardableResult
     private mutating func sendAppend(
-        to peer: NodeID, _ known: inout Progress, bytes: Int?, _ step: inout Step
+        to peer: NodeID, _ follower: inout Progress, bytes: Int?, _ step: inout Step
     ) -> (last: LogIndex, bytes: Int) {
-        let previous = known.next.previous
+        let previous = follower.next.previous
         guard let previousTerm = log.term(at: previous) else {
-            preconditionFailure("\(id) knows no term at \(previous), log starts at \(log.start)")
+            preconditionFailure("\(id) has no term at \(previous), log starts at \(log.start)")
         }
-        let entries = bytes.map { log.slice(from: known.next, maximumBytes: $0) } ?? []
-        known.leaderCommit = commitIndex
+        let entries = bytes.map { log.slice(from: follower.next, maximumBytes: $0) } ?? []
+        follower.leaderCommit = commitIndex
         send(
             peer,
             .append(
@@ -186,89 +186,89 @@ extension Raft {
     ) {
         guard role == .leader, progress.contains(sender) else { return }
         if case .matched(let index) = response, index > log.lastIndex {
-            refuse(sender, .claimBeyondLog, &step)
+            reportFaultyPeer(sender, .claimBeyondLog, &step)
             return
         }
-        guard var known = takeProgress(of: sender) else { return }
-        known.lastContact = step.now
+        guard var follower = takeProgress(of: sender) else { return }
+        follower.lastContact = step.now
         switch response {
-        case .matched(let index): onMatch(index, of: &known)
+        case .matched(let index): onMatch(index, of: &follower)
         case .rejected(let previous, let hint):
-            onReject(previous, hint: hint, of: &known, &step)
+            onReject(previous, hint: hint, of: &follower, &step)
         }
-        progress.exchange(sender, with: known)
+        progress.exchange(sender, with: follower)
         advanceCommit(&step)
         sendAppends(to: sender, &step)
-        completeHandover(&step)
+        advanceTransfer(&step)
     }
 
-    private func onMatch(_ index: LogIndex, of known: inout Progress) {
-        let news = known.advance(to: index)
-        switch known.state {
+    private func onMatch(_ index: LogIndex, of follower: inout Progress) {
+        let didAdvance = follower.advance(to: index)
+        switch follower.state {
         case .probe(let waiting):
-            if news || waiting { known.state = .replicate(Inflight()) }
+            if didAdvance || waiting { follower.state = .replicate(Inflight()) }
         case .replicate(var inflight):
-            known.state = .probe(waiting: true)
+            follower.state = .probe(waiting: true)
             inflight.release(through: index)
-            known.state = .replicate(inflight)
+            follower.state = .replicate(inflight)
         case .snapshot(let transfer):
-            if known.match >= transfer.snapshot.point.index { known.becomeProbe() }
+            if follower.match >= transfer.snapshot.point.index { follower.becomeProbe() }
         }
     }
 
     private func onReject(
-        _ previous: LogIndex, hint: SnapshotPoint, of known: inout Progress,
+        _ previous: LogIndex, hint: SnapshotPoint, of follower: inout Progress,
         _ step: inout Step
     ) {
-        switch known.state {
+        switch follower.state {
         case .snapshot:
             return
         case .replicate:
             // Ignore a stale rejection of an earlier append.
-            guard previous > known.match else { return }
+            guard previous > follower.match else { return }
             step.mark(.probeEntered)
-            known.becomeProbe()
+            follower.becomeProbe()
         case .probe:
-            guard previous == known.next.previous else { return }
-            if previous == known.match {
+            guard previous == follower.next.previous else { return }
+            if previous == follower.match {
                 // Either the follower's disk has lost durable entries, or this response is stale.
                 // Probing again is cheap, whereas counting lost entries could lose committed ones.
                 step.mark(.matchForgotten)
-                known.forgetMatch()
+                follower.resetMatch()
             }
             // Skip entire terms on both sides (fast backtracking, Raft section 5.3).
             let common = log.lastPoint(atMost: hint.index, termAtMost: hint.term)
             if common.index < previous.previous { step.mark(.hintSkippedTerm) }
-            known.next = max(min(previous, common.index.next), known.match.next)
-            known.state = .probe(waiting: false)
+            follower.next = max(min(previous, common.index.next), follower.match.next)
+            follower.state = .probe(waiting: false)
         }
     }
 
     mutating func onHeartbeatResponse(round: UInt64, from sender: NodeID, _ step: inout Step) {
-        guard role == .leader, var known = takeProgress(of: sender) else { return }
-        known.lastContact = step.now
-        known.confirmedRound = max(known.confirmedRound, round)
+        guard role == .leader, var follower = takeProgress(of: sender) else { return }
+        follower.lastContact = step.now
+        follower.confirmedRound = max(follower.confirmedRound, round)
         // Appends or their responses may have been lost. Another append detects that.
-        let behind = known.match < log.lastIndex || known.leaderCommit < commitIndex
-        if case .snapshot(let transfer) = known.state {
-            resendChunk(of: transfer, to: sender, &known, &step)
+        let behind = follower.match < log.lastIndex || follower.leaderCommit < commitIndex
+        if case .snapshot(let transfer) = follower.state {
+            resendChunk(of: transfer, to: sender, &follower, &step)
         }
-        progress.exchange(sender, with: known)
+        progress.exchange(sender, with: follower)
         if behind { sendAppends(to: sender, probing: true, &step) }
         confirmReads(&step)
     }
 
     mutating func onPeerUp(_ peer: NodeID, _ step: inout Step) {
-        guard role == .leader, var known = progress[peer] else { return }
-        switch known.state {
-        case .probe: known.state = .probe(waiting: false)
-        case .replicate: known.becomeProbe()
+        guard role == .leader, var follower = progress[peer] else { return }
+        switch follower.state {
+        case .probe: follower.state = .probe(waiting: false)
+        case .replicate: follower.becomeProbe()
         case .snapshot(let transfer):
-            sendChunk(transfer.number, of: transfer.snapshot, to: peer, &known, step.now)
+            sendChunk(transfer.number, of: transfer.snapshot, to: peer, &follower, step.now)
         }
-        progress[peer] = known
+        progress[peer] = follower
         send(
-            peer, .heartbeat(commit: min(known.match, commitIndex), round: reads.round),
+            peer, .heartbeat(commit: min(follower.match, commitIndex), round: reads.round),
             after: .nothing)
         sendAppends(to: peer, &step)
     }
@@ -276,7 +276,7 @@ extension Raft {
     // MARK: Commitment
 
     /// The highest index that is durable on a majority.
-    var held: LogIndex {
+    var quorumMatchIndex: LogIndex {
         quorum.reached { peer in
             peer == id ? durability.durableIndex : progress.read(peer) { $0.match } ?? .zero
         } ?? .zero
@@ -285,14 +285,14 @@ extension Raft {
     /// Commits the entries that are durable on a majority, provided that the last of them is from
     /// the current term (Raft section 5.4.2).
     mutating func advanceCommit(_ step: inout Step) {
-        let held = held
-        guard held > commitIndex else { return }
-        let reached = shared(held, step.now)
-        if reached < held { step.mark(.commitWaitedForLease) }
-        guard reached > commitIndex, log.term(at: reached) == term else { return }
-        if durability.durableIndex < reached { step.mark(.commitWithoutOwnDisk) }
+        let quorumMatchIndex = quorumMatchIndex
+        guard quorumMatchIndex > commitIndex else { return }
+        let committable = commitLimit(quorumMatchIndex, step.now)
+        if committable < quorumMatchIndex { step.mark(.commitWaitedForLease) }
+        guard committable > commitIndex, log.term(at: committable) == term else { return }
+        if durability.durableIndex < committable { step.mark(.commitWithoutOwnDisk) }
         if log.term(at: commitIndex.next) != term { step.mark(.earlierTermCommittedIndirectly) }
-        commit(through: reached)
+        commit(through: committable)
         releaseDeferredReads(step.now)
         scheduleFlush(step.now)
     }

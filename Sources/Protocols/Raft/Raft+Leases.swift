@@ -16,14 +16,14 @@
 /// node.
 struct Leases: Equatable, Sendable {
     /// Until this time, the node may serve local reads once it has applied `index`.
-    var until = Instant.zero
+    var expiresAt = Instant.zero
     var index = LogIndex.zero
     /// Until this time, another node may hold a lease that this node helped to confirm.
-    var pledge = Instant.zero
+    var voteBlockedUntil = Instant.zero
     /// Until this time, a removed member may still hold a lease.
-    var barrier = Instant.zero
+    var commitBlockedUntil = Instant.zero
     /// This leader has sent `timeoutNow`, so it grants no more leases.
-    var areOver = false
+    var hasStoppedGranting = false
     /// When the leader must retry the commits and transfers that wait for a lease to expire.
     var checkAt: Instant?
 }
@@ -31,16 +31,16 @@ struct Leases: Equatable, Sendable {
 extension Raft {
     /// True if this node may serve linearizable reads from a state that is applied through
     /// `applied`.
-    package func mayReadAlone(at applied: LogIndex, _ now: Instant) -> Bool {
-        now < leases.until && applied >= leases.index
+    package func canReadLocally(at applied: LogIndex, _ now: Instant) -> Bool {
+        now < leases.expiresAt && applied >= leases.index
             && applied == (role == .leader ? commitIndex : log.lastIndex)
     }
 
     /// Called when this node confirms a leader, which may be itself. It helps to elect no other
     /// leader until the leases that depend on the confirmation have expired.
-    mutating func pledge(_ now: Instant) {
+    mutating func blockVotes(_ now: Instant) {
         guard configuration.readLease > .zero else { return }
-        leases.pledge = now + configuration.readLease + configuration.readLease / 4
+        leases.voteBlockedUntil = now + configuration.readLease + configuration.readLease / 4
     }
 
     // MARK: Leader
@@ -49,37 +49,38 @@ extension Raft {
     ///
     /// A node gets no lease while it lacks entries that a majority has. Otherwise a node with a
     /// stalled disk could block all writes for as long as clients read from it.
-    mutating func lease(to member: NodeID, _ now: Instant) -> Bool {
-        guard configuration.readLease > .zero, handover == nil, !leases.areOver else {
+    mutating func grantLease(to member: NodeID, _ now: Instant) -> Bool {
+        guard configuration.readLease > .zero, pendingTransfer == nil, !leases.hasStoppedGranting
+        else {
             return false
         }
         if member != id {
-            guard let match = progress.read(member, { $0.match }), match >= held else {
+            guard let match = progress.read(member, { $0.match }), match >= quorumMatchIndex else {
                 return false
             }
         }
-        pledge(now)
-        let end = leases.pledge
+        blockVotes(now)
+        let end = leases.voteBlockedUntil
         if member != id { progress.update(member) { $0.leasedUntil = end } }
         return true
     }
 
     /// The highest index, at most `index`, that every lease holder has. Nothing beyond it may be
     /// committed.
-    mutating func shared(_ index: LogIndex, _ now: Instant) -> LogIndex {
-        if now < leases.barrier {
-            scheduleCheck(at: leases.barrier)
+    mutating func commitLimit(_ index: LogIndex, _ now: Instant) -> LogIndex {
+        if now < leases.commitBlockedUntil {
+            scheduleCheck(at: leases.commitBlockedUntil)
             return commitIndex
         }
-        var shared = index
+        var commitLimit = index
         for peer in others {
             guard let (end, match) = progress.read(peer, { ($0.leasedUntil, $0.match) }),
                 end > now, match < index
             else { continue }
-            shared = min(shared, match)
+            commitLimit = min(commitLimit, match)
             scheduleCheck(at: end)
         }
-        return shared
+        return commitLimit
     }
 
     /// Schedules a check for the time at which a lease expires.

@@ -1,19 +1,19 @@
 /// The voters and learners that take effect at a log index.
-struct LoggedMembers: Equatable, Sendable {
+struct LoggedMembership: Equatable, Sendable {
     var index: LogIndex
     var voters: [NodeID]
     /// Learners receive the log but do not vote yet.
     var learners: [NodeID]
     /// The voters and learners with their incarnations. Empty for the membership that the node
     /// started with, which is in the replicated state.
-    var named: [Member] = []
+    var allMembers: [Member] = []
 }
 
-extension LoggedMembers {
+extension LoggedMembership {
     init(_ index: LogIndex, _ members: [Member], _ learners: [Member]) {
         self.init(
             index: index, voters: members.map(\.id), learners: learners.map(\.id),
-            named: members + learners)
+            allMembers: members + learners)
     }
 }
 
@@ -30,12 +30,12 @@ extension Raft {
     /// an entry from its own term. Otherwise the changes of two leaders could produce disjoint
     /// majorities (Ongaro, raft-dev, 10 July 2015).
     public var canChangeMembers: Bool {
-        role == .leader && handover == nil && log.term(at: commitIndex) == term
+        role == .leader && pendingTransfer == nil && log.term(at: commitIndex) == term
             && memberships[memberships.count - 1].index <= commitIndex
     }
 
     /// The voters and learners of the latest membership, committed or not.
-    public var namedMembers: [Member] { memberships[memberships.count - 1].named }
+    public var latestMembers: [Member] { memberships[memberships.count - 1].allMembers }
 
     /// True if this node is a voter or learner in the latest membership in its log.
     package var isMember: Bool {
@@ -50,39 +50,39 @@ extension Raft {
             voters.symmetricDifference(quorum.voters).count <= 1
         else { return }
         step.mark(.membersChanged)
-        appendOwn(.membership, payload: payload.encoded(), step.now)
-        if let entry = log.entry(at: log.lastIndex) { noteMembership(in: entry) }
-        adoptMembership()
+        appendAsLeader(.membership, payload: payload.encoded(), step.now)
+        if let entry = log.entry(at: log.lastIndex) { recordMembership(in: entry) }
+        activateMembership()
         for peer in others where !progress.contains(peer) {
             progress[peer] = Progress(next: log.lastIndex.next, now: step.now)
         }
-        for (peer, known) in progress where !others.contains(peer) {
+        for (peer, follower) in progress where !others.contains(peer) {
             // A removed member may still hold a read lease. Commit nothing until it expires.
-            leases.barrier = max(leases.barrier, known.leasedUntil)
+            leases.commitBlockedUntil = max(leases.commitBlockedUntil, follower.leasedUntil)
             progress[peer] = nil
         }
     }
 
     /// Records the entry's membership, if it has one that is newer than the latest.
-    mutating func noteMembership(in entry: Entry) {
+    mutating func recordMembership(in entry: Entry) {
         guard entry.kind == .membership, entry.index > memberships[memberships.count - 1].index,
-            let named = try? MembershipPayload(decoding: entry.payload)
+            let membership = try? MembershipPayload(decoding: entry.payload)
         else { return }
         while memberships.count > 1, memberships[1].index <= commitIndex {
             memberships.removeFirst()
         }
-        memberships.append(LoggedMembers(entry.index, named.members, named.learners))
+        memberships.append(LoggedMembership(entry.index, membership.members, membership.learners))
     }
 
     /// Reverts to the membership before `index`, where the log was truncated.
-    mutating func forgetMemberships(from index: LogIndex) {
+    mutating func rollBackMemberships(from index: LogIndex) {
         guard memberships[memberships.count - 1].index >= index else { return }
         memberships.removeAll { $0.index >= index }
-        adoptMembership()
+        activateMembership()
     }
 
     /// Puts the latest membership into effect.
-    mutating func adoptMembership() {
+    mutating func activateMembership() {
         let last = memberships[memberships.count - 1]
         quorum = Quorum(last.voters)
         others = (last.voters + last.learners).filter { $0 != id }.sorted()

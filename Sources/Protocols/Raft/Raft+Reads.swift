@@ -9,7 +9,7 @@ package struct LeaderReads: Equatable, Sendable {
         var read: ReadID
         /// When the node requested a lease, by its own clock. Nil if it requested none or was
         /// denied.
-        var asked: Instant?
+        var leaseRequestedAt: Instant?
     }
 
     struct Waiting: Equatable, Sendable {
@@ -24,11 +24,11 @@ package struct LeaderReads: Equatable, Sendable {
     /// Reads whose round has started, in round order.
     var waiting: [Waiting] = []
     /// Reads for the next round.
-    var gathered: [Request] = []
+    var queued: [Request] = []
     /// Reads that arrived before the leader committed an entry in its own term.
     var deferred: [Request] = []
 
-    var count: Int { waiting.count + gathered.count + deferred.count }
+    var count: Int { waiting.count + queued.count + deferred.count }
 
     /// The maximum number of pending reads; further ones fail.
     static let limit = 65_536
@@ -39,44 +39,49 @@ package struct LeaderReads: Equatable, Sendable {
             digest.combine(entry.request.read.sequence)
             digest.combine(entry.index.rawValue)
             digest.combine(entry.round)
-            digest.combine(UInt64(bitPattern: entry.request.asked?.nanoseconds ?? -1))
+            digest.combine(UInt64(bitPattern: entry.request.leaseRequestedAt?.nanoseconds ?? -1))
         }
-        for request in gathered + deferred {
+        for request in queued + deferred {
             digest.combine(UInt64(request.origin.rawValue))
             digest.combine(request.read.sequence)
-            digest.combine(UInt64(bitPattern: request.asked?.nanoseconds ?? -1))
+            digest.combine(UInt64(bitPattern: request.leaseRequestedAt?.nanoseconds ?? -1))
         }
     }
 }
 
 extension Raft {
-    mutating func onRead(_ read: ReadID, from origin: NodeID, asked: Instant?, _ step: inout Step) {
+    mutating func onRead(
+        _ read: ReadID, from origin: NodeID, leaseRequestedAt: Instant?, _ step: inout Step
+    ) {
         guard role == .leader else {
             if origin == id, let leader, role == .follower {
                 step.mark(.readIndexForwarded)
-                send(leader, .readRequest(read, asked: asked), after: .nothing)
+                send(
+                    leader, .readRequest(read, leaseRequestedAt: leaseRequestedAt), after: .nothing)
             } else {
-                answer(read, to: origin, index: nil, until: nil, &step)
+                respondToRead(read, to: origin, index: nil, until: nil, &step)
             }
             return
         }
         guard reads.count < LeaderReads.limit else {
-            answer(read, to: origin, index: nil, until: nil, &step)
+            respondToRead(read, to: origin, index: nil, until: nil, &step)
             return
         }
         if log.term(at: commitIndex) == term {
-            reads.gathered.append(.init(origin: origin, read: read, asked: asked))
+            reads.queued.append(
+                .init(origin: origin, read: read, leaseRequestedAt: leaseRequestedAt))
             scheduleFlush(step.now)
         } else {
             // Until it commits an entry in its own term, a leader does not know the commit index.
             step.mark(.readIndexDeferred)
-            reads.deferred.append(.init(origin: origin, read: read, asked: asked))
+            reads.deferred.append(
+                .init(origin: origin, read: read, leaseRequestedAt: leaseRequestedAt))
         }
     }
 
     mutating func releaseDeferredReads(_ now: Instant) {
         guard !reads.deferred.isEmpty else { return }
-        reads.gathered += reads.deferred
+        reads.queued += reads.deferred
         reads.deferred.removeAll()
         scheduleFlush(now)
     }
@@ -84,14 +89,16 @@ extension Raft {
     /// Starts a round for the queued reads: a majority must confirm that this node is still the
     /// leader.
     mutating func startReadRound(_ step: inout Step) {
-        guard !reads.gathered.isEmpty else { return }
+        guard !reads.queued.isEmpty else { return }
         reads.round += 1
-        for request in reads.gathered {
+        for request in reads.queued {
             var request = request
-            if request.asked != nil, !lease(to: request.origin, step.now) { request.asked = nil }
+            if request.leaseRequestedAt != nil, !grantLease(to: request.origin, step.now) {
+                request.leaseRequestedAt = nil
+            }
             reads.waiting.append(.init(request: request, index: commitIndex, round: reads.round))
         }
-        reads.gathered.removeAll(keepingCapacity: true)
+        reads.queued.removeAll(keepingCapacity: true)
         broadcastHeartbeat(&step)
         confirmReads(&step)
     }
@@ -105,9 +112,9 @@ extension Raft {
         var done = 0
         while done < reads.waiting.count, reads.waiting[done].round <= confirmed {
             let waiting = reads.waiting[done]
-            answer(
+            respondToRead(
                 waiting.request.read, to: waiting.request.origin, index: waiting.index,
-                until: waiting.request.asked.map { $0 + configuration.readLease }, &step)
+                until: waiting.request.leaseRequestedAt.map { $0 + configuration.readLease }, &step)
             done += 1
         }
         guard done > 0 else { return }
@@ -117,15 +124,15 @@ extension Raft {
 
     /// Fails all unconfirmed reads.
     mutating func failReads(_ step: inout Step) {
-        let unconfirmed = reads.waiting.map(\.request) + reads.gathered + reads.deferred
+        let unconfirmed = reads.waiting.map(\.request) + reads.queued + reads.deferred
         if !unconfirmed.isEmpty { step.mark(.readIndexAborted) }
         for request in unconfirmed {
-            answer(request.read, to: request.origin, index: nil, until: nil, &step)
+            respondToRead(request.read, to: request.origin, index: nil, until: nil, &step)
         }
         reads = LeaderReads()
     }
 
-    private mutating func answer(
+    private mutating func respondToRead(
         _ read: ReadID, to origin: NodeID, index: LogIndex?, until: Instant?,
         _ step: inout Step
     ) {
@@ -141,8 +148,8 @@ extension Raft {
         _ read: ReadID, index: LogIndex?, until: Instant?, _ step: inout Step
     ) {
         guard let index else { return step.emit(.readFailed(read)) }
-        if let until, until > leases.until {
-            leases.until = until
+        if let until, until > leases.expiresAt {
+            leases.expiresAt = until
             leases.index = max(leases.index, index)
         }
         step.emit(.readReady(read, index))

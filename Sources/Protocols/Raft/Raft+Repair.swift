@@ -27,28 +27,28 @@
 @usableFromInline
 struct Repair: Equatable, Sendable {
     /// The term at restart. All earlier votes and acknowledgments are from this term or before.
-    let since: Term
+    let startTerm: Term
     /// The log ends that peers have reported in a later term.
-    var heard: SortedMap<NodeID, Heard> = [:]
+    var logEnds: SortedMap<NodeID, LogEnd> = [:]
     /// Repair is complete once this entry is durable. Nil until the entry is known.
-    var provenBy: LogIndex?
+    var completionIndex: LogIndex?
 
-    struct Heard: Equatable, Sendable {
+    struct LogEnd: Equatable, Sendable {
         /// The peer's last entry, or an upper bound on it.
         let last: SnapshotPoint
         /// False if the peer is in repair too, and so may also have lost acknowledged entries.
-        let isWhole: Bool
+        let isComplete: Bool
     }
 
     func digest(into digest: inout Digest) {
-        digest.combine(since.rawValue)
-        for (peer, known) in heard {
+        digest.combine(startTerm.rawValue)
+        for (peer, logEnd) in logEnds {
             digest.combine(UInt64(peer.rawValue))
-            digest.combine(known.last.index.rawValue)
-            digest.combine(known.last.term.rawValue)
-            digest.combine(known.isWhole)
+            digest.combine(logEnd.last.index.rawValue)
+            digest.combine(logEnd.last.term.rawValue)
+            digest.combine(logEnd.isComplete)
         }
-        digest.combine(provenBy?.rawValue ?? 0)
+        digest.combine(completionIndex?.rawValue ?? 0)
     }
 }
 
@@ -59,27 +59,29 @@ extension Raft {
     /// The peers that must still report their log end before this node votes again, unless the
     /// others elect a leader without it.
     public var unheardForRepair: [NodeID] {
-        guard let repair, leader == nil, !hasHeardEnough(repair) else { return [] }
-        return quorum.voters.filter { $0 != id && !repair.heard.contains($0) }
+        guard let repair, leader == nil, !hasEnoughLogEnds(repair) else { return [] }
+        return quorum.voters.filter { $0 != id && !repair.logEnds.contains($0) }
     }
 
     /// Every majority that includes this node includes at least one of any set of this many peers.
-    private var othersNeeded: Int { quorum.voters.count - quorum.majority + 1 }
+    private var requiredPeerCount: Int { quorum.voters.count - quorum.majority + 1 }
 
     /// True if one of the peers that have reported must have everything that this node
     /// acknowledged, or if all peers have reported.
-    private func hasHeardEnough(_ repair: Repair) -> Bool {
-        repair.heard.values.count(where: \.isWhole) >= othersNeeded
-            || repair.heard.count == quorum.voters.count - 1
+    private func hasEnoughLogEnds(_ repair: Repair) -> Bool {
+        repair.logEnds.values.count(where: \.isComplete) >= requiredPeerCount
+            || repair.logEnds.count == quorum.voters.count - 1
     }
 
     /// Records that the sender's log ends at or before `last`. Ignored unless the term is later
     /// than any in which this node voted or acknowledged before its restart.
-    mutating func noteLogEnd(_ sender: NodeID, _ last: SnapshotPoint, isWhole: Bool) {
-        guard let since = repair?.since, term > since, sender != id, quorum.contains(sender) else {
+    mutating func recordLogEnd(_ sender: NodeID, _ last: SnapshotPoint, isComplete: Bool) {
+        guard let startTerm = repair?.startTerm, term > startTerm, sender != id,
+            quorum.contains(sender)
+        else {
             return
         }
-        repair?.heard[sender] = Repair.Heard(last: last, isWhole: isWhole)
+        repair?.logEnds[sender] = Repair.LogEnd(last: last, isComplete: isComplete)
     }
 
     /// True if voting for a log that ends at `last` cannot lose entries that this node acknowledged
@@ -87,35 +89,35 @@ extension Raft {
     func mayVote(for last: SnapshotPoint) -> Bool {
         guard log.isCovered(by: last) else { return false }
         guard let repair else { return true }
-        return hasHeardEnough(repair)
-            && repair.heard.allSatisfy { last.isUpToDate(with: $0.value.last) }
+        return hasEnoughLogEnds(repair)
+            && repair.logEnds.allSatisfy { last.isUpToDate(with: $0.value.last) }
     }
 
     /// True if the sender should be allowed to campaign just so that this node learns where its log
     /// ends.
     func needsLogEnd(_ sender: NodeID) -> Bool {
-        repair.map { !$0.heard.contains(sender) } ?? false
+        repair.map { !$0.logEnds.contains(sender) } ?? false
     }
 
     /// True if so many peers have voted for this node that its own log does not matter. In a
     /// pre-vote, any response counts.
-    func winsInRepair() -> Bool {
+    func hasWonInRepair() -> Bool {
         var count = 0
         for (peer, granted) in votes
         where peer != id && quorum.contains(peer) && (granted || role == .preCandidate) {
             count += 1
         }
-        return count >= othersNeeded
+        return count >= requiredPeerCount
     }
 
     /// The entry at `index` was proposed for this node after its restart, and is committed.
     mutating func onRejoined(at index: LogIndex) {
-        if repair?.provenBy == nil { repair?.provenBy = index }
+        if repair?.completionIndex == nil { repair?.completionIndex = index }
     }
 
     /// Ends repair once the log is durable through `completionIndex`.
-    mutating func endRepairIfProven(_ step: inout Step) {
-        guard let index = repair?.provenBy, index <= durableIndex else { return }
+    mutating func endRepairIfComplete(_ step: inout Step) {
+        guard let index = repair?.completionIndex, index <= durableIndex else { return }
         step.mark(.repairEnded)
         repair = nil
         durability.endsRepair = true

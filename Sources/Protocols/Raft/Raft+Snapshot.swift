@@ -30,7 +30,7 @@ extension Raft {
         }
         precondition(
             taken.point.index <= min(commitIndex, durableIndex) && log.matches(taken.point),
-            "\(id): a snapshot of \(taken.point) is not of this log")
+            "\(id): a snapshot of \(taken.point) does not match the log")
         step.mark(.snapshotTaken)
         save(taken, from: nil, &step)
     }
@@ -66,14 +66,14 @@ extension Raft {
         if let next = oldestTransfer, next < keep {
             // The next snapshot is taken when the log has grown by the size of this one, or by a
             // minimum amount. A follower that is much further behind needs another snapshot anyway.
-            let most =
+            let maxBytes =
                 2 * max(configuration.trailingBytes * Raft.trailingForTransfers, durable.size)
-            if next >= log.trailingStart(before: durable.point.index, maximumBytes: most) {
+            if next >= log.trailingStart(before: durable.point.index, maximumBytes: maxBytes) {
                 keep = next
             }
         }
         if keep > log.start.index { step.mark(.logCompacted) }
-        compactable = keep
+        compactionTarget = keep
         step.emit(.compactLog(through: durable.point.index))
     }
 
@@ -94,31 +94,32 @@ extension Raft {
 
     /// Drops a batch of the entries that the snapshot covers. Freeing millions in one step would
     /// take too long.
-    mutating func compactSome() {
-        guard log.start.index < compactable else { return }
-        let last = min(compactable, log.start.index + Raft.compactedAtOnce)
+    mutating func compactIncrementally() {
+        guard log.start.index < compactionTarget else { return }
+        let last = min(compactionTarget, log.start.index + Raft.maxCompactedPerStep)
         if let entry = log.entry(at: last) { stampFloor = entry.stamp }
         log.compact(through: last)
     }
 
-    private static let compactedAtOnce = 2_048
+    private static let maxCompactedPerStep = 2_048
 
     // MARK: Sending
 
     /// Sends the snapshot, because the next entry that the follower needs is compacted.
-    mutating func beginSnapshot(to peer: NodeID, _ known: inout Progress, _ step: inout Step) {
+    mutating func beginSnapshot(to peer: NodeID, _ follower: inout Progress, _ step: inout Step) {
         guard let snapshot else {
             preconditionFailure("\(id): the log starts at \(log.start) without a snapshot")
         }
         step.mark(.snapshotSent)
-        sendChunk(0, of: snapshot, to: peer, &known, step.now)
+        sendChunk(0, of: snapshot, to: peer, &follower, step.now)
     }
 
     mutating func sendChunk(
-        _ number: Int, of snapshot: Snapshot, to peer: NodeID, _ known: inout Progress,
+        _ number: Int, of snapshot: Snapshot, to peer: NodeID, _ follower: inout Progress,
         _ now: Instant
     ) {
-        known.state = .snapshot(SnapshotTransfer(snapshot: snapshot, number: number, sentAt: now))
+        follower.state = .snapshot(
+            SnapshotTransfer(snapshot: snapshot, number: number, sentAt: now))
         send(
             peer,
             .snapshotChunk(
@@ -130,39 +131,41 @@ extension Raft {
 
     /// Resends the last chunk if its response is overdue.
     mutating func resendChunk(
-        of transfer: SnapshotTransfer, to peer: NodeID, _ known: inout Progress, _ step: inout Step
+        of transfer: SnapshotTransfer, to peer: NodeID, _ follower: inout Progress,
+        _ step: inout Step
     ) {
         guard step.now - transfer.sentAt >= configuration.electionLower else { return }
         step.mark(.snapshotChunkResent)
-        sendChunk(transfer.number, of: transfer.snapshot, to: peer, &known, step.now)
+        sendChunk(transfer.number, of: transfer.snapshot, to: peer, &follower, step.now)
     }
 
     mutating func onSnapshotResponse(
         _ response: SnapshotResponse, from sender: NodeID, _ step: inout Step
     ) {
-        guard role == .leader, var known = progress[sender] else { return }
-        known.lastContact = step.now
+        guard role == .leader, var follower = progress[sender] else { return }
+        follower.lastContact = step.now
         if case .installed(let index) = response, index > log.lastIndex {
-            refuse(sender, .claimBeyondLog, &step)
+            reportFaultyPeer(sender, .claimBeyondLog, &step)
             return
         }
         switch response {
         case .wants(let number, let index):
             // Ignore a duplicate response that requests the chunk already sent. If that chunk was
             // lost, the timer resends it.
-            if case .snapshot(let transfer) = known.state,
+            if case .snapshot(let transfer) = follower.state,
                 index == transfer.snapshot.point.index, number != transfer.number,
                 transfer.snapshot.chunks.indices.contains(number)
             {
-                sendChunk(number, of: transfer.snapshot, to: sender, &known, step.now)
+                sendChunk(number, of: transfer.snapshot, to: sender, &follower, step.now)
             }
         case .installed(let index):
-            _ = known.advance(to: index)
-            if case .snapshot(let transfer) = known.state, index >= transfer.snapshot.point.index {
-                known.becomeProbe()
+            _ = follower.advance(to: index)
+            if case .snapshot(let transfer) = follower.state, index >= transfer.snapshot.point.index
+            {
+                follower.becomeProbe()
             }
         }
-        progress[sender] = known
+        progress[sender] = follower
         advanceCommit(&step)
         sendAppends(to: sender, &step)
     }
@@ -170,10 +173,10 @@ extension Raft {
     // MARK: Receiving
 
     mutating func onSnapshotChunk(_ chunk: SnapshotChunk, from sender: NodeID, _ step: inout Step) {
-        hearLeader(sender, &step)
+        followLeader(sender, &step)
         if chunk.point.index <= commitIndex {
-            if differs(chunk.point) {
-                contradicted(by: sender, at: chunk.point.index, &step)
+            if hasConflict(chunk.point) {
+                reportContradiction(by: sender, at: chunk.point.index, &step)
             }
             guard !isContradicted else { return }
             step.mark(.snapshotIgnoredStale)

@@ -96,7 +96,7 @@ public struct Raft: Machine {
     package var isVoter = false
     /// The memberships in the log. The last one is in effect; truncation may revert to an earlier
     /// one.
-    var memberships: [LoggedMembers]
+    var memberships: [LoggedMembership]
     /// The latest term seen.
     public internal(set) var term: Term
     /// The candidate that this node voted for in the current term.
@@ -111,7 +111,7 @@ public struct Raft: Machine {
     /// The latest durable snapshot.
     public internal(set) var snapshot: Snapshot?
     /// Entries through this index are no longer needed and are dropped incrementally.
-    var compactable = LogIndex.zero
+    var compactionTarget = LogIndex.zero
 
     // Timers
     package var prng: Prng
@@ -132,7 +132,7 @@ public struct Raft: Machine {
     /// The highest index that `entriesLost` has reported.
     var lostThrough = LogIndex.zero
     /// The highest index that appends from the current leader have shown to match its log.
-    var agreed = LogIndex.zero
+    var verifiedIndex = LogIndex.zero
     /// The highest commit index received in an append from the current leader.
     package var leaderCommit = LogIndex.zero
     // Leaders
@@ -146,7 +146,7 @@ public struct Raft: Machine {
     var stampFloor: ClusterTime
     package var reads = LeaderReads()
     var leases = Leases()
-    var handover: Handover?
+    var pendingTransfer: LeadershipTransfer?
     /// The size of the uncommitted entries that this leader has appended; 0 in other roles. Entries
     /// from earlier leaders do not count, because they may be committed without this leader knowing
     /// it yet.
@@ -170,7 +170,7 @@ public struct Raft: Machine {
         let start = durable.snapshot?.point ?? .zero
         quorum = Quorum(voters)
         others = []
-        memberships = [LoggedMembers(index: start.index, voters: voters, learners: learners)]
+        memberships = [LoggedMembership(index: start.index, voters: voters, learners: learners)]
         log = RaftLog(start: start, entries: durable.entries)
         // A leader's snapshot may have been persisted before the term in which it was sent.
         term = max(durable.hardState.term, log.lastTerm)
@@ -186,20 +186,20 @@ public struct Raft: Machine {
         self.stampFloor = stampFloor
         clock = LeaderClock(floor: stampFloor, since: now)
         electionDeadline = now
-        for entry in durable.entries { noteMembership(in: entry) }
-        adoptMembership()
+        for entry in durable.entries { recordMembership(in: entry) }
+        activateMembership()
         if durable.mayLackTail {
             // A sole voter has no peer to recover entries from, so its repair ends immediately.
             // That must be persisted before other voters are added.
             if quorum.voters == [id] {
                 durability.endsRepair = true
             } else {
-                repair = Repair(since: term)
+                repair = Repair(startTerm: term)
             }
         }
         // Before the restart, the node may have confirmed a leader, and read leases may depend on
         // it.
-        pledge(now)
+        blockVotes(now)
         resetElectionTimer(now)
     }
 
@@ -214,9 +214,9 @@ public struct Raft: Machine {
         var step = Step(now: now)
         swap(&step.out, &out)
         defer { swap(&step.out, &out) }
-        precondition(log.last == .zero && quorum.voters.isEmpty, "\(id) is bootstrapped already")
-        memberships = [LoggedMembers(index: entry.index, voters: voters, learners: [])]
-        adoptMembership()
+        precondition(log.last == .zero && quorum.voters.isEmpty, "\(id) is already bootstrapped")
+        memberships = [LoggedMembership(index: entry.index, voters: voters, learners: [])]
+        activateMembership()
         if voters == [id] { repair = nil }
         term = max(term, entry.term)
         log.append(entry)
@@ -234,11 +234,11 @@ public struct Raft: Machine {
         case .tick: onTick(&step)
         case .message(let sender, let message): onMessage(sender, message, &step)
         case .propose(let kind, let payload): onPropose(kind, payload, &step)
-        case .read(let read, let alone):
+        case .read(let read, let wantsLease):
             // Until an append from this leader has matched, the follower may lack entries that the
             // leader believes it has, so it must not request a lease.
-            let mayAsk = alone && (role == .leader || agreed > .zero)
-            onRead(read, from: id, asked: mayAsk ? now : nil, &step)
+            let mayRequestLease = wantsLease && (role == .leader || verifiedIndex > .zero)
+            onRead(read, from: id, leaseRequestedAt: mayRequestLease ? now : nil, &step)
         case .persisted(let token): onPersisted(token, &step)
         case .snapshotSaved(let token): onSnapshotSaved(token, &step)
         case .snapshotTaken(let snapshot): onSnapshotTaken(snapshot, &step)
@@ -247,7 +247,7 @@ public struct Raft: Machine {
         case .changeMembers(let payload): onChangeMembers(payload, &step)
         case .rejoined(let index): onRejoined(at: index)
         }
-        compactSome()
+        compactIncrementally()
         finishStep(&step)
     }
 
@@ -261,7 +261,7 @@ public struct Raft: Machine {
         if let flushAt { earliest = min(earliest, flushAt) }
         if role == .leader {
             earliest = min(earliest, quorumCheckAt)
-            if let handover { earliest = min(earliest, handover.deadline) }
+            if let pendingTransfer { earliest = min(earliest, pendingTransfer.deadline) }
             if let time = leases.checkAt { earliest = min(earliest, time) }
             if let stall = durability.stallTime(configuration) { earliest = min(earliest, stall) }
         }
@@ -277,8 +277,8 @@ public struct Raft: Machine {
     /// be called before the next step.
     package mutating func restored(stamp: ClusterTime, members: [Member], learners: [Member]) {
         stampFloor = max(stampFloor, stamp)
-        memberships = [LoggedMembers(log.start.index, members, learners)]
-        adoptMembership()
+        memberships = [LoggedMembership(log.start.index, members, learners)]
+        activateMembership()
     }
 
     // MARK: Events in all roles
@@ -297,8 +297,8 @@ public struct Raft: Machine {
         // (thesis 4.1).
         guard message.group == group, sender != id, !quorum.voters.isEmpty else { return }
         guard acceptTerm(of: message, from: sender, &step) else { return }
-        if role == .leader, message.term == term, message.body.isOfLeader {
-            refuse(sender, .secondLeader, &step)
+        if role == .leader, message.term == term, message.body.isLeaderOnly {
+            reportFaultyPeer(sender, .secondLeader, &step)
             return
         }
         switch message.body {
@@ -321,8 +321,8 @@ public struct Raft: Machine {
         case .timeoutNow: onTimeoutNow(&step)
         case .forward(let kind, let payload):
             onForward(kind, payload, from: sender, &step)
-        case .readRequest(let read, let asked):
-            onRead(read, from: sender, asked: asked, &step)
+        case .readRequest(let read, let leaseRequestedAt):
+            onRead(read, from: sender, leaseRequestedAt: leaseRequestedAt, &step)
         case .readResponse(let read, let index, let until):
             guard read.boot == boot else { return }
             onReadResponse(read, index: index, until: until, &step)
@@ -330,7 +330,7 @@ public struct Raft: Machine {
     }
 
     /// Reports a message that violates the protocol. The caller ignores the message.
-    func refuse(_ sender: NodeID, _ fault: PeerFault, _ step: inout Step) {
+    func reportFaultyPeer(_ sender: NodeID, _ fault: PeerFault, _ step: inout Step) {
         step.mark(.faultyPeerRefused)
         step.emit(.peerFaulty(sender, fault))
     }
@@ -345,7 +345,7 @@ public struct Raft: Machine {
             switch message.body {
             case .preVoteRequest, .preVoteResponse(granted: true):
                 return true
-            case .voteRequest(let request) where !request.transfer && hearsLeader(step.now):
+            case .voteRequest(let request) where !request.transfer && hasRecentLeader(step.now):
                 // A node that was cut off must not disrupt an active leader (thesis 4.2.3).
                 step.mark(.voteRefusedLeaderAlive)
                 return false

@@ -8,7 +8,7 @@ package enum PeerMessageKind: UInt8 {
     case timeoutNow, forward, readRequest, readResponse, readRefused
     case leaseRequest, leaseResponse
     case images
-    case takeName, removed
+    case assignID, removed
 }
 
 extension RaftMessage: Writable {
@@ -39,7 +39,8 @@ extension RaftMessage: Writable {
         case .timeoutNow: put(.timeoutNow)
         case .forward(let kind, let payload): put(.forward, kind, payload)
         case .readRequest(let read, nil): put(.readRequest, read)
-        case .readRequest(let read, let asked?): put(.leaseRequest, read, asked)
+        case .readRequest(let read, let leaseRequestedAt?):
+            put(.leaseRequest, read, leaseRequestedAt)
         case .readResponse(let read, nil, _): put(.readRefused, read)
         case .readResponse(let read, let index?, nil): put(.readResponse, read, index)
         case .readResponse(let read, let index?, let until?):
@@ -65,7 +66,7 @@ extension RaftMessage: Writable {
         of kind: PeerMessageKind, from reader: inout ByteReader
     ) throws(DecodeError) -> RaftMessage.Body {
         switch kind {
-        case .hello, .images, .takeName, .removed: throw .malformed
+        case .hello, .images, .assignID, .removed: throw .malformed
         case .preVoteRequest: return .preVoteRequest(try reader.read())
         case .preVoteResponse: return .preVoteResponse(granted: try reader.flag())
         case .voteRequest: return .voteRequest(try reader.read())
@@ -89,7 +90,7 @@ extension RaftMessage: Writable {
         case .readResponse:
             return .readResponse(try reader.read(), index: try LogIndex(from: &reader))
         case .leaseRequest:
-            return .readRequest(try reader.read(), asked: try Instant(from: &reader))
+            return .readRequest(try reader.read(), leaseRequestedAt: try Instant(from: &reader))
         case .leaseResponse:
             return .readResponse(
                 try reader.read(), index: try LogIndex(from: &reader),

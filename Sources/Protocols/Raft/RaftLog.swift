@@ -40,14 +40,14 @@ public struct RaftLog: Equatable, Sendable {
     /// Nil if the entry is compacted or beyond the end of the log.
     public func entry(at index: LogIndex) -> Entry? {
         guard index > start.index, index <= lastIndex else { return nil }
-        return held(index - firstIndex)
+        return storedEntry(index - firstIndex)
     }
 
     /// The entry at a zero-based position from `firstIndex`.
     @inline(__always)
-    private func held(_ position: Int) -> Entry {
-        let place = skipped + position
-        return blocks[place / RaftLog.blockLength][place % RaftLog.blockLength]
+    private func storedEntry(_ position: Int) -> Entry {
+        let offset = skipped + position
+        return blocks[offset / RaftLog.blockLength][offset % RaftLog.blockLength]
     }
 
     /// True if the log has an entry with this index and term (log matching, Raft section 5.3).
@@ -66,11 +66,11 @@ public struct RaftLog: Equatable, Sendable {
         var upper = lower
         var bytes = 0
         while upper < count {
-            bytes += held(upper).size
+            bytes += storedEntry(upper).size
             if bytes > maximumBytes, upper > lower { break }
             upper += 1
         }
-        return (lower..<upper).map { held($0) }
+        return (lower..<upper).map { storedEntry($0) }
     }
 
     /// The last entry at or before `index` whose term is at most `term`. No later entry can match a
@@ -78,8 +78,8 @@ public struct RaftLog: Equatable, Sendable {
     public func lastPoint(atMost index: LogIndex, termAtMost term: Term) -> SnapshotPoint {
         var index = min(index, lastIndex)
         while index > start.index {
-            let own = held(index - firstIndex).term
-            if own <= term { return SnapshotPoint(index: index, term: own) }
+            let localTerm = storedEntry(index - firstIndex).term
+            if localTerm <= term { return SnapshotPoint(index: index, term: localTerm) }
             index = index.previous
         }
         return start
@@ -120,7 +120,7 @@ public struct RaftLog: Equatable, Sendable {
     public mutating func compact(through index: LogIndex) {
         guard index > start.index, let term = term(at: index) else { return }
         let drop = index - start.index
-        for position in 0..<drop { byteCount -= held(position).size }
+        for position in 0..<drop { byteCount -= storedEntry(position).size }
         count -= drop
         skipped += drop
         start = SnapshotPoint(index: index, term: term)
@@ -154,7 +154,7 @@ public struct RaftLog: Equatable, Sendable {
         digest.combine(start.index.rawValue)
         digest.combine(start.term.rawValue)
         for position in 0..<count {
-            let entry = held(position)
+            let entry = storedEntry(position)
             digest.combine(entry.term.rawValue)
             digest.combine(entry.payload)
         }
@@ -162,6 +162,6 @@ public struct RaftLog: Equatable, Sendable {
 
     public static func == (a: RaftLog, b: RaftLog) -> Bool {
         a.start == b.start && a.count == b.count
-            && (0..<a.count).allSatisfy { a.held($0) == b.held($0) }
+            && (0..<a.count).allSatisfy { a.storedEntry($0) == b.storedEntry($0) }
     }
 }

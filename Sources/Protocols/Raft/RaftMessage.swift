@@ -39,7 +39,7 @@ public struct RaftMessage: Equatable, Sendable {
         case forward(kind: EntryKind, payload: [UInt8])
         /// A follower's ReadIndex request. With `leaseRequestedAt`, a time on its own clock, the
         /// follower also requests a read lease that starts then.
-        case readRequest(ReadID, asked: Instant? = nil)
+        case readRequest(ReadID, leaseRequestedAt: Instant? = nil)
         /// The read is safe once `index` is applied; nil means retry later. `until` is the expiry
         /// of the read lease by the follower's clock, or nil if none was granted.
         case readResponse(ReadID, index: LogIndex?, until: Instant? = nil)
@@ -59,7 +59,7 @@ public enum PeerFault: UInt8, Equatable, Sendable {
 
 extension RaftMessage.Body {
     /// A single message that is equivalent to both; nil if they cannot be merged.
-    func joined(with later: Self) -> Self? {
+    func merged(with later: Self) -> Self? {
         if case .heartbeatResponse(let a) = self, case .heartbeatResponse(let b) = later {
             return .heartbeatResponse(round: max(a, b))
         }
@@ -72,7 +72,7 @@ extension RaftMessage.Body {
     }
 
     /// True for messages that only the leader of their term sends.
-    var isOfLeader: Bool {
+    var isLeaderOnly: Bool {
         switch self {
         case .append, .heartbeat, .snapshotChunk: true
         case .preVoteRequest, .preVoteResponse, .voteRequest, .voteResponse, .appendResponse,

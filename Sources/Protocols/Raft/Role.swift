@@ -11,12 +11,12 @@ public enum Role: UInt8, Equatable, Sendable {
 }
 
 /// Role, term and leader; a node logs them when they change.
-public struct Standing: Equatable, Sendable {
+public struct RaftStatus: Equatable, Sendable {
     public let role: Role
     public let term: Term
     public let leader: NodeID?
 }
 
 extension Raft {
-    public var standing: Standing { Standing(role: role, term: term, leader: leader) }
+    public var status: RaftStatus { RaftStatus(role: role, term: term, leader: leader) }
 }

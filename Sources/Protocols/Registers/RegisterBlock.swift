@@ -14,8 +14,8 @@ package struct RegisterBlock: Equatable, Sendable {
 
     package var count: Int { offsets.count }
 
-    private static let headBytes = 16
-    private static let fullBytes = 64 << 10
+    private static let headerBytes = 16
+    private static let splitBytes = 64 << 10
     /// Estimated memory use per register beyond its encoding, including spare array capacity.
     private static let overhead = 80
 
@@ -26,26 +26,26 @@ package struct RegisterBlock: Equatable, Sendable {
 
     /// The content of a register; nil if it is not in this block.
     subscript(key: TextKey) -> RegisterValue? {
-        let place = place(of: key)
-        guard place.isFound else { return nil }
-        let start = Int(offsets[place.number])
-        let value = start + RegisterBlock.headBytes + Int(bytes.load32(at: start))
+        let position = position(of: key)
+        guard position.isFound else { return nil }
+        let start = Int(offsets[position.index])
+        let value = start + RegisterBlock.headerBytes + Int(bytes.load32(at: start))
         return RegisterValue(
-            value: Array(bytes[value..<end(of: place.number)]), version: version(at: start))
+            value: Array(bytes[value..<end(of: position.index)]), version: version(at: start))
     }
 
     /// The version of a register; 0 if it is not in this block.
     func version(of key: TextKey) -> UInt64 {
-        let place = place(of: key)
-        return place.isFound ? version(at: Int(offsets[place.number])) : 0
+        let position = position(of: key)
+        return position.isFound ? version(at: Int(offsets[position.index])) : 0
     }
 
     package mutating func write(_ value: [UInt8], _ version: UInt64, to key: TextKey) {
-        let (number, isFound) = place(of: key)
-        let start = number < offsets.count ? Int(offsets[number]) : bytes.count
-        let old = start..<(isFound ? end(of: number) : start)
+        let (index, isFound) = position(of: key)
+        let start = index < offsets.count ? Int(offsets[index]) : bytes.count
+        let old = start..<(isFound ? end(of: index) : start)
         var register = ByteWriter(
-            capacity: RegisterBlock.headBytes + key.text.utf8.count + value.count)
+            capacity: RegisterBlock.headerBytes + key.text.utf8.count + value.count)
         register.write(fixed32: UInt32(key.text.utf8.count))
         register.write(fixed32: UInt32(value.count))
         register.write(fixed64: version)
@@ -56,28 +56,28 @@ package struct RegisterBlock: Equatable, Sendable {
         let size = bytes.count + growth
         if size > bytes.capacity { bytes.reserveCapacity(size + size / 8) }
         bytes.replaceSubrange(old, with: register.bytes)
-        if !isFound { offsets.insert(UInt32(start), at: number) }
+        if !isFound { offsets.insert(UInt32(start), at: index) }
         if growth != 0 {
-            for later in number + 1..<offsets.count {
+            for later in index + 1..<offsets.count {
                 offsets[later] = UInt32(Int(offsets[later]) + growth)
             }
         }
     }
 
     /// True when the block should be split.
-    package var isFull: Bool { bytes.count > RegisterBlock.fullBytes && offsets.count > 1 }
+    package var isFull: Bool { bytes.count > RegisterBlock.splitBytes && offsets.count > 1 }
 
     /// Removes and returns roughly the upper half. Registers are bounded in size, so each half fits
     /// in a snapshot chunk.
     mutating func split() -> RegisterBlock {
         let half = UInt32(bytes.count / 2)
-        let number = offsets.firstIndex { $0 > half } ?? offsets.count - 1
-        let start = offsets[number]
+        let index = offsets.firstIndex { $0 > half } ?? offsets.count - 1
+        let start = offsets[index]
         var upper = RegisterBlock()
         upper.bytes = Array(bytes[Int(start)...])
-        upper.offsets = offsets[number...].map { $0 - start }
+        upper.offsets = offsets[index...].map { $0 - start }
         bytes = Array(bytes[..<Int(start)])
-        offsets = Array(offsets[..<number])
+        offsets = Array(offsets[..<index])
         return upper
     }
 
@@ -86,34 +86,34 @@ package struct RegisterBlock: Equatable, Sendable {
     var firstKey: TextKey { key(of: 0) }
     var lastKey: TextKey { key(of: offsets.count - 1) }
 
-    private func key(of number: Int) -> TextKey {
-        TextKey(bytes.withUnsafeBytes { String(decoding: keyBytes(number, $0), as: UTF8.self) })
+    private func key(of index: Int) -> TextKey {
+        TextKey(bytes.withUnsafeBytes { String(decoding: keyBytes(index, $0), as: UTF8.self) })
     }
 
     private func keyBytes(
-        _ number: Int, _ bytes: UnsafeRawBufferPointer
+        _ index: Int, _ bytes: UnsafeRawBufferPointer
     ) -> UnsafeRawBufferPointer {
-        let start = Int(offsets[number])
+        let start = Int(offsets[index])
         let length = UInt32(
             littleEndian: bytes.loadUnaligned(fromByteOffset: start, as: UInt32.self))
-        let key = start + RegisterBlock.headBytes
+        let key = start + RegisterBlock.headerBytes
         return UnsafeRawBufferPointer(rebasing: bytes[key..<key + Int(length)])
     }
 
     private func version(at start: Int) -> UInt64 { bytes.load64(at: start + 8) }
 
-    private func end(of number: Int) -> Int {
-        number + 1 < offsets.count ? Int(offsets[number + 1]) : bytes.count
+    private func end(of index: Int) -> Int {
+        index + 1 < offsets.count ? Int(offsets[index + 1]) : bytes.count
     }
 
     /// The index of a register, or the index at which it would be inserted.
-    private func place(of key: TextKey) -> (number: Int, isFound: Bool) {
+    private func position(of key: TextKey) -> (index: Int, isFound: Bool) {
         bytes.withUnsafeBytes { bytes in
             var low = 0
             var high = offsets.count
             while low < high {
                 let middle = (low + high) >> 1
-                let order = key.order(to: keyBytes(middle, bytes))
+                let order = key.compare(to: keyBytes(middle, bytes))
                 if order == 0 { return (middle, true) }
                 if order > 0 { low = middle + 1 } else { high = middle }
             }

@@ -15,7 +15,7 @@ public struct Registers: Service {
     public static let name = "register"
     public static let since: UInt32 = 1
     /// Nodes answer queries from their local copy.
-    public static let isReadAlone = true
+    public static let allowsLocalReads = true
     /// The maximum combined size of key and value, in bytes.
     public static let registerLimit = 64 << 10
 
@@ -35,7 +35,7 @@ public struct Registers: Service {
     }
 
     /// True if key and value together are within `registerLimit`.
-    public static func isSound(_ command: RegisterOperation, for key: String) -> Bool {
+    public static func isValid(_ command: RegisterOperation, for key: String) -> Bool {
         switch command {
         case .set(let value), .compareAndSet(_, let value):
             key.utf8.count + value.count <= registerLimit
@@ -51,11 +51,11 @@ public struct Registers: Service {
 
     /// Writes a register, unless its version differs from the expected one.
     public mutating func apply(
-        _ command: RegisterOperation, to key: String, _ entry: inout Applied
+        _ command: RegisterOperation, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<RegisterAnswer> {
-        guard Registers.isSound(command, for: key) else { throw .malformed }
+        guard Registers.isValid(command, for: key) else { throw .malformed }
         let version = version(of: key)
-        let next = entry.number(after: version)
+        let next = entry.nextNumber(after: version)
         switch command {
         case .set(let value): write(value, next, to: key)
         case .compareAndSet(let expected, let value):
@@ -66,12 +66,12 @@ public struct Registers: Service {
     }
 
     /// A mismatch aborts a batch.
-    public static func isDone(_ answer: RegisterAnswer) -> Bool {
+    public static func isSuccess(_ answer: RegisterAnswer) -> Bool {
         if case .mismatch = answer { false } else { true }
     }
 
     /// Only a compare-and-set can fail.
-    public func isSure(_ command: RegisterOperation, of key: String, isFirst: Bool) -> Bool {
+    public func cannotFail(_ command: RegisterOperation, of key: String, isFirst: Bool) -> Bool {
         guard case .compareAndSet(let expected, _) = command else { return true }
         return isFirst && version(of: key) == expected
     }

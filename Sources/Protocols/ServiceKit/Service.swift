@@ -33,7 +33,7 @@ public protocol Service: ServiceBytes {
     var byteCount: Int { get }
     /// Executes a command. The result must depend only on the state and the arguments.
     mutating func apply(
-        _ command: Command, to key: String, _ entry: inout Applied
+        _ command: Command, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<Answer>
     /// Answers a query at approximately `time`.
     ///
@@ -42,23 +42,24 @@ public protocol Service: ServiceBytes {
     func answer(_ query: Query, of key: String, at time: ClusterTime) -> Answer
     /// Whether nodes may answer queries locally under a read lease, without contacting the leader.
     /// All writes in the cluster then wait for the nodes that hold a lease. Defaults to false.
-    static var isReadAlone: Bool { get }
+    static var allowsLocalReads: Bool { get }
     /// Prepares a stored answer for the client, possibly long after the command was applied.
     ///
     /// Fills in data that the answer only refers to, so that sessions need not duplicate the state,
     /// and removes what has expired since.
-    func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage
+    func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage
 
     /// Called when a client stops waiting. Removes the ticket from the wait queue, and revokes what
     /// it was granted unless a client has been notified of the grant.
-    mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout Applied)
+    mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry)
     /// When the next item, such as a lease, expires; nil if none does.
     var nextExpiry: ClusterTime? { get }
     /// Expires everything that is due at the entry's stamp. A log entry triggers this shortly after
     /// `nextExpiry`.
-    mutating func expire(_ entry: inout Applied)
+    mutating func expire(_ entry: inout AppliedEntry)
     /// Called when the session of a node or a client ends.
-    mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied)
+    mutating func endSession(
+        _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry)
     /// Why `member` cannot leave yet, if it holds data of this service that the others lack.
     func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle?
 
@@ -66,18 +67,18 @@ public protocol Service: ServiceBytes {
     /// starts.
     static func isList(_ query: Query) -> Bool
     /// False for a command that no correct client sends. Such a command never reaches the log.
-    static func isSound(_ command: Command, for key: String) -> Bool
+    static func isValid(_ command: Command, for key: String) -> Bool
     /// False for a valid command that clients may not send, over any transport. Unlike `isValid`,
     /// this is never checked when an entry is applied, so it can become stricter without changing
     /// the results of older entries.
     static func isAdmissible(_ command: Command, for key: String) -> Bool
     /// False for an answer that reports that nothing was done. Such an answer aborts a batch.
-    static func isDone(_ answer: Answer) -> Bool
+    static func isSuccess(_ answer: Answer) -> Bool
     /// True if a valid command is certain to succeed in a batch; false if that is unknown.
     ///
     /// `isFirst` means that no earlier command of the batch has this key. A batch of such commands
     /// needs no copy of the state to roll back to; the cost of that copy grows with the state.
-    func isSure(_ command: Command, of key: String, isFirst: Bool) -> Bool
+    func cannotFail(_ command: Command, of key: String, isFirst: Bool) -> Bool
     /// True if a later command of a batch can undo an earlier one for the same key, as a release
     /// undoes a lock. The earlier answer is then returned unchanged, without `finalize`.
     static var canUndoInBatch: Bool { get }
@@ -99,47 +100,49 @@ extension Service where Query == Nothing {
 
 extension Service {
     public static var scope: String { name }
-    public static var isReadAlone: Bool { false }
+    public static var allowsLocalReads: Bool { false }
     public static var canUndoInBatch: Bool { false }
-    public func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+    public func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         answer
     }
-    public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout Applied) {}
+    public mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {}
     public var nextExpiry: ClusterTime? { nil }
-    public mutating func expire(_ entry: inout Applied) {}
-    public mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied) {}
+    public mutating func expire(_ entry: inout AppliedEntry) {}
+    public mutating func endSession(
+        _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
+    ) {}
     public func obstacle(toLeaving member: NodeID, others: [NodeID]) -> MemberObstacle? { nil }
-    public static func isSound(_ command: Command, for key: String) -> Bool { true }
+    public static func isValid(_ command: Command, for key: String) -> Bool { true }
     public static func isAdmissible(_ command: Command, for key: String) -> Bool { true }
-    public static func isDone(_ answer: Answer) -> Bool { true }
-    public func isSure(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
+    public static func isSuccess(_ answer: Answer) -> Bool { true }
+    public func cannotFail(_ command: Command, of key: String, isFirst: Bool) -> Bool { false }
     public static func traits(of command: Command) -> CommandTraits { CommandTraits() }
 }
 
 /// Properties of a command that do not depend on the state.
 public struct CommandTraits: Equatable, Sendable {
     /// False for a command that no correct client sends. Such a command never reaches the log.
-    package var isSound = true
+    package var isValid = true
     /// The command grants the client something, such as a lock. The grant is revoked if the client
     /// disconnects before it gets the answer.
-    public var gives = false
+    public var grantsResource = false
     /// The command may grow the state, so it is refused while the state is full.
-    public var adds = true
+    public var growsState = true
     /// How long the command may wait for its answer.
-    public var patience = Interval.zero
+    public var maxWait = Interval.zero
     /// The first cluster version that supports the command, if it is newer than its service.
     public var since: UInt32 = 1
     /// The request lists all items of the service.
     package var isList = false
 
     package init(
-        isSound: Bool = true, gives: Bool = false, adds: Bool = true,
-        patience: Interval = Interval.zero, since: UInt32 = 1, isList: Bool = false
+        isValid: Bool = true, grantsResource: Bool = false, growsState: Bool = true,
+        maxWait: Interval = Interval.zero, since: UInt32 = 1, isList: Bool = false
     ) {
-        self.isSound = isSound
-        self.gives = gives
-        self.adds = adds
-        self.patience = patience
+        self.isValid = isValid
+        self.grantsResource = grantsResource
+        self.growsState = growsState
+        self.maxWait = maxWait
         self.since = since
         self.isList = isList
     }

@@ -5,10 +5,10 @@
 public protocol ServiceBytes: Equatable, Sendable {
     /// Decodes and applies a command.
     mutating func apply(
-        encoded command: ServiceMessage, _ entry: inout Applied
+        encoded command: ServiceMessage, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply
     /// See `Service.cannotFail`.
-    func isSure(encoded command: ServiceMessage, isFirst: Bool) -> Bool
+    func cannotFail(encoded command: ServiceMessage, isFirst: Bool) -> Bool
     /// Nil if the query cannot be decoded.
     func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]?
     /// The traits of a command or a query.
@@ -18,14 +18,14 @@ public protocol ServiceBytes: Equatable, Sendable {
 /// A service's encoded reply to a command.
 public enum ServiceReply: Equatable, Sendable {
     /// `isSuccess` is false if the answer reports that nothing was done.
-    case done([UInt8], isDone: Bool = true)
+    case done([UInt8], isSuccess: Bool = true)
     /// The answer comes later.
     case waiting
 }
 
 extension Service {
     public mutating func apply(
-        encoded command: ServiceMessage, _ entry: inout Applied
+        encoded command: ServiceMessage, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
         guard let decoded = command.command(to: Self.self) else { throw .malformed }
         let before = entry.isMetered ? byteCount : 0
@@ -33,18 +33,18 @@ extension Service {
         if entry.isMetered {
             entry.meter(
                 byteCount - before, of: Self.number, keys: [TextKey(command.key)],
-                isTransient: !Self.traits(of: decoded).adds)
+                isTransient: !Self.traits(of: decoded).growsState)
         }
         switch reply {
-        case .done(let answer): return .done(answer.encoded(), isDone: Self.isDone(answer))
+        case .done(let answer): return .done(answer.encoded(), isSuccess: Self.isSuccess(answer))
         case .waiting: return .waiting
         }
     }
 
-    public func isSure(encoded command: ServiceMessage, isFirst: Bool) -> Bool {
+    public func cannotFail(encoded command: ServiceMessage, isFirst: Bool) -> Bool {
         guard let decoded = command.command(to: Self.self) else { return false }
-        return Self.isSound(decoded, for: command.key)
-            && isSure(decoded, of: command.key, isFirst: isFirst)
+        return Self.isValid(decoded, for: command.key)
+            && cannotFail(decoded, of: command.key, isFirst: isFirst)
     }
 
     public func answer(encoded query: ServiceMessage, at time: ClusterTime) -> [UInt8]? {
@@ -54,35 +54,35 @@ extension Service {
 
     /// A command needs a key; a query may omit it to cover the whole service.
     public static func traits(ofEncoded request: ServiceMessage) -> CommandTraits {
-        let hasKey = TextRules.isLabel(request.key)
+        let hasKey = TextRules.hasValidNameLength(request.key)
         if request.isQuery {
             let query = try? Query(decoding: request.body)
             var traits = CommandTraits(
-                isSound: query != nil && (hasKey || request.key.isEmpty), adds: false)
+                isValid: query != nil && (hasKey || request.key.isEmpty), growsState: false)
             traits.isList = query.map(isList) ?? true
             return traits
         }
         guard let command = request.command(to: Self.self) else {
-            return CommandTraits(isSound: false)
+            return CommandTraits(isValid: false)
         }
         var traits = traits(of: command)
         // Data stored under an invalid name can still be read and removed. Waiting stores the name,
         // too.
-        let storesKey = traits.adds || traits.patience > .zero
-        traits.isSound =
+        let storesKey = traits.growsState || traits.maxWait > .zero
+        traits.isValid =
             hasKey && !(storesKey && TextRules.hasASCIIControl(request.key))
-            && isSound(command, for: request.key) && isAdmissible(command, for: request.key)
+            && isValid(command, for: request.key) && isAdmissible(command, for: request.key)
         return traits
     }
 
     /// Formats a message to or from this service, for logs and traces.
     public static func describe(_ message: ServiceMessage) -> String {
-        func shown<Value: Wire>(_: Value.Type) -> String {
+        func format<Value: Wire>(_: Value.Type) -> String {
             (try? Value(decoding: message.body)).map { "\($0)" } ?? "unreadable"
         }
         let body =
             message.isAnswer
-            ? shown(Answer.self) : message.isQuery ? shown(Query.self) : shown(Command.self)
+            ? format(Answer.self) : message.isQuery ? format(Query.self) : format(Command.self)
         return "\(name) \(message.key): \(body)"
     }
 }

@@ -11,9 +11,9 @@ public struct SnapshotWriter: Sendable {
 
     /// Blocks of at least this size are shared by reference. Smaller ones are copied, because each
     /// chunk has an overhead.
-    static let sharedBytes = 8 << 10
+    static let minSharedBytes = 8 << 10
     /// A shared byte counts as a sixteenth of the work of a copied one.
-    static let sharedWork = 16
+    static let sharedWorkDivisor = 16
 
     /// Appends one item to the stream.
     package mutating func item(_ body: (inout ByteWriter) -> Void) {
@@ -28,10 +28,10 @@ public struct SnapshotWriter: Sendable {
 
     /// Appends a block of at most `maximumSnapshotChunk` bytes.
     package mutating func block(_ bytes: [UInt8]) {
-        if bytes.count >= SnapshotWriter.sharedBytes {
+        if bytes.count >= SnapshotWriter.minSharedBytes {
             item { $0.write(count: bytes.count) }
             shared.append(bytes)
-            work += bytes.count / SnapshotWriter.sharedWork
+            work += bytes.count / SnapshotWriter.sharedWorkDivisor
         } else {
             item { $0.write(bytes) }
         }
@@ -42,8 +42,8 @@ public struct SnapshotWriter: Sendable {
         var result = chunks
         if !stream.bytes.isEmpty { result.append(stream.bytes) }
         let length = result.reduce(0) { $0 + $1.count }
-        for place in 0..<8 {
-            result[0][1 + place] = UInt8(truncatingIfNeeded: length >> (8 * place))
+        for offset in 0..<8 {
+            result[0][1 + offset] = UInt8(truncatingIfNeeded: length >> (8 * offset))
         }
         return result + shared
     }
@@ -55,13 +55,13 @@ public struct SnapshotReader: Sendable {
     private var shared: ArraySlice<[UInt8]>
     private var sharedWork = 0
 
-    package static let form: UInt8 = 6
+    package static let formatVersion: UInt8 = 6
 
     package init(_ chunks: [[UInt8]]) throws(DecodeError) {
         guard let first = chunks.first else { throw .truncated }
         for chunk in chunks where chunk.count > maximumSnapshotChunk { throw .tooLarge }
         var header = ByteReader(first)
-        guard try header.byte() == SnapshotReader.form else { throw .malformed }
+        guard try header.byte() == SnapshotReader.formatVersion else { throw .malformed }
         let length = try header.fixed64()
         var joined: [UInt8] = []
         var used = 0
@@ -90,10 +90,10 @@ public struct SnapshotReader: Sendable {
     /// Reads a block, whether it is inline or shared.
     package mutating func block() throws(DecodeError) -> [UInt8] {
         let length = try stream.count(limit: maximumSnapshotChunk)
-        guard length >= SnapshotWriter.sharedBytes else { return try stream.take(length) }
+        guard length >= SnapshotWriter.minSharedBytes else { return try stream.take(length) }
         guard let block = shared.popFirst() else { throw .truncated }
         guard block.count == length else { throw .malformed }
-        sharedWork += length / SnapshotWriter.sharedWork
+        sharedWork += length / SnapshotWriter.sharedWorkDivisor
         return block
     }
 

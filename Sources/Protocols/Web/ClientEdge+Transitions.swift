@@ -7,20 +7,21 @@ extension ClientEdge.State {
     /// and the driver can share it between connections.
     private static let separateBodyBytes = 32 << 10
 
-    consuming func after(_ event: EdgeEvent, in context: Context, _ out: inout Effects) -> Self {
+    consuming func nextState(_ event: EdgeEvent, in context: Context, _ out: inout Effects) -> Self
+    {
         switch consume self {
         case .reading(let reading):
             ClientEdge.State.reading(reading, event, context, &out)
-        case .answering(let answering):
-            ClientEdge.State.answering(answering, event, context, &out)
+        case .responding(let responding):
+            ClientEdge.State.responding(responding, event, context, &out)
         case .open(let session):
             ClientEdge.State.open(session, event, context, &out)
         case .closing(let closing):
             ClientEdge.State.closing(closing, event, context, &out)
         case .lingering(let deadline):
             ClientEdge.State.lingering(deadline, event, context, &out)
-        case .over:
-            .over
+        case .finished:
+            .finished
         }
     }
 
@@ -44,7 +45,7 @@ extension ClientEdge.State {
                 .problem(.requestTimeout, "The request took too long to arrive.", closes: true),
                 to: reading.parser.partialHead, context, &out)
         case .endOfStream, .reset, .close: return disconnect(&out)
-        case .overfull:
+        case .memoryExhausted:
             return refuse(
                 .problem(
                     .serviceUnavailable,
@@ -85,7 +86,7 @@ extension ClientEdge.State {
                     out.emit(.write(HTTPResponse(.continue).encoded(keepsAlive: true)))
                 case .request(let request):
                     return begin(request, reading.parser, context, &out)
-                case .part, .end: preconditionFailure("a body in parts has its request before it")
+                case .part, .end: preconditionFailure("a streamed body must follow its request")
                 }
             }
         } catch {
@@ -105,20 +106,20 @@ extension ClientEdge.State {
         case .http where context.limits.allowsWebSocket && request.asksUpgrade(to: "websocket"):
             return beginWebSocket(request, parser, context, &out)
         case .http where request.asksUpgrade(to: "parley-peer"):
-            let answer = HTTPResponse(.switchingProtocols, fields: ["Upgrade": "parley-peer"])
-            out.emit(.write(answer.encoded(keepsAlive: true)))
+            let response = HTTPResponse(.switchingProtocols, fields: ["Upgrade": "parley-peer"])
+            out.emit(.write(response.encoded(keepsAlive: true)))
             out.emit(.upgradePeer(request, leftover: parser.takeRest()))
-            return .over
+            return .finished
         case .http:
-            let answering = ClientEdge.Answering(
+            let responding = ClientEdge.Responding(
                 parser: parser, isHead: request.method == .head, version: request.version,
-                keepsAlive: request.keepsAlive, heardAt: context.now)
+                keepsAlive: request.keepsAlive, lastReceivedAt: context.now)
             out.emit(.request(request))
-            guard answering.parser.isStreaming else { return .answering(answering) }
+            guard responding.parser.isStreaming else { return .responding(responding) }
             if request.fields.contains(token: "100-continue", in: "expect") {
                 out.emit(.write(HTTPResponse(.continue).encoded(keepsAlive: true)))
             }
-            return readBody(answering, context, &out)
+            return readBody(responding, context, &out)
         }
     }
 
@@ -126,12 +127,12 @@ extension ClientEdge.State {
         _ request: HTTPRequest, _ parser: consuming HTTP1Parser, _ context: Context,
         _ out: inout Effects
     ) -> Self {
-        let isCompressionAgreed: Bool
+        let isCompressionNegotiated: Bool
         do {
-            let answer = try WebSocketHandshake.answer(
+            let response = try WebSocketHandshake.answer(
                 to: request, compression: context.limits.allowsCompression)
-            isCompressionAgreed = answer.fields.count(of: WebSocketExtension.field) > 0
-            out.emit(.write(answer.encoded(keepsAlive: true)))
+            isCompressionNegotiated = response.fields.count(of: WebSocketExtension.field) > 0
+            out.emit(.write(response.encoded(keepsAlive: true)))
         } catch {
             return refuse(error.response, to: request, context, &out)
         }
@@ -139,104 +140,104 @@ extension ClientEdge.State {
         var session = ClientEdge.Session(
             parser: WebSocketParser(
                 role: .server, maximumMessageBytes: context.limits.maximumMessageBytes,
-                allowsCompression: isCompressionAgreed),
-            lastHeard: context.now)
+                allowsCompression: isCompressionNegotiated),
+            lastReceivedAt: context.now)
         session.parser.feed(parser.takeRest())
         return readFrames(session, context, &out)
     }
 
     /// Emits the parts of a streamed body that have arrived.
     private static func readBody(
-        _ answering: consuming ClientEdge.Answering, _ context: Context, _ out: inout Effects
+        _ responding: consuming ClientEdge.Responding, _ context: Context, _ out: inout Effects
     ) -> Self {
         do {
-            while answering.parser.isStreaming {
-                switch try answering.parser.next() {
+            while responding.parser.isStreaming {
+                switch try responding.parser.next() {
                 case .part(let bytes): out.emit(.part(bytes))
                 case .end: out.emit(.bodyEnd)
-                case .needsBytes, .expectsContinue, .request: return .answering(answering)
+                case .needsBytes, .expectsContinue, .request: return .responding(responding)
                 }
             }
-            return .answering(answering)
+            return .responding(responding)
         } catch {
             let text = "\(error.status.reason): \(error.explanation)."
             return refuse(.problem(error.status, text, closes: true), to: nil, context, &out)
         }
     }
 
-    private static func answering(
-        _ answering: consuming ClientEdge.Answering, _ event: EdgeEvent, _ context: Context,
+    private static func responding(
+        _ responding: consuming ClientEdge.Responding, _ event: EdgeEvent, _ context: Context,
         _ out: inout Effects
     ) -> Self {
         switch event {
         case .received(let bytes):
-            answering.parser.feed(bytes)
-            answering.heardAt = context.now
-            if answering.parser.isStreaming { return readBody(answering, context, &out) }
+            responding.parser.feed(bytes)
+            responding.lastReceivedAt = context.now
+            if responding.parser.isStreaming { return readBody(responding, context, &out) }
             // `wantsBytes` became false long ago; a driver may overshoot by what it had already
             // read.
-            guard answering.parser.bufferedBytes <= 8 * context.limits.maximumBacklogBytes else {
+            guard responding.parser.bufferedBytes <= 8 * context.limits.maximumBacklogBytes else {
                 return disconnect(&out)
             }
-            return .answering(answering)
-        case .endOfStream where answering.parser.isStreaming:
+            return .responding(responding)
+        case .endOfStream where responding.parser.isStreaming:
             // The rest of the body will never arrive.
             return disconnect(&out)
         case .endOfStream, .close:
             // A client that has only half-closed can still read the response.
-            answering.keepsAlive = false
-            return .answering(answering)
-        case .overfull:
+            responding.keepsAlive = false
+            return .responding(responding)
+        case .memoryExhausted:
             // The current request still gets its response; pipelined requests are dropped.
-            _ = answering.parser.takeRest()
-            answering.keepsAlive = false
-            return .answering(answering)
+            _ = responding.parser.takeRest()
+            responding.keepsAlive = false
+            return .responding(responding)
         case .reset: return disconnect(&out)
         case .tick:
-            guard answering.parser.isStreaming,
-                context.now >= answering.heardAt + context.limits.bodyTimeout
-            else { return .answering(answering) }
+            guard responding.parser.isStreaming,
+                context.now >= responding.lastReceivedAt + context.limits.bodyTimeout
+            else { return .responding(responding) }
             return disconnect(&out)
-        case .unreadable, .refuse: return .answering(answering)
+        case .unreadable, .refuse: return .responding(responding)
         case .respondPart(let bytes):
             out.emit(.write(bytes))
-            answering.missing -= bytes.count
-            return answering.missing > 0
-                ? .answering(answering) : answered(answering, context, &out)
+            responding.remainingBodyBytes -= bytes.count
+            return responding.remainingBodyBytes > 0
+                ? .responding(responding) : finishResponse(responding, context, &out)
         case .respond(let response):
             // If the response precedes the end of the request body, close the connection after it.
-            answering.keepsAlive =
-                answering.keepsAlive && !response.closes && !answering.parser.isStreaming
+            responding.keepsAlive =
+                responding.keepsAlive && !response.closes && !responding.parser.isStreaming
             let isSeparate =
-                response.body.count >= separateBodyBytes && !answering.isHead
+                response.body.count >= separateBodyBytes && !responding.isHead
                 && !response.status.forbidsBody
             out.emit(
                 .write(
                     response.encoded(
-                        keepsAlive: answering.keepsAlive, version: answering.version,
-                        omitsBody: answering.isHead || isSeparate)))
+                        keepsAlive: responding.keepsAlive, version: responding.version,
+                        omitsBody: responding.isHead || isSeparate)))
             if isSeparate { out.emit(.write(response.body)) }
-            if let length = response.length, !answering.isHead, length > response.body.count {
-                answering.missing = length - response.body.count
-                return .answering(answering)
+            if let length = response.length, !responding.isHead, length > response.body.count {
+                responding.remainingBodyBytes = length - response.body.count
+                return .responding(responding)
             }
-            return answered(answering, context, &out)
+            return finishResponse(responding, context, &out)
         }
     }
 
     /// Called when the response is complete. Reads the next request or closes the connection.
-    private static func answered(
-        _ answering: consuming ClientEdge.Answering, _ context: Context, _ out: inout Effects
+    private static func finishResponse(
+        _ responding: consuming ClientEdge.Responding, _ context: Context, _ out: inout Effects
     ) -> Self {
-        guard answering.keepsAlive else {
-            return answering.parser.bufferedBytes == 0
+        guard responding.keepsAlive else {
+            return responding.parser.bufferedBytes == 0
                 ? disconnect(&out) : linger(context, &out)
         }
         let timeout =
-            answering.parser.isIdle
+            responding.parser.isIdle
             ? context.limits.keepAliveTimeout : context.limits.handshakeTimeout
         let reading = ClientEdge.Reading(
-            parser: answering.parser, deadline: context.now + timeout, isFirst: false)
+            parser: responding.parser, deadline: context.now + timeout, isFirst: false)
         return readRequests(reading, context, &out)
     }
 
@@ -248,8 +249,8 @@ extension ClientEdge.State {
     ) -> Self {
         switch event {
         case .received(let bytes):
-            session.lastHeard = context.now
-            session.pinged = nil
+            session.lastReceivedAt = context.now
+            session.pingSentAt = nil
             session.parser.feed(bytes)
             return readFrames(session, context, &out)
         case .endOfStream, .reset:
@@ -257,7 +258,7 @@ extension ClientEdge.State {
             return disconnect(&out)
         case .tick:
             guard context.now >= session.deadline(context.limits) else { return .open(session) }
-            guard session.pinged == nil else {
+            guard session.pingSentAt == nil else {
                 out.mark(.silentClientDropped)
                 let reason = "no pong came"
                 out.emit(.write(WebSocketFrame.close(.internalError, reason: reason)))
@@ -265,7 +266,7 @@ extension ClientEdge.State {
                 return disconnect(&out)
             }
             out.mark(.silentClientPinged)
-            session.pinged = context.now
+            session.pingSentAt = context.now
             out.emit(.write(WebSocketFrame.encoded(.ping, [])))
             return .open(session)
         case .close(let code, let reason):
@@ -275,7 +276,7 @@ extension ClientEdge.State {
                 ClientEdge.Closing(
                     parser: session.parser, deadline: context.now + context.limits.closeTimeout))
         case .unreadable(let error): return fail(error, context, &out)
-        case .overfull:
+        case .memoryExhausted:
             let code = WebSocketCloseCode.tryAgainLater
             let reason = "the node holds too many unfinished messages"
             out.emit(.write(WebSocketFrame.close(code, reason: reason)))
@@ -344,7 +345,7 @@ extension ClientEdge.State {
                 return disconnect(&out)
             }
             return .closing(closing)
-        case .endOfStream, .reset, .overfull: return disconnect(&out)
+        case .endOfStream, .reset, .memoryExhausted: return disconnect(&out)
         case .tick:
             return context.now >= closing.deadline ? disconnect(&out) : .closing(closing)
         case .close, .respond, .respondPart, .unreadable, .refuse: return .closing(closing)
@@ -360,7 +361,7 @@ extension ClientEdge.State {
         case .endOfStream, .reset: return disconnect(&out)
         case .tick:
             return context.now >= deadline ? disconnect(&out) : .lingering(until: deadline)
-        case .received, .close, .respond, .respondPart, .unreadable, .overfull, .refuse:
+        case .received, .close, .respond, .respondPart, .unreadable, .memoryExhausted, .refuse:
             return .lingering(until: deadline)
         }
     }
@@ -382,6 +383,6 @@ extension ClientEdge.State {
 
     private static func disconnect(_ out: inout Effects) -> Self {
         out.emit(.disconnect)
-        return .over
+        return .finished
     }
 }

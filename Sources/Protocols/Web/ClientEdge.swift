@@ -34,55 +34,55 @@ public struct ClientEdge: Equatable, Sendable {
     }
 
     /// True if the WebSocket is open and messages may be sent compressed.
-    public var allowsCompression: Bool { standing.allowsCompression }
+    public var allowsCompression: Bool { status.allowsCompression }
 
     /// True after `disconnect` or `upgradePeer`, when the machine can be discarded.
-    public var isOver: Bool {
-        if case .over = state { true } else { false }
+    public var isFinished: Bool {
+        if case .finished = state { true } else { false }
     }
 
     /// False while the driver should stop reading, because the client sends faster than it is
     /// served.
-    public var wantsBytes: Bool { standing.wantsBytes }
+    public var wantsBytes: Bool { status.wantsBytes }
     /// The buffered bytes of incomplete requests and messages.
-    public var heldBytes: Int { standing.heldBytes }
+    public var heldBytes: Int { status.heldBytes }
     /// When the connection next needs a tick.
-    public var deadline: Instant? { standing.deadline }
+    public var deadline: Instant? { status.deadline }
 
     /// All of the properties above, computed with a single switch over the state.
     @inline(__always)
-    public var standing: ConnectionStatus {
-        var standing = ConnectionStatus()
+    public var status: ConnectionStatus {
+        var status = ConnectionStatus()
         switch state {
         case .reading(let reading):
-            standing.heldBytes = reading.parser.heldBytes
-            standing.deadline = reading.deadline
-        case .answering(let answering):
-            standing.wantsBytes = answering.parser.bufferedBytes < limits.maximumBacklogBytes
-            standing.heldBytes = answering.parser.heldBytes
-            if answering.parser.isStreaming {
-                standing.deadline = answering.heardAt + limits.bodyTimeout
+            status.heldBytes = reading.parser.heldBytes
+            status.deadline = reading.deadline
+        case .responding(let responding):
+            status.wantsBytes = responding.parser.bufferedBytes < limits.maximumBacklogBytes
+            status.heldBytes = responding.parser.heldBytes
+            if responding.parser.isStreaming {
+                status.deadline = responding.lastReceivedAt + limits.bodyTimeout
             }
         case .open(let session):
-            standing.isOpen = true
-            standing.allowsCompression = session.parser.allowsCompression
-            standing.heldBytes = session.parser.heldBytes
-            standing.deadline = session.deadline(limits)
+            status.isOpen = true
+            status.allowsCompression = session.parser.allowsCompression
+            status.heldBytes = session.parser.heldBytes
+            status.deadline = session.deadline(limits)
         case .closing(let closing):
-            standing.heldBytes = closing.parser.heldBytes
-            standing.deadline = closing.deadline
-        case .lingering(let deadline): (standing.isLingering, standing.deadline) = (true, deadline)
-        case .over: (standing.isOver, standing.wantsBytes) = (true, false)
+            status.heldBytes = closing.parser.heldBytes
+            status.deadline = closing.deadline
+        case .lingering(let deadline): (status.isLingering, status.deadline) = (true, deadline)
+        case .finished: (status.isFinished, status.wantsBytes) = (true, false)
         }
-        return standing
+        return status
     }
 
     public mutating func step(
         _ event: EdgeEvent, at now: Instant, into out: inout Outbox<EdgeEffect>
     ) {
         // Move the state out, so that its parser's buffers are modified in place.
-        let current = exchange(&state, with: .over)
-        state = current.after(event, in: Context(kind: kind, limits: limits, now: now), &out)
+        let current = exchange(&state, with: .finished)
+        state = current.nextState(event, in: Context(kind: kind, limits: limits, now: now), &out)
     }
 }
 
@@ -99,26 +99,26 @@ extension ClientEdge {
 
     /// The node is handling a request. Can transition to `reading`, `responding`, `lingering` or
     /// `finished`.
-    struct Answering: Equatable, Sendable {
+    struct Responding: Equatable, Sendable {
         var parser: HTTP1Parser
         var isHead: Bool
         var version: HTTPVersion
         var keepsAlive: Bool
         /// When bytes last arrived. A streamed body may take hours, but must not stall.
-        var heardAt: Instant
+        var lastReceivedAt: Instant
         /// The number of bytes of the response body that are still to be written.
-        var missing = 0
+        var remainingBodyBytes = 0
     }
 
     /// The WebSocket is open. Can transition to `closing`, `lingering` or `finished`.
     struct Session: Equatable, Sendable {
         var parser: WebSocketParser
-        var lastHeard: Instant
+        var lastReceivedAt: Instant
         /// When a ping was sent, if nothing has arrived since.
-        var pinged: Instant?
+        var pingSentAt: Instant?
 
         func deadline(_ limits: EdgeLimits) -> Instant {
-            pinged.map { $0 + limits.pongTimeout } ?? lastHeard + limits.pingInterval
+            pingSentAt.map { $0 + limits.pongTimeout } ?? lastReceivedAt + limits.pingInterval
         }
     }
 
@@ -138,12 +138,12 @@ extension ClientEdge {
 
     enum State: Equatable, Sendable {
         case reading(Reading)
-        case answering(Answering)
+        case responding(Responding)
         case open(Session)
         case closing(Closing)
         /// The last response or close frame was sent, and input is discarded. Can transition to
         /// `finished`.
         case lingering(until: Instant)
-        case over
+        case finished
     }
 }

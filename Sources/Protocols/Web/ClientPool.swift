@@ -24,7 +24,7 @@ public struct ClientPool: Equatable, Sendable {
         public let caller: String?
     }
 
-    private struct Holding: Equatable, Sendable {
+    private struct Charge: Equatable, Sendable {
         var caller: String?
         var amount: Int
         /// Increases in the order in which connections were opened.
@@ -41,9 +41,9 @@ public struct ClientPool: Equatable, Sendable {
     /// The current total for all connections.
     public private(set) var used = 0
     private let requiresTokens: Bool
-    private var anonymous = 0
-    private var opened: UInt64 = 0
-    private var holdings = OrderedMap<ConnectionID, Holding>()
+    private var anonymousTotal = 0
+    private var lastSequence: UInt64 = 0
+    private var charges = OrderedMap<ConnectionID, Charge>()
     private var ranks = OrderedMap<Rank, ConnectionID>()
     private var totals = OrderedMap<TextKey, Int>()
     /// The callers by their negated totals.
@@ -57,32 +57,32 @@ public struct ClientPool: Equatable, Sendable {
     /// The pool's usage, for logs and metrics. Anonymous clients are reported as the caller `no
     /// token`.
     public func usage(_ name: String) -> PoolUsage {
-        let caller = largestCaller.flatMap { $0.total > anonymous ? $0.name : nil }
+        let caller = largestCaller.flatMap { $0.total > anonymousTotal ? $0.name : nil }
         return PoolUsage(name, used: used, limit: limit, caller: caller ?? "no token")
     }
 
     /// True from `open` until the connection is closed or evicted.
-    public func contains(_ connection: ConnectionID) -> Bool { holdings.contains(connection) }
+    public func contains(_ connection: ConnectionID) -> Bool { charges.contains(connection) }
 
     /// Adds an anonymous connection.
     public mutating func open(_ connection: ConnectionID, amount: Int) {
-        precondition(!contains(connection), "a connection is opened once")
-        opened += 1
-        insert(Holding(caller: nil, amount: amount, sequence: opened), connection)
+        precondition(!contains(connection), "the connection is already in the pool")
+        lastSequence += 1
+        insert(Charge(caller: nil, amount: amount, sequence: lastSequence), connection)
     }
 
     /// Charges a connection more, or less if `amount` is negative. Ignores unknown connections.
     public mutating func add(_ amount: Int, to connection: ConnectionID) {
-        guard var holding = remove(connection) else { return }
-        holding.amount += amount
-        insert(holding, connection)
+        guard var charge = remove(connection) else { return }
+        charge.amount += amount
+        insert(charge, connection)
     }
 
     /// Moves a connection and its amount to a caller. Ignores unknown connections.
     public mutating func assign(_ connection: ConnectionID, to caller: String?) {
-        guard var holding = remove(connection) else { return }
-        holding.caller = caller == "" ? nil : caller
-        insert(holding, connection)
+        guard var charge = remove(connection) else { return }
+        charge.caller = caller == "" ? nil : caller
+        insert(charge, connection)
     }
 
     /// Releases a connection's entire amount. Ignores unknown connections.
@@ -95,8 +95,9 @@ public struct ClientPool: Equatable, Sendable {
     public mutating func evictExcess(after grown: ConnectionID? = nil) -> [Eviction] {
         var evictions: [Eviction] = []
         while used > limit, var victim = nextVictim {
-            if let grown, let own = holdings[grown], let other = holdings[victim],
-                own.account == other.account, own.amount == other.amount, isRankedBySize(own)
+            if let grown, let grownCharge = charges[grown], let other = charges[victim],
+                grownCharge.account == other.account, grownCharge.amount == other.amount,
+                isRankedBySize(grownCharge)
             {
                 victim = grown
             }
@@ -109,7 +110,7 @@ public struct ClientPool: Equatable, Sendable {
     /// callers who hold at most a sixteenth of the pool: an unauthenticated client does not
     /// displace those.
     public mutating func makeRoom() -> Eviction? {
-        guard anonymous > 0 || hasLargeCaller, let victim = nextVictim else { return nil }
+        guard anonymousTotal > 0 || hasLargeCaller, let victim = nextVictim else { return nil }
         return evict(victim)
     }
 
@@ -122,7 +123,7 @@ public struct ClientPool: Equatable, Sendable {
     private var hasLargeCaller: Bool { largestCaller?.total ?? 0 > reserve }
 
     private var nextVictim: ConnectionID? {
-        let isAnonymous = anonymous > reserve || anonymous > 0 && !hasLargeCaller
+        let isAnonymous = anonymousTotal > reserve || anonymousTotal > 0 && !hasLargeCaller
         let account = TextKey(isAnonymous ? "" : largestCaller?.name ?? "")
         var ranked = ranks.elements(from: Pair(account, Pair(Int.min, 0)))
         return ranked.next()?.value
@@ -132,30 +133,30 @@ public struct ClientPool: Equatable, Sendable {
         Eviction(connection: connection, caller: remove(connection)?.caller)
     }
 
-    private func isRankedBySize(_ holding: Holding) -> Bool {
-        holding.caller != nil || !requiresTokens
+    private func isRankedBySize(_ charge: Charge) -> Bool {
+        charge.caller != nil || !requiresTokens
     }
 
-    private func rank(of holding: Holding) -> Rank {
-        Pair(holding.account, Pair(isRankedBySize(holding) ? -holding.amount : 0, holding.sequence))
+    private func rank(of charge: Charge) -> Rank {
+        Pair(charge.account, Pair(isRankedBySize(charge) ? -charge.amount : 0, charge.sequence))
     }
 
-    private mutating func insert(_ holding: Holding, _ connection: ConnectionID) {
-        holdings[connection] = holding
-        ranks[rank(of: holding)] = connection
-        count(holding.amount, for: holding.caller)
+    private mutating func insert(_ charge: Charge, _ connection: ConnectionID) {
+        charges[connection] = charge
+        ranks[rank(of: charge)] = connection
+        adjustTotals(charge.amount, for: charge.caller)
     }
 
-    private mutating func remove(_ connection: ConnectionID) -> Holding? {
-        guard let holding = holdings.removeValue(forKey: connection) else { return nil }
-        ranks.removeValue(forKey: rank(of: holding))
-        count(-holding.amount, for: holding.caller)
-        return holding
+    private mutating func remove(_ connection: ConnectionID) -> Charge? {
+        guard let charge = charges.removeValue(forKey: connection) else { return nil }
+        ranks.removeValue(forKey: rank(of: charge))
+        adjustTotals(-charge.amount, for: charge.caller)
+        return charge
     }
 
-    private mutating func count(_ amount: Int, for caller: String?) {
+    private mutating func adjustTotals(_ amount: Int, for caller: String?) {
         used += amount
-        guard let caller else { return anonymous += amount }
+        guard let caller else { return anonymousTotal += amount }
         let account = TextKey(caller)
         let old = totals.removeValue(forKey: account) ?? 0
         callers.removeValue(forKey: Pair(-old, account))

@@ -67,7 +67,7 @@ public enum EdgeEvent: Equatable, Sendable {
     case close(WebSocketCloseCode, reason: String)
     /// The memory for clients is exhausted. The connection drops its incomplete input, notifies the
     /// client and closes.
-    case overfull
+    case memoryExhausted
     /// Rejects the request whose `head` was emitted last, without reading its body.
     indirect case refuse(HTTPResponse)
     /// An emitted compressed message cannot be inflated or is invalid. Ignored unless the WebSocket

@@ -30,7 +30,7 @@ public enum RPCParseError: Error, Equatable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .notWellFormed(let why): "not well-formed XML: \(why)"
+        case .notWellFormed(let reason): "not well-formed XML: \(reason)"
         case .unknownEncoding: "the encoding is not supported"
         case .documentType: "a document type declaration is not allowed"
         case .tooLarge: "the document is too large"
@@ -107,12 +107,12 @@ public struct RPCBuilder: Equatable, Sendable {
 
     /// Handles a start tag.
     public mutating func start(_ name: String) throws(RPCParseError) {
-        let plain = name.utf8.starts(with: "ex:".utf8) ? String(name.dropFirst(3)) : name
-        guard let element = Element(rawValue: plain) else {
+        let localName = name.utf8.starts(with: "ex:".utf8) ? String(name.dropFirst(3)) : name
+        guard let element = Element(rawValue: localName) else {
             throw .misplaced("element \(RPCFault.shortened(name)) is not known")
         }
-        guard mayStart(element), isSpace else {
-            throw .misplaced("\(plain) must not stand there")
+        guard isAllowed(element), isWhitespace else {
+            throw .misplaced("\(localName) must not stand there")
         }
         text.removeAll(keepingCapacity: true)
         if element == .value {
@@ -139,13 +139,13 @@ public struct RPCBuilder: Equatable, Sendable {
             throw .misplaced("an element ends that was not begun")
         }
         switch frame.element {
-        case .methodName, .name: try take(name: frame.element)
+        case .methodName, .name: try store(name: frame.element)
         case .int, .i1, .i2, .i4, .i8, .boolean, .string, .double, .base64, .dateTime, .null:
             let value = try scalar(frame.element)
             stack[stack.count - 1].value = value
         case .value:
             depth -= 1
-            try take(value: frame)
+            try store(value: frame)
         case .member:
             guard let name = frame.name, let value = frame.value else {
                 throw .misplaced("a member lacks its name or value")
@@ -167,7 +167,7 @@ public struct RPCBuilder: Equatable, Sendable {
             document = .call(RPCCall(name, frame.values ?? []))
         case .methodResponse: document = .reply(try reply(frame))
         }
-        guard frame.element.isText || frame.element == .value || isSpace else {
+        guard frame.element.isText || frame.element == .value || isWhitespace else {
             throw .misplaced("there is text outside of values")
         }
         text.removeAll(keepingCapacity: true)
@@ -181,7 +181,7 @@ public struct RPCBuilder: Equatable, Sendable {
 
     // MARK: Grammar
 
-    private func mayStart(_ element: Element) -> Bool {
+    private func isAllowed(_ element: Element) -> Bool {
         guard let parent = stack.last else {
             return document == nil && (element == .methodCall || element == .methodResponse)
         }
@@ -207,17 +207,19 @@ public struct RPCBuilder: Equatable, Sendable {
 
     // MARK: Values
 
-    private mutating func take(name element: Element) throws(RPCParseError) {
+    private mutating func store(name element: Element) throws(RPCParseError) {
         // A method name contains no whitespace, but some clients surround it with line breaks.
         let trimmed = element == .methodName ? trimmedText : text[...]
         guard !trimmed.isEmpty || element == .name else { throw .badContent("methodName") }
         stack[stack.count - 1].name = String(decoding: trimmed, as: UTF8.self)
     }
 
-    private mutating func take(value frame: Frame) throws(RPCParseError) {
+    private mutating func store(value frame: Frame) throws(RPCParseError) {
         let value: RPCValue
         if let inner = frame.value {
-            guard isSpace else { throw .misplaced("there is text beside an element in a value") }
+            guard isWhitespace else {
+                throw .misplaced("there is text beside an element in a value")
+            }
             value = inner
         } else {
             value = .string(String(decoding: text, as: UTF8.self))
@@ -253,11 +255,11 @@ public struct RPCBuilder: Equatable, Sendable {
             guard let bytes = decodedBase64 else { throw .badContent(name) }
             return .base64(bytes)
         case .null:
-            guard isSpace else { throw .badContent(name) }
+            guard isWhitespace else { throw .badContent(name) }
             return .null
         case .methodCall, .methodName, .methodResponse, .params, .param, .fault, .value, .array,
             .data, .structure, .member, .name:
-            preconditionFailure("\(name) is no scalar")
+            preconditionFailure("\(name) is not a scalar")
         }
     }
 
@@ -277,16 +279,18 @@ public struct RPCBuilder: Equatable, Sendable {
 
     // MARK: Text
 
-    private var isSpace: Bool { text.allSatisfy(RPCBuilder.isSpaceByte) }
+    private var isWhitespace: Bool { text.allSatisfy(RPCBuilder.isWhitespaceByte) }
 
-    private static func isSpaceByte(_ byte: UInt8) -> Bool {
+    private static func isWhitespaceByte(_ byte: UInt8) -> Bool {
         byte == 0x20 || byte == 0x0A || byte == 0x0D || byte == 0x09
     }
 
     private var trimmedText: ArraySlice<UInt8> {
         var slice = text[...]
-        while let byte = slice.first, RPCBuilder.isSpaceByte(byte) { slice = slice.dropFirst() }
-        while let byte = slice.last, RPCBuilder.isSpaceByte(byte) { slice = slice.dropLast() }
+        while let byte = slice.first, RPCBuilder.isWhitespaceByte(byte) {
+            slice = slice.dropFirst()
+        }
+        while let byte = slice.last, RPCBuilder.isWhitespaceByte(byte) { slice = slice.dropLast() }
         return slice
     }
 
@@ -312,7 +316,7 @@ public struct RPCBuilder: Equatable, Sendable {
 
     /// Decodes the text as Base64, ignoring whitespace. Nil if it is invalid or lacks its padding.
     private var decodedBase64: [UInt8]? {
-        let digits = text.filter { !RPCBuilder.isSpaceByte($0) }
+        let digits = text.filter { !RPCBuilder.isWhitespaceByte($0) }
         let padding = digits.suffix(2).count { $0 == UInt8(ascii: "=") }
         guard digits.count % 4 == 0, !digits.dropLast(padding).contains(UInt8(ascii: "="))
         else { return nil }

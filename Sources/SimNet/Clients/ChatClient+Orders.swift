@@ -19,20 +19,20 @@ extension ChatClient {
         guard settings.isScripted, goal == .none else { return }
         guard case .go(let host) = order else { return orders.append(order) }
         let wasOpen = dialer.isOpen
-        dialer.turn(to: NodeID(UInt32(host + 1)), now, into: &out)
-        if wasOpen { onConnectionGone() }
+        dialer.pin(to: NodeID(UInt32(host + 1)), now, into: &out)
+        if wasOpen { onConnectionLost() }
     }
 
     /// The room that the oldest order tells the client to leave.
     var roomToLeave: UniqueID? {
         guard case .leave(let name) = orders.first else { return nil }
         return rooms.first { room in
-            room.name == name && room.isJoined && !sends.contains { $0.room == room.id }
+            room.name == name && room.isJoined && !outgoing.contains { $0.room == room.id }
         }?.id
     }
 
     /// Executes orders in sequence until one has to wait for a join or leave.
-    mutating func obey() {
+    mutating func executeOrders() {
         while let order = orders.first {
             guard let name = order.room, let room = rooms.firstIndex(where: { $0.name == name })
             else {
@@ -47,7 +47,7 @@ extension ChatClient {
             case .join, .say, .go, .read, .write:
                 if rooms[room].joinAt == nil { rooms[room].joinAt = now }
                 guard rooms[room].isJoined else { return }
-                if case .say(_, let word) = order { say(word, in: room) }
+                if case .say(_, let word) = order { queueMessage(word, in: room) }
             }
             orders.removeFirst()
         }

@@ -9,36 +9,36 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         /// The names of the rooms that the client joins.
         public var rooms: [String] = ["lobby"]
         /// The mean pause between two actions.
-        package var think = Interval.milliseconds(400)
+        package var thinkTime = Interval.milliseconds(400)
         /// How long the client waits for an answer.
         package var timeout = Interval.seconds(4)
         /// The chance of sending many messages at once.
-        package var burst: UInt64 = 0
-        package var burstSize = 8
+        package var burstChance: UInt64 = 0
+        package var maxBurstSize = 8
         /// The chance of not reading from the connection for a while.
-        public var pause: UInt64 = 0
+        public var pauseChance: UInt64 = 0
         /// The longest such pause.
-        package var pauseTime = Interval.seconds(2)
+        package var maxPause = Interval.seconds(2)
         /// The chance of leaving a room and rejoining it later.
-        public var leave: UInt64 = 20
+        public var leaveChance: UInt64 = 20
         /// The chance of joining a room again without having left it.
-        package var joinAgain: UInt64 = 10
+        package var rejoinChance: UInt64 = 10
         /// The chance of sending a message that must be refused.
-        package var rude: UInt64 = 20
+        package var invalidChance: UInt64 = 20
         /// The chance of resending an acknowledged message.
-        package var again: UInt64 = 20
+        package var resendChance: UInt64 = 20
         /// The chance of listing or discovering rooms.
-        public var list: UInt64 = 20
+        public var listChance: UInt64 = 20
         /// The chance of deleting a room that the client created. 0 means that no client deletes
         /// rooms.
-        package var delete: UInt64 = 0
+        package var deleteChance: UInt64 = 0
         /// The chance of reconnecting to a random node.
-        package var hop: UInt64 = 5
+        package var reconnectChance: UInt64 = 5
         /// The chance of abandoning a message whose outcome is unknown.
-        package var forget: UInt64 = 0
-        package var long: UInt64 = 10
+        package var abandonChance: UInt64 = 0
+        package var longMessageChance: UInt64 = 10
         /// The maximum number of actions before faults stop.
-        public var operations = Int.max
+        public var maxActions = Int.max
         /// Whether the client only follows a scenario's orders and stays on the node that they
         /// name.
         var isScripted = false
@@ -64,16 +64,16 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         /// When to join, or nil to stay out of the room.
         var joinAt: Instant? = .zero
         /// Search for the room before trying to create it.
-        var isSought = false
+        var searchesFirst = false
         /// The name is taken, so the search must find the room.
         var mustExist = false
-        var isOwn = false
+        var isCreator = false
         /// The message sent to this room after `quiesce`, which the client must also receive.
-        var lastWord: LastWord?
+        var finalMessage: FinalMessage?
     }
 
     /// A request whose answer has no ID.
-    enum Control: Equatable, Sendable {
+    enum ControlRequest: Equatable, Sendable {
         case list
         case discover
         case create(room: Int)
@@ -91,18 +91,18 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         case invalid
     }
 
-    struct Send: Equatable, Sendable {
+    struct OutgoingMessage: Equatable, Sendable {
         var room: UniqueID
         var name: String
         var content: String
         var expectation = Expectation.acknowledged
         /// When to send it, or nil once it has been sent on the open connection.
         var sendAt: Instant?
-        var overdueAt: Instant?
-        var tries = 0
+        var timeoutAt: Instant?
+        var attempts = 0
     }
 
-    struct LastWord: Equatable, Sendable {
+    struct FinalMessage: Equatable, Sendable {
         let name: String
         /// The message's sequence number, once acknowledged.
         var sequence: UInt64?
@@ -110,7 +110,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
 
     /// The steps that the client must complete after `quiesce`, in order.
     enum Goal: Int, Equatable, Sendable {
-        case none, settle, hear, list, discover, create, hearOwn, leave, done
+        case none, settle, receive, list, discover, create, receiveOwn, leave, done
     }
 
     let id: ClientID
@@ -123,24 +123,24 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     var out = Outbox<ClientEffect>()
     var dialer: Dialer
     var rooms: [Room]
-    var control: Control?
-    var controlOverdueAt: Instant?
+    var control: ControlRequest?
+    var controlTimeoutAt: Instant?
     var controlRetryAt = Instant.zero
     /// The cursor after the last page of rooms, if more pages follow.
     var roomCursor: String?
-    var sends: [Send] = []
+    var outgoing: [OutgoingMessage] = []
     /// Recently acknowledged messages, which may be resent.
-    var recent: [Send] = []
-    var lost: [UniqueID] = []
+    var recent: [OutgoingMessage] = []
+    var deletedRooms: [UniqueID] = []
     var nextMessage = 0
-    var actAt: Instant
-    var acts = 0
+    var nextActionAt: Instant
+    var actionCount = 0
     var pausedUntil: Instant?
     var goal = Goal.none
     /// Orders that have not been executed yet, oldest first.
     var orders: [ClientOrder] = []
     /// The first answer that violated the protocol.
-    var surprise: String?
+    var unexpectedAnswer: String?
     var answerCount = 0
 
     /// The client starts at a random time within the first second.
@@ -151,14 +151,14 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         self.settings = settings
         self.prng = prng
         let start = Instant.zero + self.prng.interval(from: .milliseconds(100), to: .seconds(1))
-        dialer = Dialer(nodes: nodes, firstTry: start, prng: &self.prng)
+        dialer = Dialer(nodes: nodes, firstAttemptAt: start, prng: &self.prng)
         // Half of the clients search for a room before they create it.
         rooms = settings.rooms.map {
             Room(
                 name: $0, joinAt: settings.isScripted ? nil : .zero,
-                isSought: id.rawValue % 2 == 1)
+                searchesFirst: id.rawValue % 2 == 1)
         }
-        actAt = start
+        nextActionAt = start
     }
 
     /// True when all goals after `quiesce` are reached.
@@ -168,20 +168,20 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         if isSatisfied { return nil }
         if let pausedUntil { return pausedUntil }
         guard dialer.isOpen else { return dialer.deadline }
-        var earliest = mayAct ? actAt : Instant.distantFuture
-        if let controlOverdueAt { earliest = min(earliest, controlOverdueAt) }
+        var earliest = mayAct ? nextActionAt : Instant.distantFuture
+        if let controlTimeoutAt { earliest = min(earliest, controlTimeoutAt) }
         if let controlAt = nextControlTime { earliest = min(earliest, controlAt) }
-        for send in sends {
-            if let overdueAt = send.overdueAt { earliest = min(earliest, overdueAt) }
+        for send in outgoing {
+            if let timeoutAt = send.timeoutAt { earliest = min(earliest, timeoutAt) }
             if let sendAt = send.sendAt, canSend(send) { earliest = min(earliest, sendAt) }
         }
         return earliest == .distantFuture ? nil : earliest
     }
 
-    public var waitsFor: String {
+    public var statusDescription: String {
         let waiting = control.map { "\($0)" } ?? "no request"
         return "chat client \(id.rawValue): goal \(goal), connection \(dialer.state), \(waiting), "
-            + "\(sends.count) messages unanswered"
+            + "\(outgoing.count) messages unanswered"
     }
 
     /// Handles one event and returns the next deadline.
@@ -198,8 +198,8 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         case .connected: dialer.connected()
         case .disconnected:
             let wasOpen = dialer.isOpen
-            dialer.lost(now, &prng)
-            if wasOpen { onConnectionGone() }
+            dialer.connectionLost(now, &prng)
+            if wasOpen { onConnectionLost() }
         case .message(let message): onMessage(message)
         case .quiesce:
             guard goal == .none else { break }
@@ -224,41 +224,41 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         dialer.advance(now, &prng, into: &out)
         guard dialer.isOpen else { return }
         let isOverdue =
-            (controlOverdueAt.map { now >= $0 } ?? false)
-            || sends.contains { $0.overdueAt.map { now >= $0 } ?? false }
+            (controlTimeoutAt.map { now >= $0 } ?? false)
+            || outgoing.contains { $0.timeoutAt.map { now >= $0 } ?? false }
         if isOverdue {
-            hangUp()
+            disconnect()
             return
         }
-        if goal != .none { pursueGoal() }
-        if settings.isScripted { obey() }
+        if goal != .none { advanceGoal() }
+        if settings.isScripted { executeOrders() }
         guard !isSatisfied else { return }
-        if let next = nextControl() { ask(next) }
+        if let next = nextControl() { sendControl(next) }
         sendDue()
-        if mayAct, now >= actAt {
-            acts += 1
-            act()
-            let longest = settings.think * 2
-            actAt = now + prng.interval(from: .milliseconds(1), to: longest)
+        if mayAct, now >= nextActionAt {
+            actionCount += 1
+            performRandomAction()
+            let maxThinkTime = settings.thinkTime * 2
+            nextActionAt = now + prng.interval(from: .milliseconds(1), to: maxThinkTime)
             sendDue()
         }
     }
 
     private var mayAct: Bool {
-        goal == .none && acts < settings.operations && !settings.isScripted
+        goal == .none && actionCount < settings.maxActions && !settings.isScripted
     }
 
     private mutating func sendDue() {
         guard dialer.isOpen else { return }
-        for position in sends.indices {
-            guard let sendAt = sends[position].sendAt, now >= sendAt, canSend(sends[position])
+        for position in outgoing.indices {
+            guard let sendAt = outgoing[position].sendAt, now >= sendAt, canSend(outgoing[position])
             else {
                 continue
             }
-            sends[position].sendAt = nil
-            sends[position].overdueAt = now + settings.timeout
-            sends[position].tries += 1
-            let send = sends[position]
+            outgoing[position].sendAt = nil
+            outgoing[position].timeoutAt = now + settings.timeout
+            outgoing[position].attempts += 1
+            let send = outgoing[position]
             out.emit(
                 .request(
                     .chat(
@@ -269,7 +269,7 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     }
 
     /// A message is sent only to a joined room, except one that must be refused.
-    private func canSend(_ send: Send) -> Bool {
+    private func canSend(_ send: OutgoingMessage) -> Bool {
         switch send.expectation {
         case .refused: true
         case .acknowledged, .invalid:
@@ -280,35 +280,35 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
     // MARK: Connection
 
     /// Disconnects. The dialer then picks a new node.
-    mutating func hangUp() {
-        dialer.hangUp(now, &prng, into: &out)
-        onConnectionGone()
+    mutating func disconnect() {
+        dialer.disconnect(now, &prng, into: &out)
+        onConnectionLost()
     }
 
     /// Resets the state of a lost connection, whose pending requests will never be answered.
-    mutating func onConnectionGone() {
+    mutating func onConnectionLost() {
         out.emit(.record(.detached))
         if pausedUntil != nil { resumeReading() }
         if case .create(let room) = control { rooms[room].mustExist = false }
         control = nil
-        controlOverdueAt = nil
+        controlTimeoutAt = nil
         for room in rooms.indices {
             rooms[room].isJoined = false
             rooms[room].mayBeJoined = false
         }
         // A message that must be refused is not retried, because the client may be a member on the
         // next connection.
-        sends.removeAll { $0.expectation != .acknowledged }
-        for position in sends.indices where sends[position].overdueAt != nil {
-            sends[position].overdueAt = nil
-            sends[position].sendAt = now
+        outgoing.removeAll { $0.expectation != .acknowledged }
+        for position in outgoing.indices where outgoing[position].timeoutAt != nil {
+            outgoing[position].timeoutAt = nil
+            outgoing[position].sendAt = now
         }
-        forgetSome()
+        abandonSomeMessages()
     }
 
-    mutating func forgetSome() {
-        guard settings.forget > 0, goal == .none else { return }
-        sends.removeAll { _ in prng.chance(settings.forget, in: 1_000) }
+    mutating func abandonSomeMessages() {
+        guard settings.abandonChance > 0, goal == .none else { return }
+        outgoing.removeAll { _ in prng.chance(settings.abandonChance, in: 1_000) }
     }
 
     private mutating func resumeReading() {
@@ -316,13 +316,13 @@ public struct ChatClient: ClientMachine, Equatable, Sendable {
         pausedUntil = nil
         out.emit(.pauseReading(false))
         // Restart the timeouts: answers may have been waiting while the client was not reading.
-        if controlOverdueAt != nil { controlOverdueAt = now + settings.timeout }
-        for position in sends.indices where sends[position].overdueAt != nil {
-            sends[position].overdueAt = now + settings.timeout
+        if controlTimeoutAt != nil { controlTimeoutAt = now + settings.timeout }
+        for position in outgoing.indices where outgoing[position].timeoutAt != nil {
+            outgoing[position].timeoutAt = now + settings.timeout
         }
     }
 
-    mutating func wonder(_ what: String) {
-        if surprise == nil { surprise = what }
+    mutating func reportUnexpected(_ what: String) {
+        if unexpectedAnswer == nil { unexpectedAnswer = what }
     }
 }

@@ -16,13 +16,13 @@ struct Dialer: Equatable, Sendable {
     /// Reconnect to the same node after every failure.
     var isPinned = false
 
-    static let patience = Interval.seconds(2)
+    static let connectTimeout = Interval.seconds(2)
 
-    init(nodes: [NodeID], firstTry: Instant, prng: inout Prng) {
+    init(nodes: [NodeID], firstAttemptAt: Instant, prng: inout Prng) {
         precondition(!nodes.isEmpty, "a client needs a node to call")
         self.nodes = nodes
         next = prng.int(in: 0..<nodes.count)
-        state = .down(until: firstTry)
+        state = .down(until: firstAttemptAt)
     }
 
     var isOpen: Bool { state == .open }
@@ -42,10 +42,10 @@ struct Dialer: Equatable, Sendable {
         case .down(let until):
             guard now >= until else { return }
             out.emit(.connect(nodes[next]))
-            state = .opening(until: now + Dialer.patience)
+            state = .opening(until: now + Dialer.connectTimeout)
         case .opening(let until):
             guard now >= until else { return }
-            hangUp(now, &prng, into: &out)
+            disconnect(now, &prng, into: &out)
         case .open:
             break
         }
@@ -58,16 +58,16 @@ struct Dialer: Equatable, Sendable {
 
     /// The connection was lost or refused. After a backoff, the next attempt goes to a random node,
     /// which may be the same one.
-    mutating func lost(_ now: Instant, _ prng: inout Prng) {
+    mutating func connectionLost(_ now: Instant, _ prng: inout Prng) {
         if case .down = state { return }
         failures = min(failures + 1, 6)
         if !isPinned { next = prng.int(in: 0..<nodes.count) }
-        let longest = Interval.milliseconds(20) * Int64(1 << failures)
-        state = .down(until: now + prng.interval(from: .milliseconds(10), to: longest))
+        let maxBackoff = Interval.milliseconds(20) * Int64(1 << failures)
+        state = .down(until: now + prng.interval(from: .milliseconds(10), to: maxBackoff))
     }
 
     /// Connects to this node immediately, and to no other while `isPinned` is set.
-    mutating func turn(
+    mutating func pin(
         to node: NodeID, _ now: Instant, into out: inout Outbox<ClientEffect>
     ) {
         if case .down = state {} else { out.emit(.disconnect) }
@@ -77,11 +77,11 @@ struct Dialer: Equatable, Sendable {
     }
 
     /// Closes the connection or cancels the attempt.
-    mutating func hangUp(
+    mutating func disconnect(
         _ now: Instant, _ prng: inout Prng, into out: inout Outbox<ClientEffect>
     ) {
         if case .down = state { return }
         out.emit(.disconnect)
-        lost(now, &prng)
+        connectionLost(now, &prng)
     }
 }

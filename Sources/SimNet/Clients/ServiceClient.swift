@@ -11,21 +11,21 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         /// The sequence number in the session. Nil without a session, and for queries.
         var numbering: RequestNumbering?
         /// An earlier attempt may have taken effect.
-        var isDoubtful = false
+        var mayHaveExecuted = false
         /// It was sent on the open connection and has not been answered.
         var isSent = false
 
         /// True if a retry cannot execute the request twice.
-        var isRepeatable: Bool { numbering != nil || request.batch?.key != nil }
+        var isIdempotent: Bool { numbering != nil || request.batch?.key != nil }
     }
 
     let id: ClientID
     /// The number of the service.
     let service: UInt8
     /// The lowest cluster version that supports the workload.
-    let since: UInt32
-    let habits: ServiceHabits
-    var use: any ServiceUse
+    let minVersion: UInt32
+    let options: WorkloadOptions
+    var workload: any ServiceWorkload
     var prng: Prng
     /// The time of the event being handled.
     private var now = Instant.zero
@@ -38,67 +38,70 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     var nextOperation = 0
     var pending: Pending?
     /// The last answer to a query. Sometimes the client then watches for a different one.
-    var known: ServiceMessage?
+    var lastQueryAnswer: ServiceMessage?
     /// When to begin the next operation or attempt.
-    var actAt: Instant
-    var overdueAt: Instant?
+    var nextActionAt: Instant
+    var timeoutAt: Instant?
     /// Faults have stopped, and the client must show once more that the service works.
-    var isClosing = false
+    var isQuiescing = false
     /// Orders that have not been executed yet, oldest first.
     var orders: [ClientOrder] = []
     /// The first answer that violated the protocol.
-    private(set) var surprise: String?
+    private(set) var unexpectedAnswer: String?
     private(set) var answerCount = 0
 
     /// The client starts at a random time within the first second.
     package init(
-        _ proof: ServiceProof, id: ClientID, nodes: [NodeID], habits: ServiceHabits,
+        _ simulation: ServiceSimulation, id: ClientID, nodes: [NodeID], options: WorkloadOptions,
         prng: Prng
     ) {
-        precondition(!habits.keys.isEmpty, "a client of a service needs a key")
+        precondition(!options.keys.isEmpty, "a client of a service needs a key")
         self.id = id
-        self.habits = habits
+        self.options = options
         self.prng = prng
-        service = proof.service
-        since = proof.since
-        use = proof.makeUse(habits, id)
+        service = simulation.service
+        minVersion = simulation.minVersion
+        workload = simulation.makeWorkload(options, id)
         let start = Instant.zero + self.prng.interval(from: .milliseconds(100), to: .seconds(1))
-        dialer = Dialer(nodes: nodes, firstTry: start, prng: &self.prng)
-        actAt = start
+        dialer = Dialer(nodes: nodes, firstAttemptAt: start, prng: &self.prng)
+        nextActionAt = start
     }
 
     public static func == (a: ServiceClient, b: ServiceClient) -> Bool {
-        func isEqual<Use: ServiceUse>(_ use: Use) -> Bool { use == b.use as? Use }
+        func isEqual<Workload: ServiceWorkload>(_ workload: Workload) -> Bool {
+            workload == b.workload as? Workload
+        }
         return a.id == b.id && a.dialer == b.dialer && a.session == b.session
             && a.nextSequence == b.nextSequence && a.isOpeningSession == b.isOpeningSession
-            && a.nextOperation == b.nextOperation && a.pending == b.pending && a.known == b.known
-            && a.actAt == b.actAt
-            && a.overdueAt == b.overdueAt && a.isClosing == b.isClosing && a.orders == b.orders
-            && a.prng == b.prng && isEqual(a.use)
+            && a.nextOperation == b.nextOperation && a.pending == b.pending
+            && a.lastQueryAnswer == b.lastQueryAnswer
+            && a.nextActionAt == b.nextActionAt
+            && a.timeoutAt == b.timeoutAt && a.isQuiescing == b.isQuiescing && a.orders == b.orders
+            && a.prng == b.prng && isEqual(a.workload)
     }
 
     /// The cluster version that the client needs in order to make progress.
-    package var neededVersion: UInt32 {
-        max(since, pending.map { Services.traits(of: $0.request).since } ?? 0)
+    package var requiredVersion: UInt32 {
+        max(minVersion, pending.map { Services.traits(of: $0.request).since } ?? 0)
     }
 
     /// True when all goals after `quiesce` are reached.
-    var isSatisfied: Bool { isClosing && use.isSatisfied }
+    var isSatisfied: Bool { isQuiescing && workload.isSatisfied }
 
     var deadline: Instant? {
         if isSatisfied { return nil }
         guard dialer.isOpen else { return dialer.deadline }
-        return overdueAt ?? (isIdle ? nil : actAt)
+        return timeoutAt ?? (isIdle ? nil : nextActionAt)
     }
 
     /// True if there is nothing to do until faults stop.
     private var isIdle: Bool {
-        guard !isClosing, pending == nil else { return false }
-        return habits.isScripted ? orders.isEmpty : nextOperation >= habits.operations
+        guard !isQuiescing, pending == nil else { return false }
+        return options.isScripted ? orders.isEmpty : nextOperation >= options.maxOperations
     }
 
-    var waitsFor: String {
-        "client \(id.rawValue) of a service: \(use), connection \(dialer.state), pending "
+    var statusDescription: String {
+        "client \(id.rawValue) of a service: \(workload), connection \(dialer.state), pending "
             + (pending.map { "\($0.request)" } ?? "nothing")
     }
 
@@ -114,16 +117,16 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         case .wake: break
         case .connected:
             dialer.connected()
-            actAt = now
+            nextActionAt = now
         case .disconnected:
-            dialer.lost(now, &prng)
-            onConnectionGone()
+            dialer.connectionLost(now, &prng)
+            onConnectionLost()
         case .message(let message): onMessage(message)
         case .quiesce:
-            isClosing = true
+            isQuiescing = true
             orders = []
             dialer.isPinned = false
-            actAt = now
+            nextActionAt = now
         case .order(let order): onOrder(order)
         }
         advance()
@@ -131,13 +134,13 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     }
 
     private mutating func onOrder(_ order: ClientOrder) {
-        guard habits.isScripted, !isClosing else { return }
+        guard options.isScripted, !isQuiescing else { return }
         guard case .go(let host) = order else {
             if order.isForService { orders.append(order) }
             return
         }
-        onConnectionGone()
-        dialer.turn(to: NodeID(UInt32(host + 1)), now, into: &out)
+        onConnectionLost()
+        dialer.pin(to: NodeID(UInt32(host + 1)), now, into: &out)
     }
 
     // MARK: Requests
@@ -146,18 +149,18 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         guard !isSatisfied else { return }
         dialer.advance(now, &prng, into: &out)
         guard dialer.isOpen else { return }
-        if let overdue = overdueAt {
-            if now >= overdue {
-                dialer.hangUp(now, &prng, into: &out)
-                onConnectionGone()
+        if let timeout = timeoutAt {
+            if now >= timeout {
+                dialer.disconnect(now, &prng, into: &out)
+                onConnectionLost()
             }
             return
         }
-        guard now >= actAt, !isIdle else { return }
-        if habits.usesSession, session == nil {
+        guard now >= nextActionAt, !isIdle else { return }
+        if options.usesSession, session == nil {
             isOpeningSession = true
             out.emit(.request(.openSession))
-            overdueAt = now + habits.timeout
+            timeoutAt = now + options.timeout
             return
         }
         if pending == nil { begin() }
@@ -166,23 +169,25 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     /// Chooses the next operation.
     private mutating func begin() {
-        let name = nextOperation
+        let operation = nextOperation
         nextOperation += 1
         let request: ServiceMessage
-        if habits.isScripted, !isClosing {
-            guard let ordered = use.request(for: orders.removeFirst(), name) else { return }
+        if options.isScripted, !isQuiescing {
+            guard let ordered = workload.request(for: orders.removeFirst(), operation) else {
+                return
+            }
             request = ordered
         } else {
-            request = use.next(name, isLast: isClosing, &prng)
+            request = workload.next(operation, isQuiescing: isQuiescing, &prng)
         }
-        var new = Pending(operation: name, request: request)
-        if !request.isQuery, !new.isRepeatable, let session {
+        var new = Pending(operation: operation, request: request)
+        if !request.isQuery, !new.isIdempotent, let session {
             new.numbering = RequestNumbering(
                 session: session, sequence: nextSequence, acknowledgedBelow: nextSequence)
             nextSequence += 1
         }
         pending = new
-        out.emit(.record(.invoked(operation: name, request)))
+        out.emit(.record(.invoked(operation: operation, request)))
     }
 
     private mutating func attempt() {
@@ -190,17 +195,17 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         current.isSent = true
         pending = current
         var request = ClientRequest.service(current.request, request: current.numbering)
-        if !habits.isScripted, !isClosing, current.request.isQuery, let known,
-            known.key == current.request.key, prng.chance(1, in: 3)
+        if !options.isScripted, !isQuiescing, current.request.isQuery, let lastQueryAnswer,
+            lastQueryAnswer.key == current.request.key, prng.chance(1, in: 3)
         {
-            let wait = habits.time(1..<3_000, &prng)
-            request = .watch(current.request, known: known.fingerprint, wait: wait)
+            let wait = options.randomDuration(1..<3_000, &prng)
+            request = .watch(current.request, known: lastQueryAnswer.fingerprint, wait: wait)
         }
-        overdueAt = now + habits.timeout + request.patience
-        if !habits.isScripted, !isClosing, prng.chance(1, in: 12) {
+        timeoutAt = now + options.timeout + request.maxWait
+        if !options.isScripted, !isQuiescing, prng.chance(1, in: 12) {
             // Disconnect early, while the answer is in flight or the request is waiting.
-            let wait = prng.chance(1, in: 2) ? .zero : request.patience
-            overdueAt = now + prng.interval(from: .zero, to: wait + .milliseconds(20))
+            let wait = prng.chance(1, in: 2) ? .zero : request.maxWait
+            timeoutAt = now + prng.interval(from: .zero, to: wait + .milliseconds(20))
         }
         out.emit(.request(request))
     }
@@ -208,13 +213,13 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
     // MARK: Completion
 
     /// Resets the state of a lost connection, whose pending request will never be answered.
-    private mutating func onConnectionGone() {
+    private mutating func onConnectionLost() {
         isOpeningSession = false
-        overdueAt = nil
+        timeoutAt = nil
         guard pending?.isSent == true else { return }
         pending?.isSent = false
-        pending?.isDoubtful = true
-        if pending?.isRepeatable == false { abandon() }
+        pending?.mayHaveExecuted = true
+        if pending?.isIdempotent == false { abandon() }
     }
 
     private mutating func abandon() {
@@ -233,72 +238,76 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
 
     private mutating func pauseBeforeNext() {
         // A scripted client has no think time, because the scenario times its orders.
-        guard !habits.isScripted else { return actAt = now }
-        let longest = habits.think * 2
-        actAt = !isClosing ? now + prng.interval(from: .milliseconds(1), to: longest) : now
+        guard !options.isScripted else { return nextActionAt = now }
+        let maxThinkTime = options.thinkTime * 2
+        nextActionAt =
+            !isQuiescing ? now + prng.interval(from: .milliseconds(1), to: maxThinkTime) : now
     }
 
     // MARK: Answers
 
     private mutating func onMessage(_ message: ServerMessage) {
         answerCount += 1
-        let asked = pending?.isSent == true ? pending : nil
+        let inFlight = pending?.isSent == true ? pending : nil
         switch message {
         case .sessionOpened(let opened) where isOpeningSession:
             isOpeningSession = false
-            overdueAt = nil
+            timeoutAt = nil
             session = opened
             nextSequence = 1
         case .answered(let answer):
-            guard let asked, asked.request.service == answer.service,
-                asked.request.key == answer.key, asked.request.isQuery == answer.isQuery,
-                use.take(answer, to: asked.request, isLast: isClosing)
-            else { return wonder("\(answer) answers \(asked.map { "\($0)" } ?? "nothing")") }
-            overdueAt = nil
-            if answer.isQuery { known = answer }
+            guard let inFlight, inFlight.request.service == answer.service,
+                inFlight.request.key == answer.key, inFlight.request.isQuery == answer.isQuery,
+                workload.accept(answer, to: inFlight.request, isQuiescing: isQuiescing)
+            else {
+                return reportUnexpected(
+                    "\(answer) answers \(inFlight.map { "\($0)" } ?? "nothing")")
+            }
+            timeoutAt = nil
+            if answer.isQuery { lastQueryAnswer = answer }
             finish(answer)
         case .failed(let error) where isOpeningSession:
             onFailure(error)
         case .serviceFailed(let service, let key, let error)
-        where asked?.request.service == service && asked?.request.key == key:
+        where inFlight?.request.service == service && inFlight?.request.key == key:
             onFailure(error)
-        default: wonder("\(message) answers \(asked.map { "\($0)" } ?? "nothing")")
+        default: reportUnexpected("\(message) answers \(inFlight.map { "\($0)" } ?? "nothing")")
         }
     }
 
     private mutating func onFailure(_ error: RequestError) {
-        overdueAt = nil
-        actAt = now + prng.interval(from: .milliseconds(50), to: .milliseconds(400))
+        timeoutAt = nil
+        nextActionAt = now + prng.interval(from: .milliseconds(50), to: .milliseconds(400))
         if isOpeningSession {
             isOpeningSession = false
-            if !error.isTransient { wonder("opening a session failed with \(error)") }
-            turnAway()
+            if !error.isTransient { reportUnexpected("opening a session failed with \(error)") }
+            failOverSometimes()
             return
         }
         pending?.isSent = false
         guard let current = pending else { return }
         switch error {
-        case .rateLimited where isClosing: actAt = now + .seconds(1)
-        case .stateFull where habits.user == SimUsers.greedyUser:
-            if current.isDoubtful { abandon() } else { finish(nil) }
-        case .unauthenticated where Services.traits(of: current.request).patience > .zero:
+        case .rateLimited where isQuiescing: nextActionAt = now + .seconds(1)
+        case .stateFull where options.user == SimUsers.greedyUser:
+            if current.mayHaveExecuted { abandon() } else { finish(nil) }
+        case .unauthenticated where Services.traits(of: current.request).maxWait > .zero:
             // If the token expired during the wait, the effect is the same as a disconnect.
             onFailure(.outcomeUnknown)
         case .unavailable, .overloaded, .stateFull, .rateLimited, .unauthenticated:
             // This attempt had no effect. If the same holds for all attempts, the operation
             // definitely failed.
-            let givesUp = habits.isScripted || prng.chance(1, in: 2)
-            if !current.isDoubtful, !isClosing, givesUp {
+            let shouldAbandon = options.isScripted || prng.chance(1, in: 2)
+            if !current.mayHaveExecuted, !isQuiescing, shouldAbandon {
                 finish(nil)
             }
-            turnAway()
+            failOverSometimes()
         case .majorityAtRisk:
             // Retrying may never succeed.
-            if current.isDoubtful { abandon() } else { finish(nil) }
+            if current.mayHaveExecuted { abandon() } else { finish(nil) }
         case .outcomeUnknown:
-            pending?.isDoubtful = true
-            if !current.isRepeatable { abandon() }
-            turnAway()
+            pending?.mayHaveExecuted = true
+            if !current.isIdempotent { abandon() }
+            failOverSometimes()
         case .invalidRequest where service == Members.number:
             // The node does not know the new member yet.
             abandon()
@@ -308,19 +317,19 @@ public struct ServiceClient: ClientMachine, Equatable, Sendable {
         case .invalidRequest, .invalidContent, .roomNotFound, .nameTaken, .notMember,
             .sessionExpired, .alreadyAcknowledged, .roomLimit, .roomFull, .unauthorized, .forbidden,
             .invalidState, .deletionFailed:
-            wonder("\(current.request) failed with \(error)")
+            reportUnexpected("\(current.request) failed with \(error)")
             abandon()
         }
     }
 
     /// Sometimes fails over from a node that cannot serve.
-    private mutating func turnAway() {
-        guard prng.chance(1, in: 3), !habits.isScripted || isClosing else { return }
-        dialer.hangUp(now, &prng, into: &out)
-        onConnectionGone()
+    private mutating func failOverSometimes() {
+        guard prng.chance(1, in: 3), !options.isScripted || isQuiescing else { return }
+        dialer.disconnect(now, &prng, into: &out)
+        onConnectionLost()
     }
 
-    private mutating func wonder(_ what: String) {
-        if surprise == nil { surprise = what }
+    private mutating func reportUnexpected(_ what: String) {
+        if unexpectedAnswer == nil { unexpectedAnswer = what }
     }
 }

@@ -47,7 +47,7 @@ public enum SimClient: Equatable, Sendable {
     package var speaksHTTP: Bool {
         switch self {
         case .chat: false
-        case .service(let client): client.habits.speaksHTTP
+        case .service(let client): client.options.speaksHTTP
         case .images(let client): client.speaksHTTP
         }
     }
@@ -56,14 +56,15 @@ public enum SimClient: Equatable, Sendable {
     package var user: String? {
         switch self {
         case .chat(let client): client.user
-        case .service(let client): client.habits.user ?? SimUsers.user(ofClient: client.id.rawValue)
+        case .service(let client):
+            client.options.user ?? SimUsers.user(ofClient: client.id.rawValue)
         case .images: "uploader"
         }
     }
 
     /// True if the client numbers its requests in a session, which requires an unrestricted token.
     package var usesSession: Bool {
-        if case .service(let client) = self { client.habits.usesSession } else { false }
+        if case .service(let client) = self { client.options.usesSession } else { false }
     }
 
     private var machine: any ClientMachine {
@@ -82,22 +83,22 @@ public enum SimClient: Equatable, Sendable {
     public var isSatisfied: Bool { machine.isSatisfied }
 
     /// True if the last event confirmed that an upload is complete.
-    public var isToldWhole: Bool {
+    public var didCompleteUpload: Bool {
         guard case .images(let client) = self else { return false }
-        return client.isToldWhole
+        return client.didCompleteUpload
     }
 
     /// The first answer that violated the protocol, if any.
-    package var surprise: String? { machine.surprise }
+    package var unexpectedAnswer: String? { machine.unexpectedAnswer }
 
     /// How many answers were checked against the protocol.
     package var answerCount: Int { machine.answerCount }
 
     /// What the client is waiting for, for reports of stuck runs.
-    public var waitsFor: String { machine.waitsFor }
+    public var statusDescription: String { machine.statusDescription }
 
     /// The rooms that the client is in on its open connection, each with its user name.
-    package var seats: [(room: UniqueID, user: TextKey)] {
+    package var memberships: [(room: UniqueID, user: TextKey)] {
         guard case .chat(let client) = self, client.dialer.isOpen else { return [] }
         return client.rooms.compactMap { room in
             guard room.isJoined, let id = room.id else { return nil }
@@ -110,7 +111,7 @@ public enum SimClient: Equatable, Sendable {
 protocol ClientMachine {
     var deadline: Instant? { get }
     var isSatisfied: Bool { get }
-    var surprise: String? { get }
+    var unexpectedAnswer: String? { get }
     var answerCount: Int { get }
-    var waitsFor: String { get }
+    var statusDescription: String { get }
 }

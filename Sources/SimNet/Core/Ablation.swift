@@ -13,7 +13,7 @@ public struct Ablation: Equatable, Sendable {
     /// Disables one kind of fault, which must not be a consequence of other faults.
     public mutating func leaveOut(_ fault: Fault) {
         precondition(!fault.isConsequence, "\(fault) follows from other faults")
-        guard !lacks(fault) else { return }
+        guard !excludes(fault) else { return }
         faultBits |= 1 << UInt64(fault.rawValue)
         faults.append(fault)
         faults.sort { $0.rawValue < $1.rawValue }
@@ -25,7 +25,7 @@ public struct Ablation: Equatable, Sendable {
     }
 
     @inline(__always)
-    public func lacks(_ fault: Fault) -> Bool { faultBits >> UInt64(fault.rawValue) & 1 == 1 }
+    public func excludes(_ fault: Fault) -> Bool { faultBits >> UInt64(fault.rawValue) & 1 == 1 }
 }
 
 extension Fault {

@@ -16,26 +16,26 @@ package struct Disk: Sendable {
         /// overwrite without a sync.
         var durable: [UInt8]?
         /// A fault changed durable content that recovery must verify.
-        var isHarmed = false
+        var isCorrupted = false
     }
 
     /// A directory change that no `syncDirectory` has made durable yet.
-    private enum NameChange: Equatable, Sendable {
+    private enum DirectoryChange: Equatable, Sendable {
         case link(String, file: Int)
         case unlink(String)
         case rename(from: String, to: String, file: Int)
     }
 
     /// A directory entry: a name and the index of its file.
-    private struct Name: Equatable, Sendable {
+    private struct DirectoryEntry: Equatable, Sendable {
         var name: String
         var file: Int
     }
 
     private var files: [File] = []
-    private var names: [Name] = []
-    private var durableNames: [Name] = []
-    private var changes: [NameChange] = []
+    private var names: [DirectoryEntry] = []
+    private var durableNames: [DirectoryEntry] = []
+    private var changes: [DirectoryChange] = []
     /// Indexes of files that can be reused, because no name refers to them, not even a durable one.
     private var free: [Int] = []
 
@@ -45,12 +45,12 @@ package struct Disk: Sendable {
     package var listing: [String] { names.map(\.name) }
 
     package func read(_ name: String) -> [UInt8]? {
-        place(of: name).map { files[names[$0].file].bytes }
+        index(of: name).map { files[names[$0].file].bytes }
     }
 
     /// True if a fault changed durable content that recovery must verify.
-    package func isHarmed(_ name: String) -> Bool {
-        place(of: name).map { files[names[$0].file].isHarmed } ?? false
+    package func isCorrupted(_ name: String) -> Bool {
+        index(of: name).map { files[names[$0].file].isCorrupted } ?? false
     }
 
     // MARK: Operations
@@ -68,24 +68,24 @@ package struct Disk: Sendable {
             files[number].syncedLength = files[number].bytes.count
             files[number].durable = nil
         case .rename(let from, let to):
-            guard let place = place(of: from) else { preconditionFailure("\(from) is no file") }
-            let number = names[place].file
-            names.remove(at: place)
+            guard let index = index(of: from) else { preconditionFailure("\(from) does not exist") }
+            let number = names[index].file
+            names.remove(at: index)
             set(to, number, in: &names)
             changes.append(.rename(from: from, to: to, file: number))
         case .delete(let name):
-            guard let place = place(of: name) else { preconditionFailure("\(name) is no file") }
-            names.remove(at: place)
+            guard let index = index(of: name) else { preconditionFailure("\(name) does not exist") }
+            names.remove(at: index)
             changes.append(.unlink(name))
         case .syncDirectory:
             changes.removeAll(keepingCapacity: true)
             durableNames = names
-            releaseNameless()
+            freeUnlinkedFiles()
         }
     }
 
     /// Performs part of an append, as when a crash or a full disk cuts it short.
-    package mutating func performPart(_ operation: FileOperation, from prng: inout Prng) {
+    package mutating func performPartially(_ operation: FileOperation, from prng: inout Prng) {
         guard case .append(let name, let bytes) = operation, !bytes.isEmpty else { return }
         let count = prng.int(in: 0..<bytes.count)
         files[file(name)].bytes.append(contentsOf: bytes[..<count])
@@ -105,7 +105,7 @@ package struct Disk: Sendable {
     }
 
     private mutating func truncate(_ number: Int, to length: Int) {
-        precondition(length <= files[number].bytes.count, "a cut never lengthens a file")
+        precondition(length <= files[number].bytes.count, "truncation cannot extend a file")
         if length < files[number].syncedLength, files[number].durable == nil {
             files[number].durable = Array(files[number].bytes[..<files[number].syncedLength])
         }
@@ -113,23 +113,23 @@ package struct Disk: Sendable {
         files[number].syncedLength = min(files[number].syncedLength, length)
     }
 
-    private func place(of name: String) -> Int? { names.lastIndex { $0.name == name } }
+    private func index(of name: String) -> Int? { names.lastIndex { $0.name == name } }
 
     private func file(_ name: String) -> Int {
-        guard let place = place(of: name) else { preconditionFailure("\(name) is no file") }
-        return names[place].file
+        guard let index = index(of: name) else { preconditionFailure("\(name) does not exist") }
+        return names[index].file
     }
 
-    private func set(_ name: String, _ file: Int, in names: inout [Name]) {
-        if let place = names.firstIndex(where: { $0.name == name }) {
-            names[place].file = file
+    private func set(_ name: String, _ file: Int, in names: inout [DirectoryEntry]) {
+        if let index = names.firstIndex(where: { $0.name == name }) {
+            names[index].file = file
         } else {
-            names.append(Name(name: name, file: file))
+            names.append(DirectoryEntry(name: name, file: file))
         }
     }
 
     /// Frees files without a name. Call it only when the names are durable.
-    private mutating func releaseNameless() {
+    private mutating func freeUnlinkedFiles() {
         free.removeAll(keepingCapacity: true)
         for number in files.indices where !names.contains(where: { $0.file == number }) {
             files[number] = File()
@@ -144,7 +144,7 @@ package struct Disk: Sendable {
     /// Returns the faults that took effect. Faults that the ablation disables are drawn but not
     /// applied, so that they do not change the other faults.
     package mutating func crash(
-        _ loss: Loss, sparing ablation: Ablation = Ablation(), from prng: inout Prng
+        _ loss: Loss, excluding ablation: Ablation = Ablation(), from prng: inout Prng
     ) -> [Fault] {
         var faults: [Fault] = []
         switch loss {
@@ -152,14 +152,16 @@ package struct Disk: Sendable {
         case .power:
             for number in files.indices {
                 let before = ablation.faults.isEmpty ? nil : files[number].bytes
-                let known = faults.count
-                harmContent(number, from: &prng, faults: &faults)
-                if let before, faults.count > known, ablation.lacks(faults[known]) {
+                let previousCount = faults.count
+                damageContent(number, from: &prng, faults: &faults)
+                if let before, faults.count > previousCount,
+                    ablation.excludes(faults[previousCount])
+                {
                     files[number].bytes = before
                     faults.removeLast()
                 }
             }
-            if !ablation.lacks(.directoryLost) { harmNames(from: &prng, faults: &faults) }
+            if !ablation.excludes(.directoryLost) { damageNames(from: &prng, faults: &faults) }
         case .unsynced:
             for number in files.indices {
                 let file = files[number]
@@ -178,11 +180,11 @@ package struct Disk: Sendable {
         }
         changes.removeAll()
         durableNames = names
-        releaseNameless()
+        freeUnlinkedFiles()
         return faults
     }
 
-    private mutating func harmContent(
+    private mutating func damageContent(
         _ number: Int, from prng: inout Prng, faults: inout [Fault]
     ) {
         if let durable = files[number].durable, prng.chance(1, in: 2) {
@@ -212,21 +214,21 @@ package struct Disk: Sendable {
 
     /// Loses each sector after `synced` with a chance of one half. A lost sector reads as zeros.
     private mutating func loseSectors(_ number: Int, from synced: Int, _ prng: inout Prng) -> Bool {
-        var harmed = false
+        var isDamaged = false
         var start = synced
         while start < files[number].bytes.count {
             let next = (start / Disk.sectorBytes + 1) * Disk.sectorBytes
             let end = min(next, files[number].bytes.count)
             if prng.chance(1, in: 2) {
-                harmed = true
+                isDamaged = true
                 for offset in start..<end { files[number].bytes[offset] = 0 }
             }
             start = end
         }
-        return harmed
+        return isDamaged
     }
 
-    private mutating func harmNames(from prng: inout Prng, faults: inout [Fault]) {
+    private mutating func damageNames(from prng: inout Prng, faults: inout [Fault]) {
         guard !changes.isEmpty else { return }
         // A journaling file system keeps the changes in order; others may not.
         let ordered = prng.chance(2, in: 3)
@@ -254,14 +256,14 @@ package struct Disk: Sendable {
     package mutating func rot(
         _ name: String, start: Int = 0, below limit: Int, from prng: inout Prng
     ) -> Bool {
-        guard let place = place(of: name) else { return false }
-        let number = names[place].file
+        guard let index = index(of: name) else { return false }
+        let number = names[index].file
         let count = min(limit, files[number].bytes.count)
         guard count > start else { return false }
         let offset = prng.int(in: start..<count)
         let bit = UInt8(1 << prng.int(in: 0..<8))
         files[number].bytes[offset] ^= bit
-        files[number].isHarmed = start == 0
+        files[number].isCorrupted = start == 0
         if files[number].durable != nil { files[number].durable![offset] ^= bit }
         return true
     }
@@ -270,8 +272,8 @@ package struct Disk: Sendable {
     package mutating func misdirect(
         _ bytes: [UInt8], onto name: String, below limit: Int, from prng: inout Prng
     ) -> Bool {
-        guard let place = place(of: name) else { return false }
-        let number = names[place].file
+        guard let index = index(of: name) else { return false }
+        let number = names[index].file
         let count = min(limit, files[number].bytes.count)
         guard count > 0, !bytes.isEmpty else { return false }
         let offset = prng.int(in: 0..<count)
@@ -280,7 +282,7 @@ package struct Disk: Sendable {
             changed = changed || files[number].bytes[offset + position] != byte
             files[number].bytes[offset + position] = byte
         }
-        if changed { files[number].isHarmed = true }
+        if changed { files[number].isCorrupted = true }
         return changed
     }
 }

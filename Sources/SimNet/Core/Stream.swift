@@ -1,36 +1,36 @@
 /// Identifies the random streams of a world. Each depends only on the seed, so that random choices
 /// in one part of the world do not affect another part.
 package enum Stream {
-    case options, cramped, host(Int), ticks(Int), disk(Int), fate(Int)
+    case options, undersized, host(Int), ticks(Int), disk(Int), faultDetails(Int)
     case path(Int), link(Int), client(Int), clientLink(Int), load
-    case strike(UInt32), fault(Fault), stumbles, ending, soon, presence
-    case clusters, cluster(Int), calls(Int), cuts, narrow, access
+    case plannedFault(UInt32), fault(Fault), stumbles, finalPhase, afterBranch, presence
+    case clusters, cluster(Int), calls(Int), cuts, tinyLimits, access
 
     package func prng(_ seed: UInt64) -> Prng {
         let (kind, number): (UInt64, UInt64) =
             switch self {
             case .options: (1, 0)
-            case .cramped: (3, 0)
+            case .undersized: (3, 0)
             case .host(let host): (4, UInt64(host))
             case .ticks(let host): (5, UInt64(host))
             case .disk(let host): (6, UInt64(host))
-            case .fate(let host): (7, UInt64(host))
+            case .faultDetails(let host): (7, UInt64(host))
             case .path(let path): (9, UInt64(path))
             case .link(let link): (10, UInt64(link))
             case .client(let client): (11, UInt64(bitPattern: Int64(client)))
             case .clientLink(let client): (12, UInt64(bitPattern: Int64(client)))
             case .load: (13, 0)
-            case .strike(let salt): (14, UInt64(salt))
+            case .plannedFault(let salt): (14, UInt64(salt))
             case .fault(let fault): (15, UInt64(fault.rawValue))
             case .stumbles: (16, 0)
-            case .ending: (17, 0)
-            case .soon: (18, 0)
+            case .finalPhase: (17, 0)
+            case .afterBranch: (18, 0)
             case .presence: (19, 0)
             case .clusters: (20, 0)
             case .cluster(let cluster): (21, UInt64(cluster))
             case .calls(let pair): (23, UInt64(pair))
             case .cuts: (24, 0)
-            case .narrow: (25, 0)
+            case .tinyLimits: (25, 0)
             case .access: (26, 0)
             }
         // Seeds and numbers are small and close together. Two rounds of mixing make their streams

@@ -15,7 +15,7 @@ package struct DurableLog: Equatable, Sendable {
         entries = durable.entries
     }
 
-    package mutating func take(_ write: LogWrite) {
+    package mutating func apply(_ write: LogWrite) {
         if let hardState = write.hardState { self.hardState = hardState }
         if let point = write.startAfter {
             start = point
@@ -35,13 +35,13 @@ package struct DurableLog: Equatable, Sendable {
         guard point.index >= start.index else { return nil }
         var state = DurableState(hardState: hardState, snapshot: snapshot)
         let covered = point.index - start.index
-        var own: Term?
+        var logTerm: Term?
         if covered == 0 {
-            own = start.term
+            logTerm = start.term
         } else if covered <= entries.count {
-            own = entries[covered - 1].term
+            logTerm = entries[covered - 1].term
         }
-        if own == point.term { state.entries = Array(entries.dropFirst(covered)) }
+        if logTerm == point.term { state.entries = Array(entries.dropFirst(covered)) }
         return state
     }
 }

@@ -52,7 +52,7 @@ struct ActionCode: Equatable, Sendable {
     var member: Int { Int(bits >> 24 & 15) }
     var argument: UInt32 { bits & 0xFF_FFFF }
 
-    static let largestArgument: UInt32 = 0xFF_FFFF
+    static let maxArgument: UInt32 = 0xFF_FFFF
 }
 
 /// A message in flight.

@@ -45,7 +45,7 @@ public struct ExploreBounds: Equatable, Sendable {
     /// Snapshots taken.
     public var snapshots = 0
     /// The maximum number of messages in flight; states beyond it are pruned.
-    public var flight = 24
+    public var inFlight = 24
     /// The maximum number of actions in a path, not counting its start.
     public var depth = 200
 }
@@ -56,18 +56,18 @@ public enum ExploreBudget: UInt32, Sendable {
 
     /// What one use adds to the packed counters, which have four bits per budget.
     var unit: UInt32 { 1 << (4 * rawValue) }
-    public static let most = 15
+    public static let maxCount = 15
 }
 
 /// A fixed sequence of steps that leads to an initial state of a search.
 public struct ExploreStart: Sendable {
     var lines: [Steps.Line]
     /// Paths from this start have one use less of each of these budgets.
-    var forgone: [ExploreBudget]
+    var spent: [ExploreBudget]
 
-    init(_ lines: [Steps.Line] = [], forgoing forgone: [ExploreBudget] = []) {
+    init(_ lines: [Steps.Line] = [], spending spent: [ExploreBudget] = []) {
         self.lines = lines
-        self.forgone = forgone
+        self.spent = spent
     }
 }
 
@@ -89,24 +89,24 @@ public struct ExploreConfiguration: Sendable {
     /// The search begins at all of these.
     public var starts = [ExploreStart()]
     /// Makes every write durable immediately, which halves the work if no member crashes.
-    public var writesAtOnce = false
+    public var syncsImmediately = false
     /// Removes messages from the network once their term shows that the recipient will always
     /// ignore them.
-    public var forgetsStale = true
+    public var dropsStaleMessages = true
     /// The number of chunks in a snapshot.
     public var snapshotParts = 1
     /// Symmetry reduction: states that differ only in the members' IDs count as equal.
     public var isSymmetric = true
     /// Liveness is checked in one of this many states; 0 disables the check.
     public var livenessSample: UInt64 = 1
-    public var without: [ExploreChecker] = []
+    public var disabledCheckers: [ExploreChecker] = []
     /// The disabled checkers, and those that do not apply with membership changes: a removed member
     /// receives nothing more, and later commits are on fewer disks.
-    var silent: [ExploreChecker] {
-        world == .members ? without + [.liveness, .committedDurable] : without
+    var skippedCheckers: [ExploreChecker] {
+        world == .members ? disabledCheckers + [.liveness, .committedDurable] : disabledCheckers
     }
     /// The memory limit for the search's tables.
-    public var memory = 2 << 30
+    public var maxMemoryBytes = 2 << 30
     /// An injected flaw, for searches that must fail: a crash loses the persisted vote.
     public var forgetsVotes = false
     /// Raft's timeouts and limits: the timers are far apart, an append carries one entry, and no

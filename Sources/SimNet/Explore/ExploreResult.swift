@@ -1,5 +1,5 @@
 /// Why a search stopped.
-public enum ExploreEnding: String, Sendable {
+public enum ExploreStopReason: String, Sendable {
     /// Every state within the bounds was visited.
     case complete
     /// The depth bound was reached with states left to expand.
@@ -19,13 +19,13 @@ public struct ExploreCounts: Equatable, Sendable {
     /// Actions taken, most of them to states seen before.
     public var transitions = 0
     /// Actions that were pruned because they exceeded the maximum term or log length.
-    public var cutByTerm = 0
+    public var prunedByTerm = 0
     /// Actions that were pruned because too many messages would have been in flight.
-    public var cutByFlight = 0
+    public var prunedByInFlight = 0
     /// The deepest level entered.
     public var depth = 0
     /// States checked for liveness.
-    public var healed = 0
+    public var livenessChecks = 0
     /// The number of new states at each level.
     public var levels: [Int] = []
     /// Distinct states of single members; set when the search ends.
@@ -41,7 +41,7 @@ public struct ExploreCounts: Equatable, Sendable {
 /// The result of a search.
 public struct ExploreResult: Sendable {
     public var counts: ExploreCounts
-    public var ending: ExploreEnding
+    public var stopReason: ExploreStopReason
     public var violation: Violation?
     /// The number of actions on the shortest path to the violation, not counting the start.
     public var length = 0

@@ -19,35 +19,35 @@
 public struct Explorer: Sendable {
     public let configuration: ExploreConfiguration
     private(set) var table: NodeTable
-    private let invariants: Invariants
+    private let invariants: InvariantChecker
     private var visited = FlatSet()
     private var parents: ContiguousArray<UInt32> = []
     private var actions: ContiguousArray<UInt32> = []
     private var next: ContiguousArray<UInt32> = []
     private var counts = ExploreCounts()
-    private var found: (violation: Violation, parent: UInt32, action: UInt32)?
+    private var failure: (violation: Violation, parent: UInt32, action: UInt32)?
     /// The first state that failed the liveness check, by getting stuck or violating safety. The
     /// search continues without liveness checks, because a step-by-step path to a violation is more
     /// informative. If it finds none, this failure is reported.
-    private var inHealing: (violation: Violation, parent: UInt32, action: UInt32)?
+    private var livenessFailure: (violation: Violation, parent: UInt32, action: UInt32)?
     /// The number of states at which the search stops looking for such a path.
-    private var enough = Int.max
-    private static let statesAfterHealing = 2_000_000
+    private var stateLimit = Int.max
+    private static let statesAfterLivenessFailure = 2_000_000
     /// The checker name that is reported when a state machine traps.
     private static let trapName = "precondition"
     /// The fingerprint sums of the state being expanded, one per renaming.
     private var sums: [UInt64]
     /// For the current action: the indexes of messages that leave the network, and the numbers of
     /// those that enter it.
-    private var gone: ContiguousArray<Int> = []
-    private var come: ContiguousArray<UInt32> = []
-    private var healer: Healer
+    private var removed: ContiguousArray<Int> = []
+    private var added: ContiguousArray<UInt32> = []
+    private var livenessChecker: LivenessChecker
     private var trapWatch: TrapWatch?
     /// The start and the actions that lead to the violation, once there is one.
     private(set) var shortest: (start: Int, actions: [ActionCode])?
     /// Whether to keep `fingerprints`, in order of discovery. For tests.
-    var keepsPrints = false
-    private(set) var prints: [UInt64] = []
+    var keepsFingerprints = false
+    private(set) var fingerprints: [UInt64] = []
 
     /// Called before each uncached step of a state machine, with the state's number and the action.
     public typealias TrapWatch = @Sendable (_ state: UInt32, _ action: UInt32) -> Void
@@ -57,8 +57,8 @@ public struct Explorer: Sendable {
         self.configuration = configuration
         self.trapWatch = trapWatch
         table = NodeTable(configuration)
-        invariants = Invariants(without: configuration.silent)
-        healer = Healer(configuration)
+        invariants = InvariantChecker(disabledCheckers: configuration.skippedCheckers)
+        livenessChecker = LivenessChecker(configuration)
         sums = [UInt64](repeating: 0, count: table.renamings.count)
     }
 
@@ -77,71 +77,71 @@ public struct Explorer: Sendable {
     ) -> ExploreResult {
         var level = begin()
         var first: UInt32 = 0
-        var ending = ExploreEnding.complete
-        search: while found == nil, !level.isEmpty, counts.states < enough {
+        var stopReason = ExploreStopReason.complete
+        search: while failure == nil, !level.isEmpty, counts.states < stateLimit {
             guard counts.depth < configuration.bounds.depth else {
-                ending = .deepest
+                stopReason = .deepest
                 break
             }
             next.removeAll(keepingCapacity: true)
             var number = first
-            let following = UInt32(parents.count)
-            var place = 0
-            while place < level.count {
-                if let trap, trap.state == number { reach(trap) }
-                place = expand(level, place, number)
-                if found != nil { break search }
+            let nextFirst = UInt32(parents.count)
+            var offset = 0
+            while offset < level.count {
+                if let trap, trap.state == number { reportTrap(trap) }
+                offset = expand(level, offset, number)
+                if failure != nil { break search }
                 number += 1
                 if number & 0x3FFF == 0 {
                     counts.memory = memory(level.count)
-                    if counts.memory > configuration.memory {
-                        ending = .memory
+                    if counts.memory > configuration.maxMemoryBytes {
+                        stopReason = .memory
                         break search
                     }
                     if !progress(counts) {
-                        ending = .stopped
+                        stopReason = .stopped
                         break search
                     }
                 }
             }
-            counts.levels.append(parents.count - Int(following))
+            counts.levels.append(parents.count - Int(nextFirst))
             if !next.isEmpty { counts.depth += 1 }
             swap(&level, &next)
-            first = following
+            first = nextFirst
         }
-        found = found ?? inHealing
-        return finish(ending, level.count)
+        failure = failure ?? livenessFailure
+        return finish(stopReason, level.count)
     }
 
     /// Records the violation when the search reaches the state where an earlier run trapped.
-    private mutating func reach(_ trap: (state: UInt32, action: UInt32)) {
+    private mutating func reportTrap(_ trap: (state: UInt32, action: UInt32)) {
         if trap.action == .max {
-            let text = "a machine traps once the faults have stopped"
-            inHealing = (Violation(Explorer.trapName, text), trap.state, .max)
-            enough = counts.states + Explorer.statesAfterHealing
+            let text = "a state machine traps after the faults have stopped"
+            livenessFailure = (Violation(Explorer.trapName, text), trap.state, .max)
+            stateLimit = counts.states + Explorer.statesAfterLivenessFailure
         } else {
             let text = "the machine traps in the last action"
-            found = (Violation(Explorer.trapName, text), trap.state, trap.action)
+            failure = (Violation(Explorer.trapName, text), trap.state, trap.action)
         }
     }
 
     private func memory(_ level: Int) -> Int {
         visited.bytes + parents.count * 8 + (level + next.count) * 4 + table.bytes
-            + healer.bytes
+            + livenessChecker.bytes
     }
 
-    private mutating func finish(_ ending: ExploreEnding, _ level: Int) -> ExploreResult {
+    private mutating func finish(_ stopReason: ExploreStopReason, _ level: Int) -> ExploreResult {
         counts.memory = memory(level)
         counts.members = table.nodes.count
         counts.messages = table.packets.count
         counts.steps = table.stepCount
-        guard let found else { return ExploreResult(counts: counts, ending: ending) }
-        let path = path(to: found.parent, found.action)
+        guard let failure else { return ExploreResult(counts: counts, stopReason: stopReason) }
+        let path = path(to: failure.parent, failure.action)
         shortest = path
-        let isHealed = found.action == .max && found.parent != .max
-        let (steps, story) = retrace(path, isHealed: isHealed, found.violation)
+        let isLivenessFailure = failure.action == .max && failure.parent != .max
+        let (steps, story) = replay(path, isLivenessFailure: isLivenessFailure, failure.violation)
         return ExploreResult(
-            counts: counts, ending: .violated, violation: found.violation,
+            counts: counts, stopReason: .violated, violation: failure.violation,
             length: path.actions.count, story: story, steps: steps)
     }
 
@@ -159,23 +159,23 @@ public struct Explorer: Sendable {
 
     /// Replays a path from its start. Returns it as a scenario, and as lines that describe what
     /// each step changes.
-    private func retrace(
-        _ path: (start: Int, actions: [ActionCode]), isHealed: Bool, _ violation: Violation
+    private func replay(
+        _ path: (start: Int, actions: [ActionCode]), isLivenessFailure: Bool, _ violation: Violation
     ) -> (Steps, story: [String]) {
         var steps = Steps(world: configuration)
         steps.expectation = .violation(violation.checker)
         var run = StepsRun(steps)
         steps.lines = configuration.starts[path.start].lines
         for line in steps.lines { run.take(line) }
-        let traps = violation.checker == Explorer.trapName && !isHealed
-        for (place, action) in path.actions.enumerated() {
+        let traps = violation.checker == Explorer.trapName && !isLivenessFailure
+        for (index, action) in path.actions.enumerated() {
             let line = run.line(of: action, table.packets)
             steps.lines.append(line)
             // The last action would trap again.
-            if traps, place == path.actions.count - 1 { return (steps, run.story + [line.text]) }
+            if traps, index == path.actions.count - 1 { return (steps, run.story + [line.text]) }
             run.take(line)
         }
-        if isHealed { steps.lines.append(.heal) }
+        if isLivenessFailure { steps.lines.append(.heal) }
         return (steps, run.story)
     }
 
@@ -183,21 +183,21 @@ public struct Explorer: Sendable {
     private mutating func begin() -> ContiguousArray<UInt32> {
         next.removeAll()
         for (number, start) in configuration.starts.enumerated() {
-            var stage = Stage(table)
-            let isPlayed = stage.play(start)
+            var player = StepPlayer(table)
+            let isPlayed = player.play(start)
             precondition(isPlayed, "a start of \(configuration.name) elects nobody")
-            if let violation = stage.violation, found == nil {
-                found = (violation, .max, UInt32(number))
+            if let violation = player.violation, failure == nil {
+                failure = (violation, .max, UInt32(number))
             }
-            table = stage.table
-            computeSums(stage.nodes, stage.flight)
-            let mark = fingerprint(used: stage.used)
-            guard visited.insert(mark) else { continue }
-            note(mark, parent: .max, action: UInt32(number))
-            next += stage.nodes + [stage.used, UInt32(stage.flight.count)] + stage.flight
-            for place in stage.nodes.indices where found == nil {
-                if let violation = invariants.check(place, stage.nodes, table.facts) {
-                    found = (violation, .max, UInt32(number))
+            table = player.table
+            computeSums(player.nodes, player.inFlight)
+            let hash = fingerprint(used: player.used)
+            guard visited.insert(hash) else { continue }
+            recordState(hash, parent: .max, action: UInt32(number))
+            next += player.nodes + [player.used, UInt32(player.inFlight.count)] + player.inFlight
+            for index in player.nodes.indices where failure == nil {
+                if let violation = invariants.check(index, player.nodes, table.summaries) {
+                    failure = (violation, .max, UInt32(number))
                 }
             }
         }
@@ -207,13 +207,13 @@ public struct Explorer: Sendable {
     }
 
     private mutating func computeSums(
-        _ nodes: some Sequence<UInt32>, _ flight: some Sequence<UInt32>
+        _ nodes: some Sequence<UInt32>, _ inFlight: some Sequence<UInt32>
     ) {
         for renaming in sums.indices {
             var sum: UInt64 = 0
-            for node in nodes { sum &+= table.nodePrints[Int(node) * sums.count + renaming] }
-            for packet in flight {
-                sum &+= table.packetPrints[Int(packet) * sums.count + renaming]
+            for node in nodes { sum &+= table.nodeFingerprints[Int(node) * sums.count + renaming] }
+            for packet in inFlight {
+                sum &+= table.packetFingerprints[Int(packet) * sums.count + renaming]
             }
             sums[renaming] = sum
         }
@@ -235,8 +235,8 @@ public struct Explorer: Sendable {
 
     /// Counts a new state and records how it was reached.
     @inline(__always)
-    private mutating func note(_ mark: UInt64, parent: UInt32, action: UInt32) {
-        if keepsPrints { prints.append(mark) }
+    private mutating func recordState(_ hash: UInt64, parent: UInt32, action: UInt32) {
+        if keepsFingerprints { fingerprints.append(hash) }
         parents.append(parent)
         actions.append(action)
         counts.states += 1
@@ -247,23 +247,23 @@ public struct Explorer: Sendable {
     /// Takes every action that is enabled in the state at `offset`; returns the offset of the next
     /// state.
     private mutating func expand(
-        _ level: ContiguousArray<UInt32>, _ place: Int, _ number: UInt32
+        _ level: ContiguousArray<UInt32>, _ offset: Int, _ number: UInt32
     ) -> Int {
         let members = configuration.members
-        let flightCount = Int(level[place + members + 1])
-        let end = place + members + 2 + flightCount
+        let inFlightCount = Int(level[offset + members + 1])
+        let end = offset + members + 2 + inFlightCount
         level.withUnsafeBufferPointer { rows in
             let row = RowView(
-                nodes: UnsafeBufferPointer(rebasing: rows[place..<place + members]),
-                used: rows[place + members],
-                flight: UnsafeBufferPointer(rebasing: rows[place + members + 2..<end]))
-            computeSums(row.nodes, row.flight)
+                nodes: UnsafeBufferPointer(rebasing: rows[offset..<offset + members]),
+                used: rows[offset + members],
+                inFlight: UnsafeBufferPointer(rebasing: rows[offset + members + 2..<end]))
+            computeSums(row.nodes, row.inFlight)
             deliverAll(row, number)
-            for member in 0..<members where found == nil { act(row, member, number) }
-            if configuration.livenessSample > 0, found == nil, inHealing == nil,
+            for member in 0..<members where failure == nil { tryMemberActions(row, member, number) }
+            if configuration.livenessSample > 0, failure == nil, livenessFailure == nil,
                 fingerprint(used: row.used) % configuration.livenessSample == 0
             {
-                tryLiveness(row, number)
+                checkLiveness(row, number)
             }
         }
         return end
@@ -272,59 +272,60 @@ public struct Explorer: Sendable {
     private mutating func deliverAll(_ row: RowView, _ number: UInt32) {
         let bounds = configuration.bounds
         var last = UInt32.max
-        for place in row.flight.indices where row.flight[place] != last && found == nil {
-            last = row.flight[place]
+        for index in row.inFlight.indices where row.inFlight[index] != last && failure == nil {
+            last = row.inFlight[index]
             let packet = Int(last)
             let member = Int(table.recipients[packet])
-            let facts = table.facts[Int(row.nodes[member])]
-            attempt(row, number, ActionCode(.deliver, member, last), removing: place)
+            let summary = table.summaries[Int(row.nodes[member])]
+            attempt(row, number, ActionCode(.deliver, member, last), removing: index)
             let isLate =
-                switch table.manners[packet] {
-                case .vote: facts.hopes
-                case .heartbeatAnswer: facts.sendsSnapshot
+                switch table.messageClasses[packet] {
+                case .vote: summary.hasLiveLeader
+                case .heartbeatResponse: summary.sendsSnapshot
                 case .other: false
                 }
             if isLate {
-                attempt(row, number, ActionCode(.deliverLate, member, last), removing: place)
+                attempt(row, number, ActionCode(.deliverLate, member, last), removing: index)
             }
-            if row.isLeft(.duplicates, bounds.duplicates) {
+            if row.hasRemaining(.duplicates, bounds.duplicates) {
                 attempt(
                     row, number, ActionCode(.duplicate, member, last), uses: .duplicates)
             }
-            if row.isLeft(.drops, bounds.drops) {
+            if row.hasRemaining(.drops, bounds.drops) {
                 attempt(
-                    row, number, ActionCode(.drop, member, last), removing: place, uses: .drops)
+                    row, number, ActionCode(.drop, member, last), removing: index, uses: .drops)
             }
         }
     }
 
-    private mutating func act(_ row: RowView, _ member: Int, _ number: UInt32) {
+    private mutating func tryMemberActions(_ row: RowView, _ member: Int, _ number: UInt32) {
         let bounds = configuration.bounds
-        let facts = table.facts[Int(row.nodes[member])]
-        if facts.writes > 0 { attempt(row, number, ActionCode(.persist, member)) }
-        if facts.saves > 0 { attempt(row, number, ActionCode(.saveSnapshot, member)) }
-        if row.isLeft(.timeouts, bounds.timeouts) {
+        let summary = table.summaries[Int(row.nodes[member])]
+        if summary.writes > 0 { attempt(row, number, ActionCode(.persist, member)) }
+        if summary.saves > 0 { attempt(row, number, ActionCode(.saveSnapshot, member)) }
+        if row.hasRemaining(.timeouts, bounds.timeouts) {
             attempt(row, number, ActionCode(.timeout, member), uses: .timeouts)
         }
-        if facts.role == .leader, row.isLeft(.heartbeats, bounds.heartbeats) {
+        if summary.role == .leader, row.hasRemaining(.heartbeats, bounds.heartbeats) {
             attempt(row, number, ActionCode(.heartbeat, member), uses: .heartbeats)
         }
         if configuration.world == .members {
             let others = 0..<UInt32(configuration.members)
-            let mayPropose = facts.canChangeMembers && row.isLeft(.proposals, bounds.proposals)
+            let mayPropose =
+                summary.canChangeMembers && row.hasRemaining(.proposals, bounds.proposals)
             for other in others where mayPropose && other != UInt32(member) {
                 attempt(row, number, ActionCode(.propose, member, other), uses: .proposals)
             }
-        } else if facts.role == .leader, row.isLeft(.proposals, bounds.proposals) {
+        } else if summary.role == .leader, row.hasRemaining(.proposals, bounds.proposals) {
             let command = UInt32(row.count(.proposals))
             attempt(row, number, ActionCode(.propose, member, command), uses: .proposals)
         }
-        if facts.canTakeSnapshot, row.isLeft(.snapshots, bounds.snapshots) {
+        if summary.canTakeSnapshot, row.hasRemaining(.snapshots, bounds.snapshots) {
             attempt(row, number, ActionCode(.takeSnapshot, member), uses: .snapshots)
         }
-        if row.isLeft(.crashes, bounds.crashes) {
-            for kept in 0...facts.writes {
-                for saved in 0...min(1, facts.saves) {
+        if row.hasRemaining(.crashes, bounds.crashes) {
+            for kept in 0...summary.writes {
+                for saved in 0...min(1, summary.saves) {
                     let survival = UInt32(kept << 1 | saved)
                     attempt(row, number, ActionCode(.crash, member, survival), uses: .crashes)
                 }
@@ -339,34 +340,35 @@ public struct Explorer: Sendable {
         _ row: RowView, _ number: UInt32, _ action: ActionCode, removing: Int? = nil,
         uses budget: ExploreBudget? = nil
     ) {
-        guard found == nil else { return }
+        guard failure == nil else { return }
         counts.transitions += 1
         let old = row.nodes[action.member]
         let step: NodeTable.Step
-        if let known = table.knownStep(old, action) {
+        if let known = table.cachedStep(old, action) {
             step = known
         } else {
             trapWatch?(number, action.bits)
             step = table.step(old, action)
         }
         if step.violation > 0 {
-            found = (table.violations[Int(step.violation) - 1], number, action.bits)
+            failure = (table.violations[Int(step.violation) - 1], number, action.bits)
             return
         }
-        guard !step.isBeyond else {
-            counts.cutByTerm += 1
+        guard !step.exceedsBounds else {
+            counts.prunedByTerm += 1
             return
         }
         moveMessages(row, action.member, old, step, removing)
-        guard row.flight.count - gone.count + come.count <= configuration.bounds.flight else {
-            counts.cutByFlight += 1
+        guard row.inFlight.count - removed.count + added.count <= configuration.bounds.inFlight
+        else {
+            counts.prunedByInFlight += 1
             return
         }
         let used = budget.map { row.used + $0.unit } ?? row.used
-        let mark = fingerprint(row, old, step.node, used)
-        guard visited.insert(mark) else { return }
-        note(mark, parent: number, action: action.bits)
-        enter(row, number, action, step.node, used)
+        let hash = fingerprint(row, old, step.node, used)
+        guard visited.insert(hash) else { return }
+        recordState(hash, parent: number, action: action.bits)
+        appendRow(row, number, action, step.node, used)
     }
 
     /// Determines which messages an action removes from the network and which it adds.
@@ -374,18 +376,18 @@ public struct Explorer: Sendable {
     private mutating func moveMessages(
         _ row: RowView, _ member: Int, _ old: UInt32, _ step: NodeTable.Step, _ removing: Int?
     ) {
-        gone.removeAll(keepingCapacity: true)
-        come.removeAll(keepingCapacity: true)
-        if let removing { gone.append(removing) }
+        removed.removeAll(keepingCapacity: true)
+        added.removeAll(keepingCapacity: true)
+        if let removing { removed.append(removing) }
         if step.node != old {
-            let (before, after) = (table.facts[Int(old)], table.facts[Int(step.node)])
+            let (before, after) = (table.summaries[Int(old)], table.summaries[Int(step.node)])
             if before.durableTerm != after.durableTerm || before.role != after.role
                 || before.term != after.term
             {
-                for place in row.flight.indices where place != removing {
-                    let packet = Int(row.flight[place])
+                for index in row.inFlight.indices where index != removing {
+                    let packet = Int(row.inFlight[index])
                     if Int(table.recipients[packet]) == member, table.isStale(packet, after) {
-                        gone.append(place)
+                        removed.append(index)
                     }
                 }
             }
@@ -393,8 +395,8 @@ public struct Explorer: Sendable {
         for send in 0..<Int(step.sends) {
             let packet = table.sends[Int(step.firstSend) + send]
             let recipient = Int(table.recipients[Int(packet)])
-            if !table.isStale(Int(packet), table.facts[Int(row.nodes[recipient])]) {
-                come.append(packet)
+            if !table.isStale(Int(packet), table.summaries[Int(row.nodes[recipient])]) {
+                added.append(packet)
             }
         }
     }
@@ -404,23 +406,25 @@ public struct Explorer: Sendable {
         _ row: RowView, _ old: UInt32, _ new: UInt32, _ used: UInt32
     ) -> UInt64 {
         let stride = sums.count
-        var least = UInt64.max
+        var minimum = UInt64.max
         for renaming in 0..<stride {
             var sum = sums[renaming]
             if new != old {
-                sum &-= table.nodePrints[Int(old) * stride + renaming]
-                sum &+= table.nodePrints[Int(new) * stride + renaming]
+                sum &-= table.nodeFingerprints[Int(old) * stride + renaming]
+                sum &+= table.nodeFingerprints[Int(new) * stride + renaming]
             }
-            for place in gone {
-                sum &-= table.packetPrints[Int(row.flight[place]) * stride + renaming]
+            for index in removed {
+                sum &-= table.packetFingerprints[Int(row.inFlight[index]) * stride + renaming]
             }
-            for packet in come { sum &+= table.packetPrints[Int(packet) * stride + renaming] }
-            least = min(least, sum)
+            for packet in added {
+                sum &+= table.packetFingerprints[Int(packet) * stride + renaming]
+            }
+            minimum = min(minimum, sum)
         }
-        return Explorer.mix(least, used)
+        return Explorer.mix(minimum, used)
     }
 
-    private mutating func enter(
+    private mutating func appendRow(
         _ row: RowView, _ parent: UInt32, _ action: ActionCode, _ new: UInt32, _ used: UInt32
     ) {
         let start = next.count
@@ -429,37 +433,39 @@ public struct Explorer: Sendable {
         next.append(used)
         let count = next.count
         next.append(0)
-        for place in row.flight.indices where !gone.contains(place) {
-            next.append(row.flight[place])
+        for index in row.inFlight.indices where !removed.contains(index) {
+            next.append(row.inFlight[index])
         }
-        for packet in come {
+        for packet in added {
             // Insertion sort, so that equal messages are adjacent.
-            var place = next.count
+            var index = next.count
             next.append(packet)
-            while place > count + 1, next[place - 1] > packet {
-                next[place] = next[place - 1]
-                place -= 1
+            while index > count + 1, next[index - 1] > packet {
+                next[index] = next[index - 1]
+                index -= 1
             }
-            next[place] = packet
+            next[index] = packet
         }
         next[count] = UInt32(next.count - count - 1)
         guard new != row.nodes[action.member] else { return }
         let violation = next.withUnsafeBufferPointer { rows in
             let nodes = UnsafeBufferPointer(rebasing: rows[start..<start + row.nodes.count])
-            return invariants.check(action.member, nodes, table.facts)
+            return invariants.check(action.member, nodes, table.summaries)
         }
-        if let violation { found = (violation, parent, action.bits) }
+        if let violation { failure = (violation, parent, action.bits) }
     }
 
     // MARK: Liveness
 
-    private mutating func tryLiveness(_ row: RowView, _ number: UInt32) {
-        guard !configuration.silent.contains(.liveness) else { return }
-        counts.healed += 1
+    private mutating func checkLiveness(_ row: RowView, _ number: UInt32) {
+        guard !configuration.skippedCheckers.contains(.liveness) else { return }
+        counts.livenessChecks += 1
         trapWatch?(number, .max)
-        if let violation = healer.heal(nodes: row.nodes, flight: row.flight, of: table) {
-            inHealing = (violation, number, .max)
-            enough = counts.states + Explorer.statesAfterHealing
+        if let violation = livenessChecker.check(
+            nodes: row.nodes, inFlight: row.inFlight, of: table)
+        {
+            livenessFailure = (violation, number, .max)
+            stateLimit = counts.states + Explorer.statesAfterLivenessFailure
         }
     }
 }

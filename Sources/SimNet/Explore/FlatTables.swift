@@ -1,12 +1,12 @@
 /// The index of a key in a flat table, or of the empty slot where it belongs (open addressing,
 /// linear probing). The table's size is a power of two, and 0 marks an empty slot.
 @inline(__always)
-private func place(of key: UInt64, in keys: ContiguousArray<UInt64>) -> Int {
+private func slot(of key: UInt64, in keys: ContiguousArray<UInt64>) -> Int {
     keys.withUnsafeBufferPointer { keys in
         let mask = keys.count - 1
-        var place = Int(truncatingIfNeeded: key) & mask
-        while keys[place] != key, keys[place] != 0 { place = (place + 1) & mask }
-        return place
+        var slot = Int(truncatingIfNeeded: key) & mask
+        while keys[slot] != key, keys[slot] != 0 { slot = (slot + 1) & mask }
+        return slot
     }
 }
 
@@ -24,16 +24,16 @@ struct FlatSet: Sendable {
     mutating func insert(_ fingerprint: UInt64) -> Bool {
         if count * 10 >= keys.count * 7 { grow() }
         let key = max(fingerprint, 1)
-        let place = place(of: key, in: keys)
-        guard keys[place] == 0 else { return false }
-        keys[place] = key
+        let slot = slot(of: key, in: keys)
+        guard keys[slot] == 0 else { return false }
+        keys[slot] = key
         count += 1
         return true
     }
 
     private mutating func grow() {
         var larger = ContiguousArray<UInt64>(repeating: 0, count: keys.count * 2)
-        for key in keys where key != 0 { larger[place(of: key, in: larger)] = key }
+        for key in keys where key != 0 { larger[slot(of: key, in: larger)] = key }
         keys = larger
     }
 }
@@ -48,22 +48,22 @@ struct FlatMap: Sendable {
 
     @inline(__always)
     func find(_ key: UInt64) -> UInt32? {
-        let place = place(of: FlatMap.spread(key), in: keys)
-        return keys[place] == 0 ? nil : values[place]
+        let slot = slot(of: FlatMap.hash(key), in: keys)
+        return keys[slot] == 0 ? nil : values[slot]
     }
 
     /// Adds a key that is not present. It must not be `UInt64.max`.
     mutating func insert(_ key: UInt64, _ value: UInt32) {
         if count * 10 >= keys.count * 7 { grow() }
         count += 1
-        put(FlatMap.spread(key), value)
+        put(FlatMap.hash(key), value)
     }
 
-    private mutating func put(_ spread: UInt64, _ value: UInt32) {
-        precondition(spread != 0, "a key that stands for an empty place")
-        let place = place(of: spread, in: keys)
-        keys[place] = spread
-        values[place] = value
+    private mutating func put(_ hash: UInt64, _ value: UInt32) {
+        precondition(hash != 0, "the key hashes to the empty slot")
+        let slot = slot(of: hash, in: keys)
+        keys[slot] = hash
+        values[slot] = value
     }
 
     private mutating func grow() {
@@ -75,7 +75,7 @@ struct FlatMap: Sendable {
 
     /// A bijective hash. Only `UInt64.max` maps to 0.
     @inline(__always)
-    private static func spread(_ key: UInt64) -> UInt64 {
+    private static func hash(_ key: UInt64) -> UInt64 {
         let product = (key &+ 1) &* 0x9E37_79B9_7F4A_7C15
         return product ^ (product >> 29)
     }

@@ -19,7 +19,7 @@ struct LocalDisk: Sendable {
     /// The oldest write becomes durable.
     mutating func completeWrite() -> Raft.Event {
         let write = writes.removeFirst()
-        log.take(write.content)
+        log.apply(write.content)
         return .persisted(write.token)
     }
 
@@ -46,7 +46,7 @@ struct LocalDisk: Sendable {
 
     /// Applies a crash in which only the first `kept` pending writes reached the disk.
     mutating func crash(keepingWrites kept: Int, keepingSave: Bool) {
-        for write in writes.prefix(kept) { log.take(write.content) }
+        for write in writes.prefix(kept) { log.apply(write.content) }
         if keepingSave, let save = saves.first { keep(save.snapshot) }
         writes.removeAll()
         saves.removeAll()

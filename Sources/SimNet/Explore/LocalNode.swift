@@ -1,12 +1,12 @@
 /// History variables of one member. They survive crashes, and only the checkers can see them.
-struct Ghost: Equatable, Sendable {
+struct GhostState: Equatable, Sendable {
     /// The latest term in which it voted, and for whom.
     var voteTerm: Term = .zero
     var votedFor: NodeID?
     /// The latest term in which it sent a message that commits it to that term.
-    var spoken: Term = .zero
+    var lastSentTerm: Term = .zero
     /// The terms that it led, one bit each.
-    var led: UInt16 = 0
+    var ledTerms: UInt16 = 0
     /// As a candidate: who granted it a vote in its term, itself included, one bit each.
     var grants: UInt16 = 0
     /// The longest log that it ever considered committed, and the term in which that last grew.
@@ -20,34 +20,35 @@ struct LocalNode: Sendable {
     /// The member's clock. It advances only to a deadline or by an election timeout.
     var now: Instant
     var disk: LocalDisk
-    var ghost = Ghost()
+    var ghost = GhostState()
 
     /// A member that starts with `durable` on its disk.
-    init(_ id: NodeID, _ durable: DurableState, _ rules: borrowing ExploreConfiguration) {
+    init(_ id: NodeID, _ durable: DurableState, _ configuration: borrowing ExploreConfiguration) {
         now = .zero
         disk = LocalDisk(durable)
-        raft = Self.start(id, Boot(1), durable, rules, now)
+        raft = Self.start(id, Boot(1), durable, configuration, now)
     }
 
     private static func start(
         _ id: NodeID, _ boot: Boot, _ durable: DurableState,
-        _ rules: borrowing ExploreConfiguration, _ now: Instant
+        _ configuration: borrowing ExploreConfiguration, _ now: Instant
     ) -> Raft {
         Raft(
-            id: id, boot: boot, voters: (1...rules.members).map { NodeID(UInt32($0)) },
-            durable: durable, configuration: rules.raft, stampFloor: .zero, seed: 1, now: now)
+            id: id, boot: boot, voters: (1...configuration.members).map { NodeID(UInt32($0)) },
+            durable: durable, configuration: configuration.raft, stampFloor: .zero, seed: 1,
+            now: now)
     }
 
     /// The results of one action, other than the member's new state.
     struct Outcome: Sendable {
         var sends: [Packet] = []
         var violation: Violation?
-        var isBeyond = false
+        var exceedsBounds = false
         let losesHeartbeats: Bool
-        private let without: [ExploreChecker]
+        private let disabledCheckers: [ExploreChecker]
 
-        init(_ rules: borrowing ExploreConfiguration, losesHeartbeats: Bool = false) {
-            without = rules.silent
+        init(_ configuration: borrowing ExploreConfiguration, losesHeartbeats: Bool = false) {
+            disabledCheckers = configuration.skippedCheckers
             self.losesHeartbeats = losesHeartbeats
         }
 
@@ -55,7 +56,7 @@ struct LocalNode: Sendable {
         mutating func report(
             _ checker: ExploreChecker, _ text: @autoclosure () -> String
         ) {
-            guard violation == nil, !without.contains(checker) else { return }
+            guard violation == nil, !disabledCheckers.contains(checker) else { return }
             violation = Violation(checker, text())
         }
     }
@@ -64,19 +65,20 @@ struct LocalNode: Sendable {
 
     /// Performs one action; `packet` is the delivered message, if any.
     mutating func perform(
-        _ action: ActionCode, _ packet: Packet?, _ rules: borrowing ExploreConfiguration
+        _ action: ActionCode, _ packet: Packet?, _ configuration: borrowing ExploreConfiguration
     ) -> Outcome {
         var outcome = Outcome(
-            rules, losesHeartbeats: rules.bounds.losesHeartbeats && action.kind != .heartbeat)
+            configuration,
+            losesHeartbeats: configuration.bounds.losesHeartbeats && action.kind != .heartbeat)
         switch action.kind {
         case .deliver, .duplicate, .deliverLate:
             guard let packet else { preconditionFailure("a delivery without a message") }
-            if action.kind == .deliverLate { now = now + rules.raft.electionLower }
-            note(arrival: packet)
+            if action.kind == .deliverLate { now = now + configuration.raft.electionLower }
+            record(arrival: packet)
             step(.message(packet.sender, packet.message), &outcome)
         case .drop: break
         case .timeout:
-            now = raft.role == .leader ? now + rules.raft.electionUpper : max(now, deadline)
+            now = raft.role == .leader ? now + configuration.raft.electionUpper : max(now, deadline)
             step(.tick, &outcome)
         case .heartbeat:
             now = max(now, deadline)
@@ -84,20 +86,20 @@ struct LocalNode: Sendable {
         case .persist: step(disk.completeWrite(), &outcome)
         case .saveSnapshot: step(disk.completeSave(), &outcome)
         case .propose:
-            if rules.world == .members, action.argument < UInt32(rules.members) {
+            if configuration.world == .members, action.argument < UInt32(configuration.members) {
                 step(.changeMembers(toggling(NodeID(action.argument + 1))), &outcome)
             } else {
                 step(.propose(.command, payload: [UInt8(action.argument)]), &outcome)
             }
         case .takeSnapshot:
-            step(.snapshotTaken(currentSnapshot(parts: rules.snapshotParts)), &outcome)
-        case .crash: restart(Int(action.argument), rules, &outcome)
-        case .wait: now = now + rules.raft.electionLower
+            step(.snapshotTaken(currentSnapshot(parts: configuration.snapshotParts)), &outcome)
+        case .crash: restart(Int(action.argument), configuration, &outcome)
+        case .wait: now = now + configuration.raft.electionLower
         }
-        if rules.writesAtOnce { finishWrites(&outcome) }
-        outcome.isBeyond =
-            raft.term.rawValue > rules.bounds.term
-            || raft.log.lastIndex.rawValue > UInt64(PackedLog.lastIndex)
+        if configuration.syncsImmediately { finishWrites(&outcome) }
+        outcome.exceedsBounds =
+            raft.term.rawValue > configuration.bounds.term
+            || raft.log.lastIndex.rawValue > UInt64(PackedLog.maxIndex)
         return outcome
     }
 
@@ -136,22 +138,22 @@ struct LocalNode: Sendable {
     private mutating func perform(_ effect: Raft.Effect, _ outcome: inout Outcome) {
         switch effect {
         case .send(let recipient, let message):
-            note(departure: message, to: recipient, &outcome)
+            record(departure: message, to: recipient, &outcome)
             if outcome.losesHeartbeats, case .heartbeat = message.body { return }
             outcome.sends.append(Packet(sender: raft.id, recipient: recipient, message: message))
         case .persist(let write, let token): disk.writes.append((write, token))
         case .saveSnapshot(let snapshot, let token): disk.saves.append((snapshot, token))
         case .compactLog(let index): disk.compact(through: index)
-        case .restore(let snapshot): noteRestored(snapshot, &outcome)
+        case .restore(let snapshot): recordRestore(snapshot, &outcome)
         case .peerFaulty(let peer, let fault):
-            outcome.report(.electionSafety, "\(raft.id) finds fault with \(peer): \(fault)")
+            outcome.report(.electionSafety, "\(raft.id) reports a faulty peer \(peer): \(fault)")
         case .contradicted(let leader, let index):
             outcome.report(
                 .leaderCompleteness,
                 "\(leader) lacks entry \(index.rawValue), committed at \(raft.id)")
         case .entriesLost(let last, let through):
             outcome.report(
-                .durableClaims, "\(raft.id) misses entries \(last.rawValue) to \(through.rawValue)")
+                .durableClaims, "\(raft.id) lost entries \(last.rawValue) to \(through.rawValue)")
         case .readReady, .readFailed, .repaired: break
         }
     }
@@ -159,19 +161,19 @@ struct LocalNode: Sendable {
     /// Crashes and restarts the member in one step. To its peers, downtime would look like a long
     /// silence.
     private mutating func restart(
-        _ survival: Int, _ rules: borrowing ExploreConfiguration, _ outcome: inout Outcome
+        _ survival: Int, _ configuration: borrowing ExploreConfiguration, _ outcome: inout Outcome
     ) {
         disk.crash(keepingWrites: survival >> 1, keepingSave: survival & 1 == 1)
-        if rules.forgetsVotes { disk.forgetVote() }
+        if configuration.forgetsVotes { disk.forgetVote() }
         let boot = Boot(raft.boot.rawValue + 1)
         ghost.grants = 0
-        raft = Self.start(raft.id, boot, disk.recovered, rules, now)
-        if let snapshot = raft.snapshot { noteRestored(snapshot, &outcome) }
-        if raft.term < ghost.spoken {
+        raft = Self.start(raft.id, boot, disk.recovered, configuration, now)
+        if let snapshot = raft.snapshot { recordRestore(snapshot, &outcome) }
+        if raft.term < ghost.lastSentTerm {
             outcome.report(
                 .termAndVote,
-                "\(raft.id) comes back in term \(raft.term.rawValue) and spoke in "
-                    + "\(ghost.spoken.rawValue) before")
+                "\(raft.id) restarts in term \(raft.term.rawValue) but sent a message in term "
+                    + "\(ghost.lastSentTerm.rawValue) before")
         }
     }
 
@@ -194,11 +196,11 @@ struct LocalNode: Sendable {
         return Snapshot(point: point, chunks: chunks)
     }
 
-    private mutating func noteRestored(_ snapshot: Snapshot, _ outcome: inout Outcome) {
+    private mutating func recordRestore(_ snapshot: Snapshot, _ outcome: inout Outcome) {
         let bytes = snapshot.chunks.flatMap { $0 }
         var restored = PackedLog()
-        for place in stride(from: 0, to: bytes.count, by: 2) {
-            restored.append(term: UInt64(bytes[place]), value: UInt64(bytes[place + 1]))
+        for offset in stride(from: 0, to: bytes.count, by: 2) {
+            restored.append(term: UInt64(bytes[offset]), value: UInt64(bytes[offset + 1]))
         }
         if restored.last != Int(snapshot.point.index.rawValue)
             || !restored.agrees(with: ghost.committed)
@@ -215,7 +217,7 @@ struct LocalNode: Sendable {
 
     // MARK: History variables
 
-    private mutating func note(arrival packet: Packet) {
+    private mutating func record(arrival packet: Packet) {
         guard raft.role == .candidate, packet.message.term == raft.term,
             case .voteResponse(granted: true) = packet.message.body
         else { return }
@@ -223,18 +225,18 @@ struct LocalNode: Sendable {
     }
 
     /// Checks that whatever an outgoing message promises is already durable.
-    private mutating func note(
+    private mutating func record(
         departure message: RaftMessage, to recipient: NodeID, _ outcome: inout Outcome
     ) {
         switch message.body {
         case .preVoteRequest, .preVoteResponse, .forward, .readRequest, .readResponse: return
-        case .voteRequest: noteVote(for: raft.id, in: message.term, &outcome)
-        case .voteResponse(granted: true): noteVote(for: recipient, in: message.term, &outcome)
+        case .voteRequest: recordVote(for: raft.id, in: message.term, &outcome)
+        case .voteResponse(granted: true): recordVote(for: recipient, in: message.term, &outcome)
         case .appendResponse(.matched(let index)), .snapshotResponse(.installed(let index)):
             // A response of an older term waited for a write that may have been overwritten since.
             // That is safe: later leaders had to win their elections against the log that it
             // acknowledges.
-            if message.term == raft.term { noteClaim(index, &outcome) }
+            if message.term == raft.term { checkAcknowledgement(index, &outcome) }
         case .voteResponse, .append, .appendResponse, .heartbeat, .heartbeatResponse,
             .snapshotChunk, .snapshotResponse, .timeoutNow:
             break
@@ -242,13 +244,13 @@ struct LocalNode: Sendable {
         if disk.log.hardState.term < message.term {
             outcome.report(
                 .durableClaims,
-                "\(raft.id) speaks in term \(message.term.rawValue) and its disk knows "
+                "\(raft.id) sends a message in term \(message.term.rawValue), but its disk has term "
                     + "\(disk.log.hardState.term.rawValue)")
         }
-        ghost.spoken = max(ghost.spoken, message.term)
+        ghost.lastSentTerm = max(ghost.lastSentTerm, message.term)
     }
 
-    private mutating func noteVote(
+    private mutating func recordVote(
         for candidate: NodeID, in term: Term, _ outcome: inout Outcome
     ) {
         if ghost.voteTerm == term, let other = ghost.votedFor, other != candidate {
@@ -261,23 +263,23 @@ struct LocalNode: Sendable {
         if disk.log.hardState != promised, disk.log.hardState.term <= term {
             outcome.report(
                 .durableClaims,
-                "\(raft.id) votes for \(candidate) in term \(term.rawValue), its disk does not "
-                    + "know it")
+                "\(raft.id) votes for \(candidate) in term \(term.rawValue), but its disk does not "
+                    + "have the vote")
         }
     }
 
-    private func noteClaim(_ index: LogIndex, _ outcome: inout Outcome) {
+    private func checkAcknowledgement(_ index: LogIndex, _ outcome: inout Outcome) {
         let durable = disk.recovered
         let start = durable.snapshot?.point.index ?? .zero
         guard index > start else { return }
-        let place = index - start
-        let isThere =
-            place <= durable.entries.count
-            && raft.log.term(at: index).map { $0 == durable.entries[place - 1].term } ?? true
-        if !isThere {
+        let offset = index - start
+        let isDurable =
+            offset <= durable.entries.count
+            && raft.log.term(at: index).map { $0 == durable.entries[offset - 1].term } ?? true
+        if !isDurable {
             outcome.report(
                 .durableClaims,
-                "\(raft.id) claims its log up to \(index.rawValue), its disk ends at "
+                "\(raft.id) acknowledges its log up to \(index.rawValue), but its disk ends at "
                     + "\(start.rawValue + UInt64(durable.entries.count))")
         }
     }
@@ -289,11 +291,11 @@ struct LocalNode: Sendable {
         if raft.commitIndex < commit {
             outcome.report(
                 .stateMachineSafety,
-                "\(raft.id) takes its commit index back from \(commit.rawValue) to "
+                "\(raft.id) lowers its commit index from \(commit.rawValue) to "
                     + "\(raft.commitIndex.rawValue)")
         }
         if raft.role == .leader, role != .leader || raft.term != term {
-            ghost.led |= 1 << UInt16(raft.term.rawValue)
+            ghost.ledTerms |= 1 << UInt16(raft.term.rawValue)
             let votes = (ghost.grants | 1 << UInt16(raft.id.rawValue)).nonzeroBitCount
             if votes <= raft.quorum.voters.count / 2 {
                 outcome.report(
@@ -335,8 +337,8 @@ struct LocalNode: Sendable {
         disk.abstractDigest(names: names, into: &digest)
         digest.combine(ghost.voteTerm.rawValue)
         digest.combine(ghost.votedFor.map { UInt64(names[Int($0.rawValue)]) } ?? 0)
-        digest.combine(ghost.spoken.rawValue)
-        digest.combine(UInt64(ghost.led))
+        digest.combine(ghost.lastSentTerm.rawValue)
+        digest.combine(UInt64(ghost.ledTerms))
         var grants: UInt64 = 0
         for id in 1..<names.count where ghost.grants >> UInt16(id) & 1 == 1 {
             grants |= 1 << UInt64(names[id])

@@ -10,7 +10,7 @@ struct NodeTable: Sendable {
         var sends: UInt16
         /// The index in `violations` plus 1; 0 for none.
         var violation: UInt16
-        var isBeyond: Bool
+        var exceedsBounds: Bool
     }
 
     /// Determines when a message becomes stale.
@@ -22,11 +22,11 @@ struct NodeTable: Sendable {
     }
 
     /// Determines which actions are worth trying on a message.
-    enum Manner: UInt8, Sendable {
+    enum MessageClass: UInt8, Sendable {
         /// The response depends on whether the recipient has recently heard from a leader.
         case vote
         /// Its arrival may show that a snapshot chunk is overdue.
-        case heartbeatAnswer
+        case heartbeatResponse
         case other
     }
 
@@ -35,14 +35,14 @@ struct NodeTable: Sendable {
     let renamings: [[UInt32]]
 
     private(set) var nodes: ContiguousArray<LocalNode> = []
-    private(set) var facts: ContiguousArray<NodeFacts> = []
+    private(set) var summaries: ContiguousArray<NodeSummary> = []
     private(set) var packets: ContiguousArray<Packet> = []
     private(set) var recipients: ContiguousArray<UInt8> = []
-    private(set) var manners: ContiguousArray<Manner> = []
+    private(set) var messageClasses: ContiguousArray<MessageClass> = []
     private(set) var lifetimes: ContiguousArray<Lifetime> = []
     /// The fingerprints of each member's state and of each message, one for each renaming.
-    private(set) var nodePrints: ContiguousArray<UInt64> = []
-    private(set) var packetPrints: ContiguousArray<UInt64> = []
+    private(set) var nodeFingerprints: ContiguousArray<UInt64> = []
+    private(set) var packetFingerprints: ContiguousArray<UInt64> = []
     private(set) var violations: [Violation] = []
     private var steps: ContiguousArray<Step> = []
     private(set) var sends: ContiguousArray<UInt32> = []
@@ -63,20 +63,20 @@ struct NodeTable: Sendable {
     /// An estimate of the memory in use.
     var bytes: Int {
         let perNode =
-            MemoryLayout<LocalNode>.stride + MemoryLayout<NodeFacts>.stride + 1_500
+            MemoryLayout<LocalNode>.stride + MemoryLayout<NodeSummary>.stride + 1_500
         return nodes.count * (perNode + 8 * renamings.count)
             + packets.count * (300 + 8 * renamings.count) + steps.count * 16 + sends.count * 4
             + nodeIndex.bytes + packetIndex.bytes + stepIndex.bytes
     }
 
     @inline(__always)
-    func knownStep(_ node: UInt32, _ action: ActionCode) -> Step? {
+    func cachedStep(_ node: UInt32, _ action: ActionCode) -> Step? {
         stepIndex.find(NodeTable.key(node, action)).map { steps[Int($0)] }
     }
 
     /// Returns the cached result of a step, or runs the step.
     mutating func step(_ node: UInt32, _ action: ActionCode) -> Step {
-        knownStep(node, action) ?? take(node, action, NodeTable.key(node, action))
+        cachedStep(node, action) ?? run(node, action, NodeTable.key(node, action))
     }
 
     @inline(__always)
@@ -84,20 +84,20 @@ struct NodeTable: Sendable {
         UInt64(node) << 32 | UInt64(action.bits)
     }
 
-    private mutating func take(_ node: UInt32, _ action: ActionCode, _ key: UInt64) -> Step {
+    private mutating func run(_ node: UInt32, _ action: ActionCode, _ key: UInt64) -> Step {
         var after = nodes[Int(node)]
         let packet = action.kind.hasMessage ? packets[Int(action.argument)] : nil
         let outcome = after.perform(action, packet, configuration)
         var step = Step(
             node: 0, firstSend: UInt32(sends.count), sends: UInt16(outcome.sends.count),
-            violation: 0, isBeyond: outcome.isBeyond)
+            violation: 0, exceedsBounds: outcome.exceedsBounds)
         for packet in outcome.sends { sends.append(add(packet)) }
         if let violation = outcome.violation {
             violations.append(violation)
             step.violation = UInt16(violations.count)
         }
         // A state beyond the bounds is never expanded, so it is not stored.
-        step.node = outcome.isBeyond ? node : add(after)
+        step.node = outcome.exceedsBounds ? node : add(after)
         stepIndex.insert(key, UInt32(steps.count))
         steps.append(step)
         return step
@@ -105,34 +105,34 @@ struct NodeTable: Sendable {
 
     /// Interns a member's state and returns its number.
     mutating func add(_ node: LocalNode) -> UInt32 {
-        let mark = node.abstractDigest(names: renamings[0])
-        if let known = nodeIndex.find(mark) { return known }
+        let hash = node.abstractDigest(names: renamings[0])
+        if let known = nodeIndex.find(hash) { return known }
         let number = UInt32(nodes.count)
-        nodeIndex.insert(mark, number)
+        nodeIndex.insert(hash, number)
         nodes.append(node)
-        facts.append(NodeFacts(node))
-        nodePrints.append(mark)
+        summaries.append(NodeSummary(node))
+        nodeFingerprints.append(hash)
         for names in renamings.dropFirst() {
-            nodePrints.append(node.abstractDigest(names: names))
+            nodeFingerprints.append(node.abstractDigest(names: names))
         }
         return number
     }
 
     /// Interns a message and returns its number.
     mutating func add(_ packet: Packet) -> UInt32 {
-        let mark = packet.abstractDigest(names: renamings[0])
-        if let known = packetIndex.find(mark) { return known }
+        let hash = packet.abstractDigest(names: renamings[0])
+        if let known = packetIndex.find(hash) { return known }
         let number = UInt32(packets.count)
-        precondition(number <= ActionCode.largestArgument, "too many different messages")
-        packetIndex.insert(mark, number)
+        precondition(number <= ActionCode.maxArgument, "too many different messages")
+        packetIndex.insert(hash, number)
         packets.append(packet)
         recipients.append(UInt8(packet.recipient.rawValue - 1))
-        let (manner, lifetime) = NodeTable.traits(of: packet.message)
-        manners.append(manner)
+        let (messageClass, lifetime) = NodeTable.traits(of: packet.message)
+        messageClasses.append(messageClass)
         lifetimes.append(lifetime)
-        packetPrints.append(mark)
+        packetFingerprints.append(hash)
         for names in renamings.dropFirst() {
-            packetPrints.append(packet.abstractDigest(names: names))
+            packetFingerprints.append(packet.abstractDigest(names: names))
         }
         return number
     }
@@ -141,16 +141,18 @@ struct NodeTable: Sendable {
     /// future. Its durable term never decreases, and no member becomes candidate or leader twice in
     /// one term.
     @inline(__always)
-    func isStale(_ packet: Int, _ facts: NodeFacts) -> Bool {
-        guard configuration.forgetsStale else { return false }
+    func isStale(_ packet: Int, _ summary: NodeSummary) -> Bool {
+        guard configuration.dropsStaleMessages else { return false }
         let lifetime = lifetimes[packet]
-        if facts.durableTerm != lifetime.lastTerm { return facts.durableTerm > lifetime.lastTerm }
+        if summary.durableTerm != lifetime.lastTerm {
+            return summary.durableTerm > lifetime.lastTerm
+        }
         guard let role = lifetime.role else { return false }
-        return facts.term > lifetime.lastTerm
-            || facts.role != role && !(role == .leader && facts.role == .candidate)
+        return summary.term > lifetime.lastTerm
+            || summary.role != role && !(role == .leader && summary.role == .candidate)
     }
 
-    private static func traits(of message: RaftMessage) -> (Manner, Lifetime) {
+    private static func traits(of message: RaftMessage) -> (MessageClass, Lifetime) {
         let term = message.term.rawValue
         switch message.body {
         case .preVoteRequest, .voteRequest: return (.vote, Lifetime(lastTerm: .max))
@@ -158,7 +160,8 @@ struct NodeTable: Sendable {
             return (.other, Lifetime(lastTerm: granted && term > 0 ? term - 1 : term))
         case .voteResponse: return (.other, Lifetime(lastTerm: term, role: .candidate))
         // A candidate of that term may still become its leader.
-        case .heartbeatResponse: return (.heartbeatAnswer, Lifetime(lastTerm: term, role: .leader))
+        case .heartbeatResponse:
+            return (.heartbeatResponse, Lifetime(lastTerm: term, role: .leader))
         case .appendResponse, .snapshotResponse:
             return (.other, Lifetime(lastTerm: term, role: .leader))
         case .append, .heartbeat, .snapshotChunk, .timeoutNow, .forward, .readRequest,
@@ -170,15 +173,15 @@ struct NodeTable: Sendable {
     /// The permutations of the member IDs, the identity first. Unless `all` is set, only the
     /// identity.
     private static func renamings(_ members: Int, all: Bool) -> [[UInt32]] {
-        let plain = (0...members).map { UInt32($0) }
-        guard all else { return [plain] }
+        let identity = (0...members).map { UInt32($0) }
+        guard all else { return [identity] }
         var result: [[UInt32]] = []
         func extend(_ names: [UInt32]) {
             if names.count > members {
                 result.append(names)
                 return
             }
-            for name in plain.dropFirst() where !names.contains(name) { extend(names + [name]) }
+            for name in identity.dropFirst() where !names.contains(name) { extend(names + [name]) }
         }
         extend([0])
         return result

@@ -12,7 +12,7 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
     typealias Word = UInt128
 
     /// The highest index that fits.
-    static let lastIndex = 31
+    static let maxIndex = 31
 
     init() {}
 
@@ -52,13 +52,13 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
     /// One bit for each of the first four members. The bootstrap entry has no payload and counts as
     /// 1.
     private static func voters(of entry: Entry) -> UInt64 {
-        guard let named = try? MembershipPayload(decoding: entry.payload) else { return 1 }
-        return named.members.reduce(0) { $0 | 1 << UInt64($1.id.rawValue - 1) } & 15
+        guard let membership = try? MembershipPayload(decoding: entry.payload) else { return 1 }
+        return membership.members.reduce(0) { $0 | 1 << UInt64($1.id.rawValue - 1) } & 15
     }
 
     /// Appends one entry. One that does not fit is dropped, because the search prunes such states.
     mutating func append(term: UInt64, value: UInt64) {
-        guard last < PackedLog.lastIndex else { return }
+        guard last < PackedLog.maxIndex else { return }
         last += 1
         terms |= Word(term & 15) << Word(4 * last)
         values |= Word(value & 15) << Word(4 * last)
@@ -75,7 +75,7 @@ struct PackedLog: Equatable, Sendable, CustomStringConvertible {
     @inline(__always)
     static func mask(after lower: Int, through upper: Int) -> Word {
         guard upper > lower else { return 0 }
-        let below: Word = upper >= lastIndex ? .max : 1 << Word(4 * (upper + 1)) &- 1
+        let below: Word = upper >= maxIndex ? .max : 1 << Word(4 * (upper + 1)) &- 1
         return below & ~(1 << Word(4 * (lower + 1)) &- 1)
     }
 

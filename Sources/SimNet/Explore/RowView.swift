@@ -2,14 +2,14 @@
 struct RowView {
     var nodes: UnsafeBufferPointer<UInt32>
     var used: UInt32
-    var flight: UnsafeBufferPointer<UInt32>
+    var inFlight: UnsafeBufferPointer<UInt32>
 
     /// How often a budget was used.
     @inline(__always)
     func count(_ budget: ExploreBudget) -> Int { Int(used >> (4 * budget.rawValue) & 15) }
 
     @inline(__always)
-    func isLeft(_ budget: ExploreBudget, _ bound: Int) -> Bool {
-        count(budget) < min(bound, ExploreBudget.most)
+    func hasRemaining(_ budget: ExploreBudget, _ bound: Int) -> Bool {
+        count(budget) < min(bound, ExploreBudget.maxCount)
     }
 }

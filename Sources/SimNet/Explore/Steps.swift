@@ -22,7 +22,7 @@ public struct Steps: Equatable, Sendable {
         /// The kind, and as many fields as are needed to distinguish the message from others.
         var words: [String]
         /// Which of the distinct matching messages is meant, counted from 1.
-        var pick = 1
+        var ordinal = 1
     }
 
     /// One line. Members are numbered from 1.
@@ -56,11 +56,11 @@ public struct Steps: Equatable, Sendable {
     init(world: ExploreConfiguration) {
         self.world = world
         // Only the capacity of `PackedLog` limits a scenario.
-        self.world.bounds.term = Steps.greatestTerm
+        self.world.bounds.term = Steps.maxTerm
     }
 
     /// Terms are packed into four bits.
-    static let greatestTerm: UInt64 = 14
+    static let maxTerm: UInt64 = 14
 
     public var count: Int { lines.count }
 
@@ -68,7 +68,7 @@ public struct Steps: Equatable, Sendable {
     public static func == (a: Steps, b: Steps) -> Bool {
         a.comments == b.comments && a.world.name == b.world.name
             && a.world.forgetsVotes == b.world.forgetsVotes
-            && a.world.without == b.world.without && a.lines == b.lines
+            && a.world.disabledCheckers == b.world.disabledCheckers && a.lines == b.lines
             && a.expectation == b.expectation
     }
 }
@@ -81,7 +81,7 @@ extension Steps {
         var result = comments.map { "# \($0)\n" }.joined()
         result += "steps \(world.name)\n"
         if world.forgetsVotes { result += "flaw vote-forgotten\n" }
-        for checker in world.without { result += "without \(checker.rawValue)\n" }
+        for checker in world.disabledCheckers { result += "without \(checker.rawValue)\n" }
         for line in lines { result += line.text + "\n" }
         switch expectation {
         case .held: result += "expect held\n"
@@ -103,7 +103,7 @@ extension Steps.Line {
         case .message(let kind, let message):
             return "\(Steps.name(of: kind)) \(node(message.from))->\(node(message.to)) "
                 + message.words.joined(separator: " ")
-                + (message.pick > 1 ? " #\(message.pick)" : "")
+                + (message.ordinal > 1 ? " #\(message.ordinal)" : "")
         case .action(let action):
             let start = "\(Steps.name(of: action.kind)) \(node(action.member + 1))"
             switch action.kind {

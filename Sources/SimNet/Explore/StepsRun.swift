@@ -8,23 +8,23 @@ public struct StepsRun: Sendable {
     public private(set) var story: [String] = []
     public private(set) var violation: Violation?
     /// The number of steps that were impossible.
-    public private(set) var passedOver = 0
-    private(set) var stage: Stage
-    private let invariants: Invariants
-    private var told = 0
+    public private(set) var skippedCount = 0
+    private(set) var player: StepPlayer
+    private let invariants: InvariantChecker
+    private var reportedChanges = 0
 
     /// Takes all steps, or those up to the first violation.
     public init(_ steps: Steps) {
         self.steps = steps
         var world = steps.world
         world.isSymmetric = false
-        stage = Stage(NodeTable(world))
-        invariants = Invariants(without: world.silent)
+        player = StepPlayer(NodeTable(world))
+        invariants = InvariantChecker(disabledCheckers: world.skippedCheckers)
         for line in steps.lines where violation == nil { take(line) }
     }
 
     /// Describes how the result differs from the expectation; nil if it does not.
-    public var disappointment: String? {
+    public var unmetExpectation: String? {
         switch (steps.expectation, violation) {
         case (.held, nil): nil
         case (.held, let violation?): "expected held, and it violated \(violation.checker)"
@@ -38,9 +38,9 @@ public struct StepsRun: Sendable {
     /// A fingerprint of the current members and messages.
     public var digest: UInt64 {
         var digest = Digest()
-        for node in stage.nodes { digest.combine(stage.table.nodePrints[Int(node)]) }
+        for node in player.nodes { digest.combine(player.table.nodeFingerprints[Int(node)]) }
         var messages: UInt64 = 0
-        for packet in stage.flight { messages &+= stage.table.packetPrints[Int(packet)] }
+        for packet in player.inFlight { messages &+= player.table.packetFingerprints[Int(packet)] }
         digest.combine(messages)
         return digest.value
     }
@@ -49,10 +49,10 @@ public struct StepsRun: Sendable {
 
     mutating func take(_ line: Steps.Line) {
         if let reason = attempt(line) {
-            passedOver += 1
-            story.append("\(line.text)  -- passed over: \(reason)")
+            skippedCount += 1
+            story.append("\(line.text)  -- skipped: \(reason)")
         } else {
-            tell(line)
+            record(line)
         }
     }
 
@@ -60,53 +60,53 @@ public struct StepsRun: Sendable {
     private mutating func attempt(_ line: Steps.Line) -> String? {
         switch line {
         case .elect, .settle, .lose:
-            guard stage.play(line) else { return "nobody is elected" }
-            look(at: stage.nodes.indices)
+            guard player.play(line) else { return "nobody is elected" }
+            check(at: player.nodes.indices)
         case .message(let kind, let message):
             guard let packet = find(message) else { return "no such message" }
             return perform(ActionCode(kind, message.to - 1, packet))
-        case .action(let action): return obstacle(to: action) ?? perform(action)
+        case .action(let action): return blocker(to: action) ?? perform(action)
         case .heal:
-            var healer = Healer(stage.table.configuration)
-            violation = healer.heal(
-                nodes: stage.nodes, flight: stage.flight, of: stage.table)
+            var livenessChecker = LivenessChecker(player.table.configuration)
+            violation = livenessChecker.check(
+                nodes: player.nodes, inFlight: player.inFlight, of: player.table)
         }
         return nil
     }
 
     private mutating func perform(_ action: ActionCode) -> String? {
-        guard stage.perform(action) else { return "terms and logs do not go so far" }
-        look(at: [action.member])
+        guard player.perform(action) else { return "the term or the log would exceed its bound" }
+        check(at: [action.member])
         return nil
     }
 
     /// Checks every invariant that a change of these members can break.
-    private mutating func look(at members: some Sequence<Int>) {
-        violation = stage.violation
+    private mutating func check(at members: some Sequence<Int>) {
+        violation = player.violation
         for member in members where violation == nil {
-            violation = invariants.check(member, stage.nodes, stage.table.facts)
+            violation = invariants.check(member, player.nodes, player.table.summaries)
         }
     }
 
-    private mutating func tell(_ line: Steps.Line) {
-        let changes = stage.changes[told...]
-        told = stage.changes.count
+    private mutating func record(_ line: Steps.Line) {
+        let changes = player.changes[reportedChanges...]
+        reportedChanges = player.changes.count
         story.append(([line.text] + changes).joined(separator: "  -> "))
         if let violation { story.append("violated \(violation.checker): \(violation.message)") }
     }
 
     /// Why an action cannot be taken now; nil when it can.
-    private func obstacle(to action: ActionCode) -> String? {
-        let facts = stage.facts(action.member)
+    private func blocker(to action: ActionCode) -> String? {
+        let summary = player.summary(action.member)
         switch action.kind {
-        case .persist: return facts.writes > 0 ? nil : "no write is under way"
-        case .saveSnapshot: return facts.saves > 0 ? nil : "no snapshot is under way"
-        case .heartbeat, .propose: return facts.role == .leader ? nil : "it does not lead"
-        case .takeSnapshot: return facts.canTakeSnapshot ? nil : "there is nothing to snapshot"
+        case .persist: return summary.writes > 0 ? nil : "no write is pending"
+        case .saveSnapshot: return summary.saves > 0 ? nil : "no snapshot is pending"
+        case .heartbeat, .propose: return summary.role == .leader ? nil : "it is not the leader"
+        case .takeSnapshot: return summary.canTakeSnapshot ? nil : "there is nothing to snapshot"
         case .crash:
             let isUnderWay =
-                action.argument >> 1 <= facts.writes && action.argument & 1 <= facts.saves
-            return isUnderWay ? nil : "not so much is being written"
+                action.argument >> 1 <= summary.writes && action.argument & 1 <= summary.saves
+            return isUnderWay ? nil : "fewer writes are pending"
         case .deliver, .deliverLate, .duplicate, .drop, .timeout, .wait: return nil
         }
     }
@@ -116,8 +116,8 @@ public struct StepsRun: Sendable {
     /// The distinct messages in flight that match the pattern.
     private func candidates(_ message: Steps.Message) -> [UInt32] {
         var result: [UInt32] = []
-        for number in stage.flight where number != result.last {
-            let packet = stage.table.packets[Int(number)]
+        for number in player.inFlight where number != result.last {
+            let packet = player.table.packets[Int(number)]
             if packet.sender.rawValue == message.from, packet.recipient.rawValue == message.to,
                 packet.stepWords.starts(with: message.words)
             {
@@ -129,20 +129,20 @@ public struct StepsRun: Sendable {
 
     private func find(_ message: Steps.Message) -> UInt32? {
         let found = candidates(message)
-        return message.pick <= found.count ? found[message.pick - 1] : nil
+        return message.ordinal <= found.count ? found[message.ordinal - 1] : nil
     }
 
     /// Converts an action of a search into a line. `packets` are the messages as that search
     /// numbered them.
     func line(of action: ActionCode, _ packets: ContiguousArray<Packet>) -> Steps.Line {
         guard action.kind.hasMessage else { return .action(action) }
-        let (table, packet) = (stage.table, packets[Int(action.argument)])
+        let (table, packet) = (player.table, packets[Int(action.argument)])
         var message = Steps.Message(
             from: Int(packet.sender.rawValue), to: action.member + 1, words: packet.stepWords)
-        let mark = packet.abstractDigest(names: table.renamings[0])
-        let place = candidates(message).firstIndex { table.packetPrints[Int($0)] == mark }
-        guard let place else { preconditionFailure("the path's message is not in flight") }
-        message.pick = place + 1
+        let hash = packet.abstractDigest(names: table.renamings[0])
+        let index = candidates(message).firstIndex { table.packetFingerprints[Int($0)] == hash }
+        guard let index else { preconditionFailure("the path's message is not in flight") }
+        message.ordinal = index + 1
         return .message(action.kind, message)
     }
 }

@@ -4,7 +4,7 @@ public protocol ServiceChecker: Checker {
     /// after every step would be too slow.
     mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation)
     /// Called when a node answers a client.
-    mutating func answers(_ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>)
+    mutating func answered(_ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>)
         throws(Violation)
     /// Called when a client invokes, completes or abandons an operation.
     mutating func observed(_ client: ClientID, _ observation: Observation, at now: Instant)
@@ -15,7 +15,7 @@ public protocol ServiceChecker: Checker {
 
 extension ServiceChecker {
     public mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {}
-    public mutating func answers(
+    public mutating func answered(
         _ id: NodeID, _ answer: ServiceMessage, _ node: UnsafePointer<Node>
     ) throws(Violation) {}
     public mutating func observed(
@@ -25,7 +25,7 @@ extension ServiceChecker {
 }
 
 /// Identifies one operation of one client.
-public struct Asked: Hashable, Sendable {
+public struct OperationID: Hashable, Sendable {
     package var client: ClientID
     package var operation: Int
 
@@ -36,24 +36,24 @@ public struct Asked: Hashable, Sendable {
 }
 
 /// A service checker that tracks each request until it is answered.
-public protocol QuestionChecker: ServiceChecker {
-    associatedtype Question
-    var questions: [Asked: Question] { get set }
+public protocol RequestChecker: ServiceChecker {
+    associatedtype PendingRequest
+    var pendingRequests: [OperationID: PendingRequest] { get set }
     /// Called when a client sends a request. Returns the data to keep until the answer arrives, or
     /// nil to ignore the request.
-    mutating func asks(_ request: ServiceMessage, at now: Instant) -> Question?
+    mutating func onRequest(_ request: ServiceMessage, at now: Instant) -> PendingRequest?
     /// Called when a request completes. `answer` is nil if the request definitely had no effect. A
     /// request that is never answered may still take effect at any time.
-    mutating func hears(
-        _ answer: ServiceMessage?, to question: Question, _ client: ClientID, at now: Instant
+    mutating func onAnswer(
+        _ answer: ServiceMessage?, to pending: PendingRequest, _ client: ClientID, at now: Instant
     ) throws(Violation)
 }
 
-extension QuestionChecker {
+extension RequestChecker {
     /// The earliest possible end of an interval that began at or after `start`, given that clocks
     /// run less than 5% fast.
-    public static func end(of time: Interval, from start: Instant) -> Instant {
-        start + (time - time / 20)
+    public static func earliestEnd(of duration: Interval, from start: Instant) -> Instant {
+        start + (duration - duration / 20)
     }
 
     public mutating func observed(
@@ -61,13 +61,14 @@ extension QuestionChecker {
     ) throws(Violation) {
         switch observation {
         case .invoked(let operation, let request):
-            questions[Asked(client: client, operation: operation)] = asks(request, at: now)
+            pendingRequests[OperationID(client: client, operation: operation)] = onRequest(
+                request, at: now)
         case .returned(let operation, let answer):
-            let asked = Asked(client: client, operation: operation)
-            guard let question = questions.removeValue(forKey: asked) else { return }
-            try hears(answer, to: question, client, at: now)
+            let key = OperationID(client: client, operation: operation)
+            guard let pending = pendingRequests.removeValue(forKey: key) else { return }
+            try onAnswer(answer, to: pending, client, at: now)
         case .abandoned(let operation):
-            questions[Asked(client: client, operation: operation)] = nil
+            pendingRequests[OperationID(client: client, operation: operation)] = nil
         case .submitted, .refused, .acknowledged, .joined, .received, .detached: break
         }
     }

@@ -2,7 +2,7 @@
 /// including an invalid one.
 public protocol Replica {
     /// The values that may change with each step.
-    var glance: Glance { get }
+    var summary: ReplicaSummary { get }
     /// The voters in this node's configuration.
     var voters: [NodeID] { get }
     /// The term at an index, if the log contains that entry or starts right after it.
@@ -11,7 +11,7 @@ public protocol Replica {
 }
 
 /// The values of a replica that the Raft checkers compare. The defaults are those of a new node.
-public struct Glance: Equatable, Sendable {
+public struct ReplicaSummary: Equatable, Sendable {
     /// The incarnation of its data directory.
     package var incarnation = Incarnation(0)
     /// How many times it was started with this directory.

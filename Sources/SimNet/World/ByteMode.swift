@@ -31,7 +31,7 @@ public struct ByteCodecs: Sendable {
 }
 
 /// Both ends of one client's WebSocket connection in byte mode.
-struct ClientWire: Sendable {
+struct WebSocketEnds: Sendable {
     /// The host's end.
     var edge: ClientEdge
     /// The client's end.
@@ -39,13 +39,13 @@ struct ClientWire: Sendable {
     /// The handshake key; nil once the handshake is complete.
     var key: String?
     /// The bytes of the handshake response received so far.
-    var answer: [UInt8] = []
+    var handshakeResponse: [UInt8] = []
     /// Bytes that arrived while the client was not reading.
-    var held: [UInt8] = []
+    var unread: [UInt8] = []
     /// The deadline for which a tick of the host's end is scheduled.
-    var tickFor = Instant.distantFuture
+    var scheduledTick = Instant.distantFuture
     /// Messages that the node sent and the client has not read yet, oldest first.
-    var said: [ServerMessage] = []
+    var expected: [ServerMessage] = []
     /// The client sent junk, so nothing that it sends afterward can be parsed.
     var isGarbled = false
     /// How many bytes the client sent, and how many of them reached the host's end.
@@ -53,7 +53,7 @@ struct ClientWire: Sendable {
     var arrived = 0
     /// The host must have rejected the connection once this many bytes have arrived; nil if no
     /// rejection is due.
-    var refusedBy: Int?
+    var rejectionDueAt: Int?
 }
 
 // Byte mode: peers and clients use the real codecs, and streams are split at arbitrary points.
@@ -80,16 +80,16 @@ extension World {
         }
         recorder?.stream(message, from, to, copies: copies, at: now)
         guard copies > 0 else {
-            if message.isSaidOnce { closeAfterLoss(from, to) }
+            if message.isSentOncePerLink { closeAfterLoss(from, to) }
             return
         }
-        let flushes = network.paths[path].flushes
+        let isFlushScheduled = network.paths[path].isFlushScheduled
         network.update(from, to) { path in
             for _ in 0..<copies { path.outgoing.append(contentsOf: frame.bytes) }
-            path.flushes = true
-            path.saysOnce = path.saysOnce || message.isSaidOnce
+            path.isFlushScheduled = true
+            path.hasOncePerLinkMessage = path.hasOncePerLinkMessage || message.isSentOncePerLink
         }
-        guard !flushes else { return }
+        guard !isFlushScheduled else { return }
         push(
             .peerFlush, after: draw(link: from, to, .zero, .microseconds(100)), host: from,
             other: to, epoch: network.between(from, to).epoch)
@@ -99,21 +99,21 @@ extension World {
     mutating func flushPeer(_ from: Int, _ to: Int, _ epoch: UInt32) {
         guard network.between(from, to).epoch == epoch else { return }
         var bytes: [UInt8] = []
-        var saysOnce = false
+        var hasOncePerLinkMessage = false
         network.update(from, to) { path in
             swap(&bytes, &path.outgoing)
-            saysOnce = path.saysOnce
-            path.saysOnce = false
-            path.flushes = false
+            hasOncePerLinkMessage = path.hasOncePerLinkMessage
+            path.hasOncePerLinkMessage = false
+            path.isFlushScheduled = false
         }
         let path = network.path(from, to)
         recorder?.flush(from, to, isCut: network.paths[path].isCut, at: now)
-        for segment in World.cut(bytes, &pathStreams[path], &statistics) {
+        for segment in World.split(bytes, &pathStreams[path], &statistics) {
             guard
-                let time = network.carry(
+                let time = network.sendBytes(
                     from, to, at: now, from: &pathStreams[path], counts: &statistics)
             else {
-                if saysOnce { closeAfterLoss(from, to) }
+                if hasOncePerLinkMessage { closeAfterLoss(from, to) }
                 return
             }
             push(
@@ -125,8 +125,8 @@ extension World {
     /// Receives a segment of a peer's stream, and delivers every complete frame as a message.
     mutating func receive(_ bytes: [UInt8], from sender: Int, at host: Int) {
         network.update(sender, host) { $0.incoming.append(contentsOf: bytes) }
-        let life = hosts[host].life
-        while verdict == nil, hosts[host].life == life {
+        let processEpoch = hosts[host].processEpoch
+        while verdict == nil, hosts[host].processEpoch == processEpoch {
             let frame = network.update(sender, host) { World.nextFrame(in: &$0.incoming) }
             guard let content = frame else { return }
             do throws(DecodeError) {
@@ -135,7 +135,7 @@ extension World {
                 step(host, .peer(hosts[sender].id, message))
                 forge(sender, host)
             } catch {
-                fail("codec", "a message of \(hosts[sender].id) is \(error)")
+                fail("codec", "cannot decode a message from \(hosts[sender].id): \(error)")
             }
         }
     }
@@ -151,32 +151,32 @@ extension World {
     }
 
     /// Splits bytes into segments of random sizes.
-    static func cut(
+    static func split(
         _ bytes: [UInt8], _ prng: inout Prng, _ statistics: inout Statistics
     ) -> [[UInt8]] {
         guard bytes.count > 1, prng.chance(1, in: 2) else { return bytes.isEmpty ? [] : [bytes] }
         statistics.count(.segmented)
-        var pieces: [[UInt8]] = []
+        var segments: [[UInt8]] = []
         var start = 0
         while start < bytes.count {
             let rest = bytes.count - start
-            let reach = pieces.count > 6 ? rest : prng.chance(1, in: 2) ? min(rest, 8) : rest
-            let count = pieces.count > 6 ? rest : prng.int(in: 1..<reach + 1)
-            pieces.append(Array(bytes[start..<start + count]))
+            let maxLength = segments.count > 6 ? rest : prng.chance(1, in: 2) ? min(rest, 8) : rest
+            let count = segments.count > 6 ? rest : prng.int(in: 1..<maxLength + 1)
+            segments.append(Array(bytes[start..<start + count]))
             start += count
         }
-        return pieces
+        return segments
     }
 
     // MARK: Clients
 
     /// Creates both ends of a new connection; nil outside byte mode.
-    mutating func newWire(_ client: Int) -> ClientWire? {
+    mutating func makeWebSocketEnds(_ client: Int) -> WebSocketEnds? {
         guard options.bytes, codecs != nil else { return nil }
         var limits = EdgeLimits()
         limits.pingInterval = options.pingInterval
         limits.pongTimeout = options.pingInterval * 4 / 5
-        var wire = ClientWire(
+        var wire = WebSocketEnds(
             edge: ClientEdge(kind: .webSocket, limits: limits, at: Instant(nanoseconds: now)))
         wire.key = WebSocketHandshake.key(drawing: &clientLinks[client].prng)
         return wire
@@ -184,14 +184,14 @@ extension World {
 
     /// The connection is established, and the client requests the WebSocket upgrade.
     mutating func beginHandshake(_ client: Int) {
-        guard let key = clientLinks[client].wire?.key else { return }
-        guard !spoil(client, isHandshake: true) else { return }
+        guard let key = clientLinks[client].webSocket?.key else { return }
+        guard !injectJunk(client, isHandshake: true) else { return }
         sendToHost(client, WebSocketHandshake.request(host: "node:8080", target: "/", key: key))
     }
 
     mutating func sendToHost(_ client: Int, _ bytes: [UInt8]) {
-        clientLinks[client].wire?.sent += bytes.count
-        for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
+        clientLinks[client].webSocket?.sent += bytes.count
+        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
             push(
                 .clientBytes, at: arrivalAtHost(client), host: clientLinks[client].host,
                 other: client, payload: segments.put(segment), epoch: clientLinks[client].epoch)
@@ -199,7 +199,7 @@ extension World {
     }
 
     private mutating func sendToClient(_ client: Int, _ bytes: [UInt8]) {
-        for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
             push(
                 .serverBytes, at: arrivalAtClient(client), other: client,
                 payload: segments.put(segment), epoch: clientLinks[client].epoch)
@@ -208,8 +208,8 @@ extension World {
 
     /// Sends a request in a masked frame.
     mutating func sendBytes(_ request: ClientRequest, _ client: Int) {
-        guard let codecs, clientLinks[client].wire?.isGarbled == false else { return }
-        guard !spoil(client, isHandshake: false) else { return }
+        guard let codecs, clientLinks[client].webSocket?.isGarbled == false else { return }
+        guard !injectJunk(client, isHandshake: false) else { return }
         sendFrame(.text, codecs.encodeRequest(request), client)
     }
 
@@ -219,9 +219,9 @@ extension World {
     }
 
     /// Sends a message, if the client's WebSocket is open.
-    mutating func tellBytes(_ client: Int, _ message: ServerMessage) {
-        guard let codecs, clientLinks[client].wire?.edge.isOpen == true else { return }
-        clientLinks[client].wire?.said.append(message)
+    mutating func sendMessageBytes(_ client: Int, _ message: ServerMessage) {
+        guard let codecs, clientLinks[client].webSocket?.edge.isOpen == true else { return }
+        clientLinks[client].webSocket?.expected.append(message)
         sendToClient(client, WebSocketFrame.encoded(.text, codecs.encodeMessage(message)))
     }
 
@@ -232,41 +232,41 @@ extension World {
     mutating func receiveAtHost(_ bytes: [UInt8], _ client: Int, _ host: Int) {
         let epoch = clientLinks[client].epoch
         stepEdge(client, .received(bytes), host)
-        checkRefused(bytes.count, client, epoch)
+        checkRejected(bytes.count, client, epoch)
     }
 
     /// Schedules a tick for the deadline of the host's end. If the deadline moves later, the
     /// earlier tick reschedules itself.
-    mutating func armEdge(_ client: Int, _ host: Int) {
-        guard let wire = clientLinks[client].wire, let deadline = wire.edge.deadline,
-            deadline < wire.tickFor
+    mutating func scheduleEdgeTick(_ client: Int, _ host: Int) {
+        guard let wire = clientLinks[client].webSocket, let deadline = wire.edge.deadline,
+            deadline < wire.scheduledTick
         else { return }
-        clientLinks[client].wire?.tickFor = deadline
+        clientLinks[client].webSocket?.scheduledTick = deadline
         push(
             .edgeTick, at: max(now, deadline.nanoseconds), host: host, other: client,
-            payload: hosts[host].life, epoch: clientLinks[client].epoch)
+            payload: hosts[host].processEpoch, epoch: clientLinks[client].epoch)
     }
 
     /// Handles a scheduled tick. The deadline may have moved since it was scheduled.
     mutating func tickEdge(_ client: Int, _ host: Int) {
-        guard let deadline = clientLinks[client].wire?.edge.deadline else { return }
-        clientLinks[client].wire?.tickFor = .distantFuture
+        guard let deadline = clientLinks[client].webSocket?.edge.deadline else { return }
+        clientLinks[client].webSocket?.scheduledTick = .distantFuture
         if deadline.nanoseconds <= now {
             stepEdge(client, .tick, host)
         } else {
-            armEdge(client, host)
+            scheduleEdgeTick(client, host)
         }
     }
 
     private mutating func stepEdge(_ client: Int, _ event: EdgeEvent, _ host: Int?) {
-        guard var wire = clientLinks[client].wire else { return }
-        clientLinks[client].wire = nil
+        guard var wire = clientLinks[client].webSocket else { return }
+        clientLinks[client].webSocket = nil
         var out = Outbox<EdgeEffect>()
         wire.edge.step(event, at: Instant(nanoseconds: now), into: &out)
         let epoch = clientLinks[client].epoch
-        clientLinks[client].wire = wire
+        clientLinks[client].webSocket = wire
         if !out.marks.isEmpty { statistics.count(out.marks) }
-        if let host { armEdge(client, host) }
+        if let host { scheduleEdgeTick(client, host) }
         for effect in out.effects {
             guard verdict == nil, clientLinks[client].epoch == epoch else { return }
             if let host {
@@ -285,24 +285,24 @@ extension World {
         let connection = ConnectionID(slot: UInt32(client), generation: epoch)
         switch effect {
         case .write(let bytes): if isConnected { sendToClient(client, bytes) }
-        case .opened: if isConnected { welcome(connection, host) }
+        case .opened: if isConnected { announceConnection(connection, host) }
         case .text(let bytes):
             guard isConnected, let codecs else { return }
             switch codecs.decodeRequest(bytes) {
-            case .request(let request): tell(host, .request(connection, request))
+            case .request(let request): deliver(host, .request(connection, request))
             case .refused(let answer):
                 sendToClient(client, WebSocketFrame.encoded(.text, answer))
             }
         case .closed:
             guard isConnected else { return }
             hosts[host].connected[client] = 0
-            tell(host, .disconnected(connection))
+            deliver(host, .disconnected(connection))
         case .disconnect:
             // The node never learned of a connection whose handshake did not complete.
             if isConnected { hosts[host].connected[client] = 0 }
             push(.clientClosed, at: arrivalAtClient(client), other: client, epoch: epoch)
         case .endOutput: break
-        case .refused where clientLinks[client].wire?.isGarbled == true: break
+        case .refused where clientLinks[client].webSocket?.isGarbled == true: break
         case .binary, .compressed, .request, .head, .refusing, .part, .bodyEnd, .upgradePeer,
             .refused:
             fail("codec", "a well-behaved client is answered with \(effect)")
@@ -310,65 +310,65 @@ extension World {
     }
 
     mutating func receiveAtClient(_ bytes: [UInt8], _ client: Int) {
-        guard clientLinks[client].wire != nil else { return }
+        guard clientLinks[client].webSocket != nil else { return }
         let isOpening = clientLinks[client].state == .opening
-        if !isOpening, !clientLinks[client].reads || !clientLinks[client].waiting.isEmpty {
-            clientLinks[client].wire?.held.append(contentsOf: bytes)
+        if !isOpening, !clientLinks[client].isReading || !clientLinks[client].waiting.isEmpty {
+            clientLinks[client].webSocket?.unread.append(contentsOf: bytes)
             clientLinks[client].waitingBytes += bytes.count
-            reportWaiting(client)
+            reportBacklog(client)
             return
         }
         if isOpening {
             // The response to junk is not a handshake response.
-            guard clientLinks[client].wire?.isGarbled == false else { return }
-            readAnswer(bytes, client)
+            guard clientLinks[client].webSocket?.isGarbled == false else { return }
+            readHandshakeResponse(bytes, client)
         } else {
-            clientLinks[client].wire?.parser.feed(bytes)
+            clientLinks[client].webSocket?.parser.feed(bytes)
         }
         readMessages(client)
     }
 
     /// The client reads the bytes that arrived while it was not reading.
-    mutating func drainHeld(_ client: Int) {
-        guard let held = clientLinks[client].wire?.held, !held.isEmpty else { return }
-        clientLinks[client].wire?.held = []
+    mutating func drainUnread(_ client: Int) {
+        guard let unread = clientLinks[client].webSocket?.unread, !unread.isEmpty else { return }
+        clientLinks[client].webSocket?.unread = []
         clientLinks[client].waitingBytes = 0
-        clientLinks[client].wire?.parser.feed(held)
-        reportWaiting(client)
+        clientLinks[client].webSocket?.parser.feed(unread)
+        reportBacklog(client)
         readMessages(client)
     }
 
     /// Checks that a client reads exactly what the node sent, in order. Skipped after junk, which
     /// gets other replies.
-    private mutating func isAsSaid(_ message: ServerMessage, _ client: Int) -> Bool {
-        guard clientLinks[client].wire?.isGarbled == false else { return true }
-        let said = clientLinks[client].wire?.said.first
-        if said?.asWritten == message.asWritten {
-            clientLinks[client].wire?.said.removeFirst()
+    private mutating func isExpected(_ message: ServerMessage, _ client: Int) -> Bool {
+        guard clientLinks[client].webSocket?.isGarbled == false else { return true }
+        let expected = clientLinks[client].webSocket?.expected.first
+        if expected?.normalized == message.normalized {
+            clientLinks[client].webSocket?.expected.removeFirst()
             return true
         }
-        let text = said.map { "\($0)" } ?? "nothing"
-        fail("codec", "a client reads \(message), and the node said \(text)")
+        let text = expected.map { "\($0)" } ?? "nothing"
+        fail("codec", "a client reads \(message), but the node sent \(text)")
         return false
     }
 
-    private mutating func readAnswer(_ bytes: [UInt8], _ client: Int) {
-        guard var wire = clientLinks[client].wire, let key = wire.key else { return }
-        wire.answer.append(contentsOf: bytes)
+    private mutating func readHandshakeResponse(_ bytes: [UInt8], _ client: Int) {
+        guard var wire = clientLinks[client].webSocket, let key = wire.key else { return }
+        wire.handshakeResponse.append(contentsOf: bytes)
         do throws(HTTP1Error) {
-            if let reply = try UpgradeReply.read(wire.answer) {
+            if let reply = try UpgradeReply.read(wire.handshakeResponse) {
                 guard WebSocketHandshake.accepts(reply, key: key) else {
                     fail("codec", "a handshake is refused: \(reply.status)")
                     return
                 }
                 wire.key = nil
-                wire.answer = []
+                wire.handshakeResponse = []
                 wire.parser.feed(reply.rest)
             }
         } catch {
-            fail("codec", "the answer to a handshake is \(error)")
+            fail("codec", "cannot parse a handshake response: \(error)")
         }
-        clientLinks[client].wire = wire
+        clientLinks[client].webSocket = wire
         guard wire.key == nil else { return }
         clientLinks[client].state = .open
         stepClient(client, .connected(hosts[clientLinks[client].host].id))
@@ -381,9 +381,9 @@ extension World {
         {
             let input: WebSocketParser.Input?
             do throws(WebSocketError) {
-                input = try clientLinks[client].wire?.parser.next()
+                input = try clientLinks[client].webSocket?.parser.next()
             } catch {
-                fail("codec", "a node's frames are \(error)")
+                fail("codec", "cannot parse a node's frames: \(error)")
                 return
             }
             guard let input else { return }
@@ -394,13 +394,13 @@ extension World {
                     fail("codec", "a client cannot read \(text)")
                     return
                 }
-                guard isAsSaid(message, client) else { return }
+                guard isExpected(message, client) else { return }
                 stepClient(client, .message(message))
             case .close(let code, _):
                 endConnection(client)
                 stepClient(client, .disconnected(code: code?.rawValue))
             case .ping(let payload):
-                if clientLinks[client].wire?.isGarbled == false {
+                if clientLinks[client].webSocket?.isGarbled == false {
                     sendFrame(.pong, payload, client)
                 }
             case .pong, .binary, .compressed: break
@@ -413,7 +413,7 @@ extension ServerMessage {
     /// The message without the fields that the chat protocol omits or fills in itself: a room's
     /// creator and description, the clusters that answered a room list, and the reason for a failed
     /// deletion.
-    fileprivate var asWritten: ServerMessage {
+    fileprivate var normalized: ServerMessage {
         switch self {
         case .chat(.roomCreated(var room, let at, let members)):
             room.description = ""

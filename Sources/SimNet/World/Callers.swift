@@ -6,53 +6,54 @@ extension Workload {
     ) -> [SimClient] {
         var clients: [SimClient] = []
         func add(
-            _ user: String, _ service: UInt8, _ use: (some ServiceUse).Type, think: Interval,
+            _ user: String, _ service: UInt8, _ workload: (some ServiceWorkload).Type,
+            think: Interval,
             usesSession: Bool = false
         ) {
-            var habits = ServiceHabits()
-            habits.user = user
-            habits.keys = [user]
-            habits.think = think * load.stretch
-            habits.usesSession = usesSession
-            habits.operations = load.operations
+            var options = WorkloadOptions()
+            options.user = user
+            options.keys = [user]
+            options.thinkTime = think * load.stretch
+            options.usesSession = usesSession
+            options.maxOperations = load.operations
             let number = first + clients.count
-            let proof = ServiceProof(service, use) { Waiting() }
+            let simulation = ServiceSimulation(service, workload) { WaiterChecker() }
             clients.append(
                 .service(
                     ServiceClient(
-                        proof, id: ClientID(number), nodes: nodes, habits: habits,
+                        simulation, id: ClientID(number), nodes: nodes, options: options,
                         prng: Stream.client(number).prng(seed))))
         }
         if load.hasGreedyCaller {
-            add(SimUsers.greedyUser, Queues.number, HoardUse.self, think: .milliseconds(60))
-            add(SimUsers.modestUser, Locks.number, LockUse.self, think: .milliseconds(600))
+            add(SimUsers.greedyUser, Queues.number, GreedyWorkload.self, think: .milliseconds(60))
+            add(SimUsers.modestUser, Locks.number, LockWorkload.self, think: .milliseconds(600))
         }
         // With a session, no revocation can take effect after the command that lifts it.
         add(
-            "operator", Revocations.number, RevocationUse.self, think: .seconds(1),
+            "operator", Revocations.number, RevocationWorkload.self, think: .seconds(1),
             usesSession: true)
-        return Array(clients.prefix(max(0, mostClients - first)))
+        return Array(clients.prefix(max(0, maxClients - first)))
     }
 }
 
 /// Sends large queue messages that nobody receives, and purges them when the faults have stopped.
-struct HoardUse: ServiceUse {
-    private let habits: ServiceHabits
+struct GreedyWorkload: ServiceWorkload {
+    private let options: WorkloadOptions
     private(set) var isSatisfied = false
 
-    init(_ habits: ServiceHabits, _ id: ClientID) { self.habits = habits }
+    init(_ options: WorkloadOptions, _ id: ClientID) { self.options = options }
 
-    mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
-        guard !isLast else { return .queue(habits.keys[0], .purge) }
+    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+        guard !isQuiescing else { return .queue(options.keys[0], .purge) }
         let padding = String(
             decoding: [UInt8](repeating: UInt8(ascii: "x"), count: prng.int(in: 24_000..<48_000)),
             as: UTF8.self)
         let body = "{\"data\":\"\(operation) \(padding)\"}"
-        return .queue(habits.keys[0], .send(NewMessage(Array(body.utf8))))
+        return .queue(options.keys[0], .send(NewMessage(Array(body.utf8))))
     }
 
-    mutating func take(
-        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    mutating func accept(
+        _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         switch answer.answer(of: Queues.self) {
         case .sent?: return true
@@ -65,28 +66,28 @@ struct HoardUse: ServiceUse {
 }
 
 /// Temporarily revokes the tokens of service clients, and lifts all revocations at the end.
-struct RevocationUse: ServiceUse {
+struct RevocationWorkload: ServiceWorkload {
     /// The callers that may currently be revoked.
     private var revoked: [String] = []
     private var hasBegunClosing = false
 
-    init(_ habits: ServiceHabits, _ id: ClientID) {}
+    init(_ options: WorkloadOptions, _ id: ClientID) {}
 
     var isSatisfied: Bool { hasBegunClosing && revoked.isEmpty }
 
-    mutating func next(_ operation: Int, isLast: Bool, _ prng: inout Prng) -> ServiceMessage {
-        hasBegunClosing = isLast
+    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+        hasBegunClosing = isQuiescing
         let caller = "web/" + SimUsers.user(ofClient: prng.int(in: 2..<9))
-        if isLast, revoked.isEmpty { revoked = [caller] }
-        if let oldest = revoked.first, isLast || prng.chance(2, in: 3) {
+        if isQuiescing, revoked.isEmpty { revoked = [caller] }
+        if let oldest = revoked.first, isQuiescing || prng.chance(2, in: 3) {
             return ServiceMessage(Revocations.self, oldest, command: RevocationCommand.allow)
         }
         if !revoked.contains(caller) { revoked.append(caller) }
         return ServiceMessage(Revocations.self, caller, command: RevocationCommand.revoke)
     }
 
-    mutating func take(
-        _ answer: ServiceMessage, to request: ServiceMessage, isLast: Bool
+    mutating func accept(
+        _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
     ) -> Bool {
         if request.command(to: Revocations.self) == RevocationCommand.allow {
             revoked.removeAll { $0 == request.key }
@@ -107,6 +108,6 @@ extension Options {
         load.hasGreedyCaller = true
         limits.pendingBytes = NodeLimits().pendingBytes
         raft.uncommittedBytes = RaftConfiguration().uncommittedBytes
-        crampedBytes = 0
+        undersizedStateBytes = 0
     }
 }

@@ -5,41 +5,41 @@
 /// changed. This keeps the cost of a step well under a microsecond.
 public struct Checkers: Sendable {
     private var committed = CommittedLog()
-    private var glances = PerNode<Glance?>(nil)
+    private var summaries = PerNode<ReplicaSummary?>(nil)
 
-    private var electionSafety = ElectionSafety()
-    private var termAndVote = TermAndVote()
-    private var leaderAppendOnly = LeaderAppendOnly()
-    private var logMatching = LogMatching()
-    private var leaderCompleteness = LeaderCompleteness()
-    private var stateMachineSafety = StateMachineSafety()
-    private var committedDurable = CommittedDurable()
-    private var stateAgreement = StateAgreement()
-    private var restored = Restored()
-    private var memory = Memory()
+    private var electionSafety = ElectionSafetyChecker()
+    private var termAndVote = TermAndVoteChecker()
+    private var leaderAppendOnly = LeaderAppendOnlyChecker()
+    private var logMatching = LogMatchingChecker()
+    private var leaderCompleteness = LeaderCompletenessChecker()
+    private var stateMachineSafety = StateMachineSafetyChecker()
+    private var committedDurable = CommittedDurableChecker()
+    private var stateAgreement = StateAgreementChecker()
+    private var restore = RestoreChecker()
+    private var memory = MemoryChecker()
     /// The service checkers, in the order of `makeServiceCheckers()`.
     private var services: [any ServiceChecker] = makeServiceCheckers()
     /// The world sets its `limits`, which determine how long message IDs are remembered.
     var chat = ChatChecker()
-    private var clusterTime: ClusterTimeBound
-    private var freshReads = FreshReads()
-    private var presence: Presence
-    private var unready = Unready()
-    private var isolation = Isolation()
-    private var failover = Failover()
-    private var deletionAnswers = DeletionAnswers()
+    private var clusterTime: ClusterTimeChecker
+    private var freshReads = FreshReadChecker()
+    private var presence: PresenceChecker
+    private var readiness = ReadinessChecker()
+    private var isolation = IsolationChecker()
+    private var failover = FailoverChecker()
+    private var deletion = DeletionChecker()
     /// Nil with several clusters, and for a cluster that was not observed from its start.
-    private var told: Told?
+    private var modelChecker: ModelChecker?
     /// The world reports all disturbances to it.
-    var calm = Calm(Calm.Bounds())
-    private var answersExamined = 0
+    var calm = CalmChecker(CalmChecker.Bounds())
+    private var answersChecked = 0
     private var muted: MutedCheckers
 
     /// `drift` is the maximum clock drift in parts per million. Violations of the `muted` checkers
     /// are ignored.
     public init(drift: Int64 = 0, muted: [String] = []) {
-        clusterTime = ClusterTimeBound(drift: drift)
-        presence = Presence(drift: drift)
+        clusterTime = ClusterTimeChecker(drift: drift)
+        presence = PresenceChecker(drift: drift)
         self.muted = MutedCheckers(muted)
     }
 
@@ -47,7 +47,7 @@ public struct Checkers: Sendable {
     /// that the world reports itself, such as a node rejecting a valid directory or a healthy
     /// majority that does not serve.
     public static let names =
-        Checkers().own.map(\.name) + [
+        Checkers().nonServiceCounts.map(\.name) + [
             "recovery", "halt", "peer-fault", "contradiction", "addressing", "edge", "codec",
             "convergence", "liveness", "endless", World.leftovers, World.accessCheck,
         ] + ClusterCheckers.names + makeServiceCheckers().map { type(of: $0).name }
@@ -56,24 +56,24 @@ public struct Checkers: Sendable {
 
     /// Each checker's name and number of comparisons.
     public var exercised: [(name: String, count: Int)] {
-        own + services.map { (type(of: $0).name, $0.exercised) }
+        nonServiceCounts + services.map { (type(of: $0).name, $0.exercised) }
     }
 
     /// Like `exercised`, but without the service checkers.
-    private var own: [(name: String, count: Int)] {
+    private var nonServiceCounts: [(name: String, count: Int)] {
         let first: [any Checker] = [
             electionSafety, termAndVote, leaderAppendOnly, logMatching, leaderCompleteness,
-            stateMachineSafety, committedDurable, stateAgreement, restored, memory, clusterTime,
-            freshReads, presence, calm, unready, isolation, failover,
+            stateMachineSafety, committedDurable, stateAgreement, restore, memory, clusterTime,
+            freshReads, presence, calm, readiness, isolation, failover,
         ]
         return first.map { (type(of: $0).name, $0.exercised) } + [
-            (Told.name, told?.exercised ?? 0), (ChatChecker.name, chat.exercised),
-            ("answers", answersExamined),
+            (ModelChecker.name, modelChecker?.exercised ?? 0), (ChatChecker.name, chat.exercised),
+            ("answers", answersChecked),
         ]
     }
 
     /// How many answers to room deletions were checked.
-    package var deletionsExercised: Int { deletionAnswers.exercised }
+    package var deletionsExercised: Int { deletion.exercised }
 
     /// The highest index that any node knows to be committed.
     var lastCommitted: LogIndex { committed.last }
@@ -82,126 +82,133 @@ public struct Checkers: Sendable {
     mutating func muteAll() { muted = MutedCheckers(Self.names.filter { $0 != "contradiction" }) }
 
     /// Enables the comparison with the reference model, which supports only a single cluster.
-    mutating func listen(_ limits: StateLimits, _ names: ConnectionNames) {
-        told = Told(limits: limits, names: names)
+    mutating func enableModelChecker(_ limits: StateLimits, _ connectionIDs: ConnectionIDMap) {
+        modelChecker = ModelChecker(limits: limits, connectionIDs: connectionIDs)
     }
 
     // MARK: Nodes
 
     @inline(__always)
-    mutating func steps(_ id: NodeID, _ event: NodeEvent, at world: Instant) {
-        isolation.steps(id, event)
+    mutating func willStep(_ id: NodeID, _ event: NodeEvent, at worldTime: Instant) {
+        isolation.willStep(id, event)
         switch event {
         case .request, .disconnected:
-            freshReads.told(id, event, committed: committed.last)
-            presence.told(id, event)
-            deletionAnswers.told(id, event)
-            told?.hears(id, event, at: world)
-            if case .request(_, .chat(.deleteRoom(let room, _))) = event { chat.mayEnd(room) }
+            freshReads.willStep(id, event, committed: committed.last)
+            presence.willStep(id, event)
+            deletion.willStep(id, event)
+            modelChecker?.willStep(id, event, at: worldTime)
+            if case .request(_, .chat(.deleteRoom(let room, _))) = event {
+                chat.deletionRequested(room)
+            }
         case .peer(let sender, .raft(let message)):
             if case .appendResponse(.rejected) = message.body {
                 leaderAppendOnly.rejected(id, by: sender)
             }
-        case .connected, .wallClock, .drain: told?.hears(id, event, at: world)
+        case .connected, .wallClock, .drain: modelChecker?.willStep(id, event, at: worldTime)
         default: break
         }
     }
 
     /// Checks a node after it has handled an event. `localTime` is the time on the node's clock.
     mutating func stepped(
-        _ id: NodeID, _ node: NodeInPlace, _ event: NodeEvent, _ effects: [NodeEffect],
-        reading: Instant, at world: Instant
+        _ id: NodeID, _ node: NodeRef, _ event: NodeEvent, _ effects: [NodeEffect],
+        localTime: Instant, at worldTime: Instant
     ) throws(Violation) {
-        let before = glances[id]
-        try look(at: node, id, effects)
+        let before = summaries[id]
+        try checkStep(of: node, id, effects)
         try muted.filter(
-            calm.stepped(id, node, event, effects, before: before, reading: reading, at: world))
-        if let now = glances[id], now.role == .leader, now.last != before?.last,
+            calm.stepped(
+                id, node, event, effects, before: before, localTime: localTime, at: worldTime))
+        if let now = summaries[id], now.role == .leader, now.last != before?.last,
             now.last.term == now.term, let entry = node.entry(at: now.last.index)
         {
-            try muted.filter(clusterTime.made(id, entry, at: world))
+            try muted.filter(clusterTime.appended(id, entry, at: worldTime))
         }
-        let applied = node.place.pointee.state.applied.index
-        if applied != before?.applied { try checkState(id, node, applied, at: world) }
-        let timeout = node.place.pointee.configuration.limits.inactivityTimeout
-        try muted.filter(presence.stepped(id, effects, timeout: timeout, at: world))
+        let applied = node.pointer.pointee.state.applied.index
+        if applied != before?.applied { try checkState(id, node, applied, at: worldTime) }
+        let timeout = node.pointer.pointee.configuration.limits.inactivityTimeout
+        try muted.filter(presence.stepped(id, effects, timeout: timeout, at: worldTime))
         try checkResponses(id, node, effects, applied)
-        try muted.filter(told?.stepped(id, node.place, event, effects, at: world))
-        try muted.filter(unready.stepped(id, node.place, event, reading: reading))
-        try muted.filter(isolation.stepped(id, node.place, effects))
-        try muted.filter(failover.stepped(id, node.place, event, reading: reading))
-        if memory.isDue() { try muted.filter(memory.look(id, node.place)) }
+        try muted.filter(modelChecker?.stepped(id, node.pointer, event, effects, at: worldTime))
+        try muted.filter(readiness.stepped(id, node.pointer, event, localTime: localTime))
+        try muted.filter(isolation.stepped(id, node.pointer, effects))
+        try muted.filter(failover.stepped(id, node.pointer, event, localTime: localTime))
+        if memory.isDue() { try muted.filter(memory.check(id, node.pointer)) }
     }
 
     /// Checks a node that has just applied entries up to `applied`.
     private mutating func checkState(
-        _ id: NodeID, _ node: NodeInPlace, _ applied: LogIndex, at world: Instant
+        _ id: NodeID, _ node: NodeRef, _ applied: LogIndex, at worldTime: Instant
     ) throws(Violation) {
-        for index in services.indices { try muted.filter(services[index].stepped(id, node.place)) }
-        let digest = node.place.pointee.state.rollingDigest
+        for index in services.indices {
+            try muted.filter(services[index].stepped(id, node.pointer))
+        }
+        let digest = node.pointer.pointee.state.rollingDigest
         try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
-        try muted.filter(clusterTime.applied(id, node.place.pointee.state.stamp, at: world))
+        try muted.filter(clusterTime.applied(id, node.pointer.pointee.state.stamp, at: worldTime))
         if let entry = node.entry(at: applied) { try muted.filter(clusterTime.applied(id, entry)) }
-        if restored.isDue(applied) { try muted.filter(restored.look(id, node.place.pointee.state)) }
+        if restore.isDue(applied) {
+            try muted.filter(restore.check(id, node.pointer.pointee.state))
+        }
     }
 
     /// Checks what a node sends to its clients in one step.
     private mutating func checkResponses(
-        _ id: NodeID, _ node: NodeInPlace, _ effects: [NodeEffect], _ applied: LogIndex
+        _ id: NodeID, _ node: NodeRef, _ effects: [NodeEffect], _ applied: LogIndex
     ) throws(Violation) {
         for position in effects.indices {
             switch effects[position] {
             case .reply(let connection, let message):
-                try muted.filter(freshReads.answers(id, connection, message, from: applied))
+                try muted.filter(freshReads.answered(id, connection, message, from: applied))
                 try muted.filter(
-                    deletionAnswers.answers(id, connection, message) {
-                        node.place.pointee.state.room($0) != nil
+                    deletion.answered(id, connection, message) {
+                        node.pointer.pointee.state.room($0) != nil
                     })
                 guard case .answered(let answer) = message else { continue }
                 for index in services.indices {
-                    try muted.filter(services[index].answers(id, answer, node.place))
+                    try muted.filter(services[index].answered(id, answer, node.pointer))
                 }
             case .deliver(let receivers, let message) where message.isRoomList:
                 for receiver in receivers {
-                    try muted.filter(freshReads.answers(id, receiver, message, from: applied))
+                    try muted.filter(freshReads.answered(id, receiver, message, from: applied))
                 }
             case .deliver(_, .chat(.roomDeleted(let room, _))):
-                try muted.filter(deletionAnswers.deleted(id, room))
+                try muted.filter(deletion.deleted(id, room))
             default: break
             }
         }
     }
 
     /// A leader is transferring its leadership, possibly at an operator's request.
-    mutating func handsOver(_ node: borrowing Node) throws(Violation) {
-        guard let wish = node.followedWish else { return }
+    mutating func transferStarted(_ node: borrowing Node) throws(Violation) {
+        guard let request = node.lastTransferRequest else { return }
         let term = node.raft.term
-        try muted.filter(calm.follows(wish, in: term))
+        try muted.filter(calm.transferStarted(request, in: term))
     }
 
     mutating func crashed(_ id: NodeID) {
-        glances[id] = nil
+        summaries[id] = nil
         freshReads.crashed(id)
         presence.crashed(id)
-        unready.crashed(id)
+        readiness.crashed(id)
         isolation.crashed(id)
         failover.crashed(id)
-        deletionAnswers.crashed(id)
-        told?.crashed(id)
+        deletion.crashed(id)
+        modelChecker?.crashed(id)
     }
 
     /// A node's data directory was replaced by an older copy.
-    mutating func setBack(_ id: NodeID) { committedDurable.setBack(id) }
+    mutating func diskRolledBack(_ id: NodeID) { committedDurable.diskRolledBack(id) }
 
     /// A node started, either for the first time or from its disk.
-    mutating func restarted(_ id: NodeID, _ node: NodeInPlace) throws(Violation) {
-        calm.starts(id)
+    mutating func restarted(_ id: NodeID, _ node: NodeRef) throws(Violation) {
+        calm.started(id)
         failover.restarted(id)
-        try cameBack(id, node)
-        let applied = node.place.pointee.state.applied.index
-        told?.restarted(id, applied)
+        try checkRestart(id, node)
+        let applied = node.pointer.pointee.state.applied.index
+        modelChecker?.restarted(id, applied)
         if applied > .zero {
-            let digest = node.place.pointee.state.rollingDigest
+            let digest = node.pointer.pointee.state.rollingDigest
             try muted.filter(stateAgreement.applied(id, upTo: applied, digest))
         }
     }
@@ -212,13 +219,13 @@ public struct Checkers: Sendable {
     /// Their logs, commit indexes and durable indexes become the baseline, and must already be
     /// consistent. `clusterTime` is an upper bound on the cluster time of any leader.
     package mutating func adopt(
-        _ nodes: [(NodeID, Node, HardState)], clusterTime passed: Interval
+        _ nodes: [(NodeID, Node, HardState)], clusterTime elapsed: Interval
     ) throws(Violation) {
-        clusterTime.adopt(passed)
-        told = nil
+        clusterTime.adopt(elapsed)
+        modelChecker = nil
         var base = SnapshotPoint.zero
         for (id, node, hardState) in nodes {
-            let now = withUnsafePointer(to: node) { NodeInPlace(place: $0).glance }
+            let now = withUnsafePointer(to: node) { NodeRef(pointer: $0).summary }
             if now.start.index > base.index { base = now.start }
             committedDurable.adopt(id, now)
             termAndVote.adopt(id, hardState, now)
@@ -226,7 +233,7 @@ public struct Checkers: Sendable {
         committed = CommittedLog(after: base)
         for (id, node, _) in nodes {
             try withUnsafePointer(to: node) { (node) throws(Violation) in
-                try restarted(id, NodeInPlace(place: node))
+                try restarted(id, NodeRef(pointer: node))
             }
         }
     }
@@ -238,8 +245,8 @@ public struct Checkers: Sendable {
     ) throws(Violation) {
         switch observation {
         case .invoked, .returned, .abandoned:
-            for place in services.indices {
-                try muted.filter(services[place].observed(client, observation, at: now))
+            for index in services.indices {
+                try muted.filter(services[index].observed(client, observation, at: now))
             }
         case .submitted, .refused, .acknowledged, .joined, .received, .detached:
             try muted.filter(chat.observed(client, observation, at: now))
@@ -252,77 +259,77 @@ public struct Checkers: Sendable {
         if let first = nodes.first { try finished(first.state, of: first.configuration.id) }
         try muted.filter(stateAgreement.finished(nodes))
         for node in nodes.prefix(1) {
-            if restored.isDue(LogIndex(node.state.applied.index.rawValue * 2)) {
-                try muted.filter(restored.look(node.configuration.id, node.state))
+            if restore.isDue(LogIndex(node.state.applied.index.rawValue * 2)) {
+                try muted.filter(restore.check(node.configuration.id, node.state))
             }
-            try muted.filter(restored.beginAnew(node.configuration.id, node.state))
+            try muted.filter(restore.checkRefounding(node.configuration.id, node.state))
         }
         for node in nodes.dropFirst() {
             try muted.filter(chat.compare(of: node.configuration.id, with: node.state.history(of:)))
         }
-        try muted.filter(told?.finished(nodes))
+        try muted.filter(modelChecker?.finished(nodes))
     }
 
     /// Compares what clients observed with a node's final state, once all requests are answered.
     public mutating func finished(_ state: ReplicatedState, of node: NodeID) throws(Violation) {
-        for place in services.indices { try muted.filter(services[place].finished(state)) }
+        for index in services.indices { try muted.filter(services[index].finished(state)) }
         try muted.filter(chat.compare(of: node, with: state.history(of:)))
     }
 
     /// Compares the final members of each room with the clients that believe they are members.
-    mutating func parted(_ clients: [SimClient], _ nodes: [Node]) throws(Violation) {
-        try muted.filter(presence.finished(clients.flatMap(\.seats), nodes))
+    mutating func checkMemberships(_ clients: [SimClient], _ nodes: [Node]) throws(Violation) {
+        try muted.filter(presence.finished(clients.flatMap(\.memberships), nodes))
     }
 
     /// Throws if a client received an answer that does not match its request.
-    public mutating func answered(_ clients: [SimClient]) throws(Violation) {
+    public mutating func checkAnswers(_ clients: [SimClient]) throws(Violation) {
         for (number, client) in clients.enumerated() {
-            answersExamined += client.answerCount
-            guard let surprise = client.surprise, !isMuted("answers") else { continue }
-            throw Violation("answers", "client \(number): \(surprise)")
+            answersChecked += client.answerCount
+            guard let unexpected = client.unexpectedAnswer, !isMuted("answers") else { continue }
+            throw Violation("answers", "client \(number): \(unexpected)")
         }
     }
 
     // MARK: Consensus
 
     /// Runs the Raft checkers on a replica after a step.
-    mutating func look(
-        at node: some Replica, _ id: NodeID, _ effects: [NodeEffect]
+    mutating func checkStep(
+        of node: some Replica, _ id: NodeID, _ effects: [NodeEffect]
     ) throws(Violation) {
-        let now = node.glance
+        let now = node.summary
         for position in effects.indices {
             switch effects[position] {
             case .send(let receiver, .raft(let message)):
-                try muted.filter(termAndVote.sends(id, to: receiver, message, now))
-                committedDurable.sends(id, message, now)
-                try muted.filter(leaderAppendOnly.sends(id, to: receiver, message, now))
+                try muted.filter(termAndVote.sent(id, to: receiver, message, now))
+                committedDurable.sent(id, message, now)
+                try muted.filter(leaderAppendOnly.sent(id, to: receiver, message, now))
             case .persist(let write, _):
-                try muted.filter(committedDurable.writes(id, write, committed))
-                try muted.filter(logMatching.writes(id, write.entries, node))
-            case .send(_, .hello), .send(_, .images), .send(_, .takeName), .send(_, .removed),
+                try muted.filter(committedDurable.willWrite(id, write, committed))
+                try muted.filter(logMatching.willWrite(id, write.entries, node))
+            case .send(_, .hello), .send(_, .images), .send(_, .assignID), .send(_, .removed),
                 .saveSnapshot, .compactLog, .reply, .deliver,
                 .close, .note, .halt, .call, .abandonCall, .imageFile:
                 break
             }
         }
-        let before = glances[id]
+        let before = summaries[id]
         guard before != now else { return }
-        glances[id] = now
+        summaries[id] = now
         try changed(id, from: before, to: now, node)
     }
 
     /// Runs the Raft checkers on a replica that has just started.
-    mutating func cameBack(_ id: NodeID, _ node: some Replica) throws(Violation) {
-        let now = node.glance
+    mutating func checkRestart(_ id: NodeID, _ node: some Replica) throws(Violation) {
+        let now = node.summary
         try muted.filter(termAndVote.restarted(id, now))
         try muted.filter(committedDurable.restarted(id, now, node, committed))
         try muted.filter(logMatching.restarted(id, now, node))
-        glances[id] = now
+        summaries[id] = now
         try changed(id, from: nil, to: now, node)
     }
 
     private mutating func changed(
-        _ id: NodeID, from before: Glance?, to now: Glance, _ node: some Replica
+        _ id: NodeID, from before: ReplicaSummary?, to now: ReplicaSummary, _ node: some Replica
     ) throws(Violation) {
         if let before, before.isInRepair, !now.isInRepair {
             try muted.filter(committedDurable.restarted(id, now, node, committed))
@@ -330,7 +337,7 @@ public struct Checkers: Sendable {
         if let before {
             try muted.filter(termAndVote.changed(id, from: before, to: now))
             try muted.filter(leaderAppendOnly.changed(id, from: before, to: now, node))
-            try muted.filter(leaderCompleteness.commits(id, from: before, to: now, node))
+            try muted.filter(leaderCompleteness.checkCommit(id, from: before, to: now, node))
         }
         if now.role == .leader, before?.role != .leader || before?.term != now.term {
             try muted.filter(electionSafety.changed(id, to: now))
@@ -342,7 +349,7 @@ public struct Checkers: Sendable {
         try muted.filter(stateMachineSafety.changed(id, from: before, to: now, node, &committed))
         if committed.last > known {
             try muted.filter(
-                committedDurable.commits(id, upTo: committed.last, by: node.voters, committed))
+                committedDurable.checkCommit(id, upTo: committed.last, by: node.voters, committed))
         }
     }
 }

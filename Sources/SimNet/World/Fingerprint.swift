@@ -119,7 +119,7 @@ extension Digest {
     private mutating func combine(_ message: PeerMessage) {
         switch message {
         case .images(let message): message.digest(into: &self)
-        case .takeName(let id): combine(UInt64(id.rawValue) << 8 | 95)
+        case .assignID(let id): combine(UInt64(id.rawValue) << 8 | 95)
         case .removed: combine(96)
         case .hello(let hello):
             combine(hello.incarnation.rawValue)

@@ -15,7 +15,7 @@ enum Junk: UInt8, CaseIterable, Sendable {
 
     /// True if the node must reject it on arrival. It cannot reject a partial frame, which may
     /// still be completed.
-    var isRefused: Bool { self != .half }
+    var mustBeRejected: Bool { self != .half }
 
     /// The bytes sent on an open WebSocket.
     func frames(_ prng: inout Prng) -> [UInt8] {
@@ -58,7 +58,7 @@ extension World {
     // MARK: Clients
 
     /// Sometimes sends junk in place of a request or a handshake; returns true if it did.
-    mutating func spoil(_ client: Int, isHandshake: Bool) -> Bool {
+    mutating func injectJunk(_ client: Int, isHandshake: Bool) -> Bool {
         guard options.garbageChance > 0, phase == .chaos,
             clientLinks[client].prng.next() & 0xFFFF < options.garbageChance
         else { return false }
@@ -69,24 +69,24 @@ extension World {
         let bytes =
             isHandshake
             ? junk.handshake(&clientLinks[client].prng) : junk.frames(&clientLinks[client].prng)
-        clientLinks[client].wire?.isGarbled = true
+        clientLinks[client].webSocket?.isGarbled = true
         sendToHost(client, bytes)
-        if junk.isRefused, let sent = clientLinks[client].wire?.sent {
-            clientLinks[client].wire?.refusedBy = sent
+        if junk.mustBeRejected, let sent = clientLinks[client].webSocket?.sent {
+            clientLinks[client].webSocket?.rejectionDueAt = sent
         }
         return true
     }
 
     /// Counts the bytes that arrived. Once all the junk has arrived, the host must have rejected
     /// it.
-    mutating func checkRefused(_ count: Int, _ client: Int, _ epoch: UInt32) {
+    mutating func checkRejected(_ count: Int, _ client: Int, _ epoch: UInt32) {
         guard verdict == nil, clientLinks[client].epoch == epoch,
-            var wire = clientLinks[client].wire
+            var wire = clientLinks[client].webSocket
         else { return }
         wire.arrived += count
-        clientLinks[client].wire?.arrived = wire.arrived
-        guard let end = wire.refusedBy, wire.arrived >= end, wire.edge.isOpen else { return }
-        fail("edge", "the junk of client \(client) is taken")
+        clientLinks[client].webSocket?.arrived = wire.arrived
+        guard let end = wire.rejectionDueAt, wire.arrived >= end, wire.edge.isOpen else { return }
+        fail("edge", "the node accepts the junk of client \(client)")
     }
 
     // MARK: Members
@@ -124,6 +124,6 @@ extension World {
         step(host, .peer(peer, .raft(RaftMessage(group: .main, term: term, body: body))))
         isForging = false
         guard verdict == nil, statistics.marks[refused] == before else { return }
-        fail("peer-fault", "\(hosts[host].id) takes a forged message: \(body)")
+        fail("peer-fault", "\(hosts[host].id) accepts a forged message: \(body)")
     }
 }

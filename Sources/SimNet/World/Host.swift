@@ -23,30 +23,30 @@ package struct Host: Sendable {
 
     package var status = Status.down
     /// Counts starts and stops. Events of an earlier epoch are dropped.
-    package var life: UInt32 = 0
+    package var processEpoch: UInt32 = 0
     /// Events that arrived while the node was paused or busy, oldest first.
     var inbox: [Scheduled] = []
     /// The number of events at the start of `inbox` that were already handled.
-    var inboxDone = 0
+    var inboxHandled = 0
     /// The node handles no event before this time.
     var busyUntil: Int64 = 0
     /// How long each step takes, in nanoseconds; 0 unless a fault slows the node down.
     var stepCost: Int64 = 0
     /// The index in the plan of the fault that set `stepCost`.
     var slowedBy = 0
-    var wakes = false
+    var isWakeScheduled = false
     /// A crash that waits for a certain step.
     var ambush: Ambush?
     /// The node's next deadline.
     package var deadline: Instant?
     /// The deadline for which a tick is scheduled, on the host's clock.
-    var tickFor = Instant.distantFuture
+    var scheduledTick = Instant.distantFuture
     /// Distinguishes the scheduled tick from outdated ones.
     var tickEpoch: UInt32 = 0
     /// The value of `tickEpoch` when the leftover check began.
-    var restingTicks: UInt32 = 0
+    var tickEpochAtLeftoverCheck: UInt32 = 0
     /// The leftover check found this node clean.
-    var isTidy = false
+    var isClean = false
     /// The last reading of the monotonic clock, which never goes back.
     package var lastNow = Instant.zero
     /// The wall-clock time that the node received last.
@@ -54,11 +54,11 @@ package struct Host: Sendable {
     /// True while the effects of a step are being performed. Events that they cause wait in
     /// `deferredEvents`.
     var isStepping = false
-    var caused: [NodeEvent] = []
+    var deferredEvents: [NodeEvent] = []
     /// The host's ends of HTTP connections.
     var http: [ConnectionID: HTTPServerEnd] = [:]
     /// The messages between these and the node while a batch is late; otherwise nil.
-    var mail: [Letter]?
+    var lateBatch: [ConversationMessage]?
     /// The epoch of each client's open connection, 0 where there is none.
     var connected: [UInt32]
     /// Connections whose clients vanished without closing them. The node still considers them open.
@@ -72,26 +72,26 @@ package struct Host: Sendable {
     /// The index in the plan of the fault that set `diskFactor`.
     var diskSlowedBy = 0
     /// No write completes before this time.
-    var diskStalled: Int64 = 0
+    var diskStalledUntil: Int64 = 0
     /// The fault that hits the next write of the log.
     var nextWriteFault: Fault?
 
     /// When the node goes down next, a bit in the last synced part of the log flips.
-    var tailRots = false
+    var hasPendingTailRot = false
     /// A fault damaged the data directory, so the node may refuse to start.
     var isDamaged = false
     /// Only the tail of the log was damaged, and the node is fetching it from the other members.
-    var isTailRotten = false
+    var isTailDamaged = false
     /// The directory was once restored from an older copy.
-    var wasSetBack = false
+    var wasRestored = false
     /// The last backup of the directory.
-    var copy: DiskCopy?
+    var backup: DiskBackup?
     /// The directory was emptied, and the cluster has not accepted the new one as a member yet.
     var isWiped = false
     /// The host belongs to the majority that must serve in the liveness phase.
     var isCore = true
     /// The node is configured with limits that are too low, such as `undersizedStateBytes`.
-    var isCramped = false
+    var isUndersized = false
     /// The newest cluster version that the node's binary supports.
     package var version = NodeConfiguration.newestVersion
     /// The node is not started again.
@@ -105,15 +105,15 @@ package struct Host: Sendable {
     var stumble: Stumble?
 
     /// Random stream for the lateness of ticks.
-    var ticks: Prng
+    var tickStream: Prng
     /// Random stream for the duration of writes.
-    var writes: Prng
+    var writeStream: Prng
     /// Random stream for the details of faults. Planned faults reseed it from their salt.
-    var fate: Prng
+    var faultStream: Prng
 }
 
 /// A copy of a data directory, with the node's term and vote at that time.
-struct DiskCopy: Sendable {
+struct DiskBackup: Sendable {
     let disk: Disk
     let term: Term
     let vote: NodeID?
@@ -136,7 +136,7 @@ struct Stumble: Sendable {
 struct Ambush: Sendable {
     var kind: StepKind
     /// How many such steps to skip first.
-    var left: Int
+    var remaining: Int
     /// The effects that the node still performs before it dies.
     var last: LastEffects
     /// What the disk loses.
@@ -170,31 +170,33 @@ package struct HostStorage: Sendable {
     /// A batch has begun and accepts writes until `iterationEnd`.
     var isBatchOpen = false
     /// The end of the event loop iteration that began the batch.
-    var turnEnds: Int64 = 0
+    var iterationEnd: Int64 = 0
     /// The file operations of the log write in progress. They take effect when it completes.
-    var logSteps: [FileOperation] = []
+    var logOperations: [FileOperation] = []
     /// The end of the log after these operations.
     var logEnd: LogPosition?
     /// The token of the newest write in progress.
     var logToken: UInt64 = 0
     var isLogBusy = false
     /// Writes that wait for the next batch.
-    var gathered: [LogWrite] = []
+    var queued: [LogWrite] = []
     /// The token of the newest of them.
-    var gatheredToken: UInt64 = 0
+    var queuedToken: UInt64 = 0
 
     /// The file operations of the background job in progress.
-    var sideSteps: [FileOperation] = []
-    var isSideBusy = false
+    var backgroundOperations: [FileOperation] = []
+    var isBackgroundBusy = false
     /// Background jobs, in order. The first one is in progress if `isBackgroundBusy`.
-    var side: [SideJob] = []
+    var backgroundJobs: [BackgroundJob] = []
 
     /// True while a write is not synced.
-    var isWriting: Bool { !logSteps.isEmpty || !sideSteps.isEmpty || !gathered.isEmpty }
+    var isWriting: Bool {
+        !logOperations.isEmpty || !backgroundOperations.isEmpty || !queued.isEmpty
+    }
 
     /// True while a snapshot is being written.
     var isSavingSnapshot: Bool {
-        if case .save? = side.first { isSideBusy } else { false }
+        if case .save? = backgroundJobs.first { isBackgroundBusy } else { false }
     }
 
     /// The directory was closed cleanly, so recovery detects damage to any byte of the log.
@@ -206,16 +208,16 @@ package struct HostStorage: Sendable {
     mutating func closeBatch() {
         if case .none = writer { return }
         isBatchOpen = false
-        logSteps = writer!.append(gathered)
-        logSteps += writer!.syncOperations
-        gathered.removeAll(keepingCapacity: true)
-        logToken = gatheredToken
+        logOperations = writer!.append(queued)
+        logOperations += writer!.syncOperations
+        queued.removeAll(keepingCapacity: true)
+        logToken = queuedToken
         logEnd = writer!.end
     }
 }
 
 /// Disk work other than writing the log.
-enum SideJob: Sendable {
+enum BackgroundJob: Sendable {
     /// Save a snapshot, and report it with the token.
     case save(Snapshot, token: UInt64)
     /// Remove files that a snapshot has replaced.

@@ -12,72 +12,80 @@ extension World {
             clientLinks[client].isMuted = true
         }
         // All sessions must expire first, also those of nodes that are gone.
-        let life = max(options.state.clientSessionLife, options.state.nodeSessionLife)
-        push(.checkConverged, after: life + .seconds(2))
+        let lifetime = max(options.state.clientSessionLife, options.state.nodeSessionLife)
+        push(.checkConverged, after: lifetime + .seconds(2))
     }
 
     /// Polls each node of the core until it has no leftovers. Fails if it still has some after
     /// `leftoverCheckSpan`, or ticks too often.
-    mutating func checkLeft() {
-        if restingSince == 0 {
-            restingSince = now
-            for host in hosts.indices { hosts[host].restingTicks = hosts[host].tickEpoch }
+    mutating func checkLeftovers() {
+        if leftoverCheckStart == 0 {
+            leftoverCheckStart = now
+            for host in hosts.indices {
+                hosts[host].tickEpochAtLeftoverCheck = hosts[host].tickEpoch
+            }
         }
-        let isOver = now >= restingSince + World.restingSpan.nanoseconds
-        for host in hosts.indices where hosts[host].isCore && !hosts[host].isTidy {
-            let left = leftovers(host)
-            hosts[host].isTidy = left.isEmpty
-            guard isOver, let first = left.first else { continue }
+        let isOver = now >= leftoverCheckStart + World.leftoverCheckSpan.nanoseconds
+        for host in hosts.indices where hosts[host].isCore && !hosts[host].isClean {
+            let found = leftovers(host)
+            hosts[host].isClean = found.isEmpty
+            guard isOver, let first = found.first else { continue }
             return endLeaving("\(hosts[host].id) still has \(first.count) \(first.name)")
         }
         guard isOver else { return push(.checkConverged, after: .milliseconds(50)) }
         for host in hosts.indices where hosts[host].isCore {
-            let ticks = Int(hosts[host].tickEpoch &- hosts[host].restingTicks)
-            guard ticks > World.mostTicks else { continue }
-            return endLeaving("\(hosts[host].id) is still woken, \(ticks) times in two seconds")
+            let ticks = Int(hosts[host].tickEpoch &- hosts[host].tickEpochAtLeftoverCheck)
+            guard ticks > World.maxTicks else { continue }
+            return endLeaving("\(hosts[host].id) still ticks \(ticks) times in two seconds")
         }
-        leftoversCompared += 1
+        leftoverChecks += 1
         endLeaving(nil)
     }
 
     private mutating func endLeaving(_ problem: String?) {
         phase = .finished
-        if let problem, !isBeyondHelp { fail(World.leftovers, "all have left, and " + problem) }
+        if let problem, !hasLostQuorum {
+            fail(World.leftovers, "all clients have left, but " + problem)
+        }
         if verdict == nil { verdict = .held }
     }
 
-    private static var restingSpan: Interval { .seconds(2) }
+    private static var leftoverCheckSpan: Interval { .seconds(2) }
     /// The maximum number of ticks in that span. It allows for heartbeats, upkeep and session
     /// renewals.
-    private static let mostTicks = 200
+    private static let maxTicks = 200
 
     /// Everything that a node still holds in memory or on disk although nothing needs it.
     private func leftovers(_ host: Int) -> [(name: String, count: Int)] {
-        var left = nodes[host].holdings.filter { $0.count > 0 }.map { ("\($0.name)", $0.count) }
+        var found = nodes[host].resourceCounts.filter { $0.count > 0 }.map {
+            ("\($0.name)", $0.count)
+        }
         // Each renewal of a node's session discards the outcome of the previous one. A node outside
         // the core may never receive that outcome.
         let state = nodes[host].state
         let disturbed = hosts.filter { !$0.isCore }.compactMap { state.nodeSession(of: $0.id) }
         for (id, session) in state.sessions.table
         where session.outcomes.count > 2 && !disturbed.contains(id) {
-            left.append(("outcomes of a session", session.outcomes.count))
+            found.append(("outcomes of a session", session.outcomes.count))
         }
         // An unfinished upload may still continue. And if a node is down or lost its disk, the
         // others keep waiting for pieces that only it had.
         let uploads = state.services.state(of: Images.self)
-        let rests = hosts[host].images.files.contains { uploads?[$0.key.text]?.isWhole == false }
-        if rests || hosts.contains(where: { !$0.isCore || !$0.images.lost.isEmpty }) {
-            left.removeAll { $0.0 == "copies" }
+        let hasUnfinishedUpload = hosts[host].images.files.contains {
+            uploads?[$0.key.text]?.isComplete == false
+        }
+        if hasUnfinishedUpload || hosts.contains(where: { !$0.isCore || !$0.images.lost.isEmpty }) {
+            found.removeAll { $0.0 == "copies" }
         }
         let connected = hosts[host].connected.count { $0 != 0 }
-        if connected > 0 { left.append(("connections of the world", connected)) }
-        return left + filesLeft(host)
+        if connected > 0 { found.append(("connections of the world", connected)) }
+        return found + leftoverFiles(host)
     }
 
     /// Superfluous files. Expected are the identity, a snapshot and the log after it.
     ///
     /// Older snapshots may stay until the next one is saved, if a crash interrupted their removal.
-    private func filesLeft(_ host: Int) -> [(name: String, count: Int)] {
+    private func leftoverFiles(_ host: Int) -> [(name: String, count: Int)] {
         var temporary = 0
         var snapshots = 0
         var (logBytes, snapshotBytes) = (0, options.limits.snapshotLogBytes)
@@ -91,13 +99,13 @@ extension World {
             case .identity, .syncMark, .other: break
             }
         }
-        var left: [(name: String, count: Int)] = []
-        if temporary > 0 { left.append(("temporary files", temporary)) }
-        if snapshots > 3 { left.append(("snapshots", snapshots)) }
+        var found: [(name: String, count: Int)] = []
+        if temporary > 0 { found.append(("temporary files", temporary)) }
+        if snapshots > 3 { found.append(("snapshots", snapshots)) }
         // The headers of batches may double the size of the applied entries, and a file of the log
         // stays until a snapshot covers all of it.
         let limit = 4 * snapshotBytes + 2 * options.segmentBytes + 256 << 10
-        if logBytes > limit { left.append(("bytes of log", logBytes)) }
-        return left
+        if logBytes > limit { found.append(("bytes of log", logBytes)) }
+        return found
     }
 }

@@ -1,7 +1,7 @@
 // The end of a run: the faults stop for a majority, which must then serve and converge.
 extension World {
     /// Begins the liveness phase: the faults stop for the core and continue for the other hosts.
-    mutating func settle() {
+    mutating func beginSettling() {
         phase = .settling
         chooseCore()
         rules.removeAll()
@@ -9,9 +9,9 @@ extension World {
         note { "the faults stop for \($0.hosts.filter(\.isCore).map(\.id))" }
         healPaths()
         // A write that hangs on a stalled disk does not complete earlier.
-        let stalled = hosts.map(\.diskStalled).max() ?? 0
-        for host in hosts.indices where !hosts[host].isCore { afflict(host) }
-        for host in hosts.indices where hosts[host].isCore { relieve(host) }
+        let stalled = hosts.map(\.diskStalledUntil).max() ?? 0
+        for host in hosts.indices where !hosts[host].isCore { applyCondition(host) }
+        for host in hosts.indices where hosts[host].isCore { clearFaults(host) }
         for host in hosts.indices {
             for connection in hosts[host].vanishedConnections {
                 push(
@@ -23,7 +23,7 @@ extension World {
             for b in hosts.indices where a != b && hosts[b].isCore {
                 network.update(a, b) {
                     $0.isQuiet = true
-                    $0.clogged = 0
+                    $0.cloggedUntil = 0
                 }
             }
         }
@@ -45,32 +45,34 @@ extension World {
     /// Until every node has the first membership on disk, the core is all undamaged hosts, because
     /// the first start needs all members.
     private mutating func chooseCore() {
-        let whole = hosts.indices.filter {
+        let undamaged = hosts.indices.filter {
             !hosts[$0].isDamaged && !hosts[$0].isWiped && hosts[$0].status != .lost
         }
         // After removals, fewer hosts may be left.
-        let majority = min(hosts.count / 2 + 1, whole.count)
+        let majority = min(hosts.count / 2 + 1, undamaged.count)
         // A log with a damaged tail is soon repaired if all other members are available.
-        let healing = hosts.indices.filter {
-            hosts[$0].isTailRotten && hosts[$0].status == .up && nodes[$0].raft.isInRepair
+        let repairing = hosts.indices.filter {
+            hosts[$0].isTailDamaged && hosts[$0].status == .up && nodes[$0].raft.isInRepair
         }
-        if !healing.isEmpty, whole.count + healing.count == hosts.count {
+        if !repairing.isEmpty, undamaged.count + repairing.count == hosts.count {
             for host in hosts.indices { hosts[host].isCore = true }
             return
         }
-        var core = Array(whole)
-        if isBootstrapped, let wanted = plan.ending.core {
-            core = whole.filter { wanted.contains($0) }
-            let others = whole.filter { !wanted.contains($0) }
+        var core = Array(undamaged)
+        if isBootstrapped, let wanted = plan.finalPhase.core {
+            core = undamaged.filter { wanted.contains($0) }
+            let others = undamaged.filter { !wanted.contains($0) }
             core += others.prefix(max(0, majority - core.count))
         }
         // During a membership change, a majority may need other voters.
-        if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) { core = whole }
+        if !core.allSatisfy({ isMajority(core, of: nodes[$0].raft.quorum.voters) }) {
+            core = undamaged
+        }
         for host in hosts.indices { hosts[host].isCore = core.contains(host) }
     }
 
     /// True if no majority is left, because members were removed while others were damaged.
-    var isBeyondHelp: Bool {
+    var hasLostQuorum: Bool {
         let core = hosts.indices.filter { hosts[$0].isCore }
         return core.isEmpty
             || !core.allSatisfy { isMajority(core, of: nodes[$0].raft.quorum.voters) }
@@ -81,35 +83,35 @@ extension World {
         return present > voters.count / 2
     }
 
-    private mutating func afflict(_ host: Int) {
-        let rest = plan.ending.rest(of: host)
-        note { "\($0.hosts[host].id) stays \(rest)" }
-        switch rest {
+    private mutating func applyCondition(_ host: Int) {
+        let condition = plan.finalPhase.condition(of: host)
+        note { "\($0.hosts[host].id) stays \(condition)" }
+        switch condition {
         case .down:
             crash(host, .nothing)
             hosts[host].staysDown = true
         case .cutOff, .heardOnly, .hearsOnly:
             for peer in hosts.indices where peer != host {
-                if rest != .heardOnly { network.update(host, peer) { $0.isCut = true } }
-                if rest != .hearsOnly { network.update(peer, host) { $0.isCut = true } }
+                if condition != .heardOnly { network.update(host, peer) { $0.isCut = true } }
+                if condition != .hearsOnly { network.update(peer, host) { $0.isCut = true } }
             }
         case .connected: break
         }
     }
 
-    private mutating func relieve(_ host: Int) {
+    private mutating func clearFaults(_ host: Int) {
         hosts[host].unreachableUntil = 0
         hosts[host].ambush = nil
         hosts[host].stepCost = 0
         hosts[host].diskFactor = 1
-        hosts[host].diskStalled = min(hosts[host].diskStalled, now)
+        hosts[host].diskStalledUntil = min(hosts[host].diskStalledUntil, now)
         hosts[host].nextWriteFault = nil
         let waitsForOthers = nodes[host].raft.isInRepair && !hosts.allSatisfy(\.isCore)
         let isOld = hosts[host].version < NodeConfiguration.newestVersion
-        if hosts[host].isCramped || waitsForOthers || isOld {
+        if hosts[host].isUndersized || waitsForOthers || isOld {
             // The operator restarts the node with higher limits, with `--accept-loss`, or with the
             // new binary.
-            hosts[host].isCramped = false
+            hosts[host].isUndersized = false
             crash(host, .nothing)
         }
         if hosts[host].busyUntil > now {
@@ -121,17 +123,17 @@ extension World {
 
     /// Ends the run when the core has served and converged, or when its time is over.
     mutating func checkConverged() {
-        if phase == .leaving { return checkLeft() }
+        if phase == .leaving { return checkLeftovers() }
         guard phase == .settling else { return }
         let core = now >= options.duration.nanoseconds ? convergedCore : nil
         // A world of several clusters continues until all of them have converged.
-        if let core, abroad == nil { return finish(core) }
+        if let core, remoteClusters == nil { return finish(core) }
         let start = max(options.duration - options.settling, .zero)
         guard core == nil, now > (start + options.livenessBound).nanoseconds else {
             return push(.checkConverged, after: .milliseconds(20))
         }
         phase = .finished
-        verdict = checkers.isMuted("liveness") || isBeyondHelp ? .held : .stuck(explainStuck())
+        verdict = checkers.isMuted("liveness") || hasLostQuorum ? .held : .stuck(explainStuck())
     }
 
     /// The nodes of the core, if they have served all clients, applied the same entries and have no
@@ -141,30 +143,30 @@ extension World {
         let isServed = clients.indices.allSatisfy {
             !takesPart($0) || clients[$0].isSatisfied || isAheadOfCluster($0)
         }
-        let isEven = core.allSatisfy {
+        let isConverged = core.allSatisfy {
             hosts[$0].status == .up && nodes[$0].pendingCount == 0
                 && nodes[$0].state.applied == nodes[core[0]].state.applied
                 && nodes[$0].raft.commitIndex == nodes[core[0]].raft.commitIndex
         }
-        return phase == .settling && isServed && isEven && missingImages(core).isEmpty
-            && overdueLeavers(core).isEmpty ? core : nil
+        return phase == .settling && isServed && isConverged && missingImages(core).isEmpty
+            && overdueRemovals(core).isEmpty ? core : nil
     }
 
     /// Members that are marked for removal and could be removed, but are still present.
-    private func overdueLeavers(_ core: [Int]) -> [String] {
-        guard !checkers.isMuted(Standings.name),
+    private func overdueRemovals(_ core: [Int]) -> [String] {
+        guard !checkers.isMuted(MembershipChecker.name),
             let leader = core.first(where: { nodes[$0].raft.role == .leader })
         else { return [] }
         switch nodes[leader].memberObstacle {
         case .learner?, .majority?: return []
         case .images?, nil:
-            return nodes[leader].leavers.map { "\($0) is to leave and is still there" }
+            return nodes[leader].leavers.map { "\($0) is marked for removal but still a member" }
         }
     }
 
     /// Complete images that a node of the core lacks although it could fetch them.
     private func missingImages(_ core: [Int]) -> [String] {
-        guard !checkers.isMuted(Uploads.name) else { return [] }
+        guard !checkers.isMuted(ImageChecker.name) else { return [] }
         let members = core.filter { nodes[$0].members.contains(hosts[$0].id) }
         let missing = members.map { nodes[$0].state.images.missing(at: hosts[$0].id) }
         return zip(members, missing).flatMap { host, ids in
@@ -182,7 +184,7 @@ extension World {
         else { return false }
         let since =
             switch clients[client] {
-            case .service(let user): user.neededVersion
+            case .service(let user): user.requiredVersion
             case .images: Images.since
             case .chat: UInt32(0)
             }
@@ -206,11 +208,13 @@ extension World {
         }
         do throws(Violation) {
             try checkImages(on: core)
-            try checkers.answered(clients)
+            try checkers.checkAnswers(clients)
             try checkers.finished(core.map { nodes[$0] })
             // The `federation` checker verifies room members from other clusters.
-            if abroad == nil { try checkers.parted(clients, core.map { nodes[$0] }) }
-            if options.leaves, abroad == nil { beginLeaving() } else { verdict = .held }
+            if remoteClusters == nil {
+                try checkers.checkMemberships(clients, core.map { nodes[$0] })
+            }
+            if options.leaves, remoteClusters == nil { beginLeaving() } else { verdict = .held }
         } catch {
             fail(error)
         }
@@ -230,10 +234,10 @@ extension World {
                     + " \(nodes[host].state.applied.index.rawValue)")
         }
         let core = hosts.indices.filter { hosts[$0].isCore }
-        lines += missingImages(core) + overdueLeavers(core)
+        lines += missingImages(core) + overdueRemovals(core)
         let waiting = clients.indices.filter { takesPart($0) && !clients[$0].isSatisfied }
         for client in waiting {
-            lines.append("client \(client) waits for \(clients[client].waitsFor)")
+            lines.append("client \(client) waits for \(clients[client].statusDescription)")
         }
         return lines.joined(separator: "; ")
     }

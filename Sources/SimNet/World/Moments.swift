@@ -1,7 +1,7 @@
 /// Counts the rare moments that a node cannot detect by itself; see `BranchPoint`.
 package struct Moments: Equatable, Sendable {
     package var leaderChanges: UInt64 = 0
-    package var leadersBeside: UInt64 = 0
+    package var concurrentLeaders: UInt64 = 0
     package var suffixesLeft: UInt64 = 0
     package var snapshotsOverSuffix: UInt64 = 0
     package var crashesBeforeSync: UInt64 = 0
@@ -20,10 +20,10 @@ extension World {
             if raft.term > Term(1), raft.log.lastIndex > raft.commitIndex.next {
                 moments.leaderChanges += 1
             }
-            let isBeside = hosts.indices.contains {
+            let hasOtherLeader = hosts.indices.contains {
                 $0 != host && hosts[$0].status == .up && nodes[$0].raft.role == .leader
             }
-            if isBeside { moments.leadersBeside += 1 }
+            if hasOtherLeader { moments.concurrentLeaders += 1 }
         }
         if marks.contains(.steppedDownOnHigherTerm) || marks.contains(.steppedDownWithoutQuorum)
             || marks.contains(.steppedDownOnStalledDisk)

@@ -1,71 +1,71 @@
 // The nemesis injects the plan's faults, each at its time.
 extension World {
-    package mutating func armStrike() {
-        guard strikesDone < plan.strikes.count else { return }
+    package mutating func scheduleNextFault() {
+        guard injectedFaults < plan.faults.count else { return }
         push(
-            .nemesis, at: max(now, plan.strikes[strikesDone].at.nanoseconds),
-            payload: UInt32(strikesDone), epoch: planEpoch)
+            .nemesis, at: max(now, plan.faults[injectedFaults].at.nanoseconds),
+            payload: UInt32(injectedFaults), epoch: planEpoch)
     }
 
     /// Injects the fault that is due. In the liveness phase, faults hit only hosts outside the
     /// core.
-    mutating func onStrike(_ event: Scheduled) {
+    mutating func onPlannedFault(_ event: Scheduled) {
         guard event.epoch == planEpoch, phase != .finished else { return }
         let number = Int(event.payload)
-        strikesDone = number + 1
-        armStrike()
-        strike(plan.strikes[number], number)
+        injectedFaults = number + 1
+        scheduleNextFault()
+        inject(plan.faults[number], number)
     }
 
-    private mutating func strike(_ strike: Strike, _ number: Int) {
-        if phase == .chaos, let lasting = strike.act.disturbance { disturb(lasting: lasting) }
-        switch strike.act {
+    private mutating func inject(_ planned: PlannedFault, _ number: Int) {
+        if phase == .chaos, let lasting = planned.action.disturbance { disturb(lasting: lasting) }
+        switch planned.action {
         case .crash(let victims, let loss, let downtime):
-            strikeAll(victims, loss, downtime, strike.salt)
-        case .backUp(let hosts): for host in hosts where mayStrike(host) { backUp(host) }
+            crashHosts(victims, loss, downtime, planned.salt)
+        case .backUp(let hosts): for host in hosts where mayInject(host) { backUp(host) }
         case .restore(let hosts, let downtime): restore(hosts, downtime)
         case .reseed(let future): reseed(future)
         case .restart, .ambush, .stumble, .pause, .slowNode, .drain, .slowDisk, .stallDisk,
             .failSync, .fillDisk, .misdirect, .rot, .jump, .wipe:
-            if let host = strike.act.hosts.first, mayStrike(host) {
-                self.strike(host, strike, number)
+            if let host = planned.action.hosts.first, mayInject(host) {
+                inject(host, planned, number)
             }
         case .partition, .oneWay, .cut, .clog, .resetLink, .heal, .rule, .candidates, .transfer,
             .resetClient, .unreachable, .order:
-            if phase == .chaos { strikeNetwork(strike, number) }
+            if phase == .chaos { injectNetworkFault(planned, number) }
         }
     }
 
-    private func mayStrike(_ host: Int) -> Bool {
+    private func mayInject(_ host: Int) -> Bool {
         hosts.indices.contains(host) && (phase == .chaos || !hosts[host].isCore)
     }
 
     /// Reseeds the stream that decides the details of the host's next faults.
     private mutating func salt(_ host: Int, _ salt: UInt32) {
-        hosts[host].fate = Stream.strike(salt).prng(streams)
+        hosts[host].faultStream = Stream.plannedFault(salt).prng(streamSeed)
     }
 
     // MARK: Network
 
-    private mutating func strikeNetwork(_ strike: Strike, _ number: Int) {
-        switch strike.act {
+    private mutating func injectNetworkFault(_ planned: PlannedFault, _ number: Int) {
+        switch planned.action {
         case .partition(_, let noticed, let lasting):
-            cut(strike, .partition, noticed, lasting, number)
+            cut(planned, .partition, noticed, lasting, number)
         case .oneWay(_, _, let noticed, let lasting):
-            cut(strike, .oneWayPartition, noticed, lasting, number)
+            cut(planned, .oneWayPartition, noticed, lasting, number)
         case .cut(_, _, _, let noticed, let lasting):
-            cut(strike, .partialPartition, noticed, lasting, number)
+            cut(planned, .partialPartition, noticed, lasting, number)
         case .clog(let from, let to, let lasting):
             guard isPair(from, to) else { return }
             statistics.count(.linkClogged)
-            note { _ in "\(strike.act)" }
+            note { _ in "\(planned.action)" }
             let end = now + lasting.nanoseconds
-            network.update(from, to) { $0.clogged = end }
+            network.update(from, to) { $0.cloggedUntil = end }
         case .resetLink(let a, let b, let within):
             guard isPair(a, b) else { return }
             statistics.count(.linkReset)
-            note { _ in "\(strike.act)" }
-            closeLink(a, b, learned: within)
+            note { _ in "\(planned.action)" }
+            closeLink(a, b, detectedWithin: within)
         case .heal:
             healPaths()
             rules.removeAll()
@@ -100,33 +100,34 @@ extension World {
     }
 
     private mutating func cut(
-        _ strike: Strike, _ fault: Fault, _ noticed: Bool, _ lasting: Interval?, _ number: Int
+        _ planned: PlannedFault, _ fault: Fault, _ noticed: Bool, _ lasting: Interval?,
+        _ number: Int
     ) {
-        let paths = strike.act.paths(among: hosts.count)
+        let paths = planned.action.paths(among: hosts.count)
         guard hosts.count > 1 else { return }
         statistics.count(fault)
-        note { _ in "\(strike.act)" }
+        note { _ in "\(planned.action)" }
         for (from, to) in paths { network.update(from, to) { $0.cuts += 1 } }
-        if noticed { noticeCuts() }
+        if noticed { closeCutLinks() }
         if let lasting {
             push(.heal, after: lasting, payload: UInt32(number), epoch: cutEpoch)
         }
     }
 
-    private mutating func noticeCuts() {
+    private mutating func closeCutLinks() {
         for a in hosts.indices {
-            for b in hosts.indices where a < b && !network.isWhole(a, b) {
-                closeLink(a, b, learned: .seconds(1))
+            for b in hosts.indices where a < b && !network.isUncut(a, b) {
+                closeLink(a, b, detectedWithin: .seconds(1))
             }
         }
     }
 
     // MARK: Hosts
 
-    private mutating func strikeAll(
+    private mutating func crashHosts(
         _ victims: [Int], _ loss: Loss, _ downtime: Interval?, _ number: UInt32
     ) {
-        let hit = victims.filter { mayStrike($0) && hosts[$0].status == .up }
+        let hit = victims.filter { mayInject($0) && hosts[$0].status == .up }
         guard !hit.isEmpty else { return }
         statistics.count(victims.count > 1 ? .crashOfAll : .crash)
         for host in hit {
@@ -136,20 +137,20 @@ extension World {
         }
     }
 
-    private mutating func strike(_ host: Int, _ strike: Strike, _ number: Int) {
+    private mutating func inject(_ host: Int, _ planned: PlannedFault, _ number: Int) {
         let isUp = hosts[host].status == .up
-        switch strike.act {
+        switch planned.action {
         case .restart: start(host)
         case .stumble(_, let loss, let downtime):
-            salt(host, strike.salt)
+            salt(host, planned.salt)
             hosts[host].stumble = Stumble(loss: loss, downtime: downtime)
         case .ambush(_, let kind, let after, let last, let loss, let downtime) where isUp:
-            salt(host, strike.salt)
+            salt(host, planned.salt)
             hosts[host].downtime = downtime
-            hosts[host].ambush = Ambush(kind: kind, left: after, last: last, loss: loss)
+            hosts[host].ambush = Ambush(kind: kind, remaining: after, last: last, loss: loss)
         case .pause(_, let lasting) where isUp:
             statistics.count(.pause)
-            note { _ in "\(strike.act)" }
+            note { _ in "\(planned.action)" }
             hosts[host].busyUntil = max(hosts[host].busyUntil, now + lasting.nanoseconds)
         case .slowNode(_, let step, let lasting) where isUp:
             statistics.count(.slowNode)
@@ -166,18 +167,18 @@ extension World {
             push(.heal, after: lasting, payload: UInt32(number), epoch: cutEpoch)
         case .stallDisk(_, let lasting):
             statistics.count(.diskStall)
-            hosts[host].diskStalled = now + lasting.nanoseconds
-            note { _ in "\(strike.act)" }
-        case .failSync(_, let downtime): failNextWrite(.syncFailed, strike, host, downtime)
+            hosts[host].diskStalledUntil = now + lasting.nanoseconds
+            note { _ in "\(planned.action)" }
+        case .failSync(_, let downtime): failNextWrite(.syncFailed, planned, host, downtime)
         case .fillDisk(_, let downtime):
-            failNextWrite(.diskFull, strike, host, downtime)
+            failNextWrite(.diskFull, planned, host, downtime)
             // The disk may still be full when the node restarts.
             hosts[host].images.fullUntil = now + 2 * (downtime ?? .zero).nanoseconds
         case .misdirect:
-            if mayDamage(host) { failNextWrite(.writeMisdirected, strike, host, nil) }
+            if mayDamage(host) { failNextWrite(.writeMisdirected, planned, host, nil) }
         case .rot(_, let tail):
-            salt(host, strike.salt)
-            if tail { hosts[host].tailRots = true } else { rot(host) }
+            salt(host, planned.salt)
+            if tail { hosts[host].hasPendingTailRot = true } else { rot(host) }
         case .jump(_, let by): if phase == .chaos { jump(host, by) }
         case .wipe(_, let downtime): wipe(host, downtime)
         default: break
@@ -195,25 +196,25 @@ extension World {
     }
 
     private mutating func failNextWrite(
-        _ fault: Fault, _ strike: Strike, _ host: Int, _ downtime: Interval?
+        _ fault: Fault, _ planned: PlannedFault, _ host: Int, _ downtime: Interval?
     ) {
-        salt(host, strike.salt)
+        salt(host, planned.salt)
         if fault != .writeMisdirected { hosts[host].downtime = downtime }
         hosts[host].nextWriteFault = fault
     }
 
     private mutating func rot(_ host: Int) {
-        guard mayDamage(host), let target = guardedFile(host, logOnly: false) else { return }
-        var fate = hosts[host].fate
-        if fate.chance(1, in: 2), hosts[host].images.rot(from: &fate) {
-            hosts[host].fate = fate
+        guard mayDamage(host), let target = verifiedFile(host, logOnly: false) else { return }
+        var prng = hosts[host].faultStream
+        if prng.chance(1, in: 2), hosts[host].images.rot(from: &prng) {
+            hosts[host].faultStream = prng
             hosts[host].isDamaged = true
             statistics.count(.bitRot)
             return note { "\($0.hosts[host].id): a bit of an image rots" }
         }
-        let isHarmed = hosts[host].disk.rot(target.name, below: target.limit, from: &fate)
-        hosts[host].fate = fate
-        guard isHarmed else { return }
+        let isCorrupted = hosts[host].disk.rot(target.name, below: target.limit, from: &prng)
+        hosts[host].faultStream = prng
+        guard isCorrupted else { return }
         hosts[host].isDamaged = true
         statistics.count(.bitRot)
         note { "\($0.hosts[host].id): a bit of \(target.name) rots" }
@@ -234,17 +235,17 @@ extension World {
             return
         }
         statistics.count(.wiped)
-        empty(host, downtime: downtime)
+        emptyDirectory(host, downtime: downtime)
     }
 
     /// Empties the data directory. With a `downtime` of nil, the node stays down.
-    mutating func empty(_ host: Int, downtime: Interval?) {
+    mutating func emptyDirectory(_ host: Int, downtime: Interval?) {
         crash(host, .nothing)
         note { "\($0.hosts[host].id)'s directory is emptied" }
         hosts[host].isWiped = true
         hosts[host].disk = Disk()
         // The backup belongs to the old directory, which had another node ID.
-        hosts[host].copy = nil
+        hosts[host].backup = nil
         let lost = hosts[host].images
         hosts[host].images = ImageFiles()
         hosts[host].images.lost = lost.lost.union(lost.files.map(\.key.text))
@@ -258,8 +259,8 @@ extension World {
         guard hosts[host].status == .up, !hosts[host].storage.isWriting, !hosts[host].isDamaged
         else { return }
         var disk = hosts[host].disk
-        _ = disk.crash(.nothing, from: &hosts[host].fate)
-        hosts[host].copy = DiskCopy(disk, nodes[host].raft)
+        _ = disk.crash(.nothing, from: &hosts[host].faultStream)
+        hosts[host].backup = DiskBackup(disk, nodes[host].raft)
     }
 
     /// Replaces data directories by their older copies.
@@ -267,32 +268,32 @@ extension World {
     /// Restoring one host is harmless. If several hosts lose data, no protocol can keep its
     /// guarantees, so only the `contradiction` check stays enabled.
     private mutating func restore(_ restored: [Int], _ downtime: Interval?) {
-        let hit = restored.filter { mayStrike($0) && hosts[$0].copy != nil }
-        guard !hit.isEmpty, hit.count > 1 || mayForget(hit[0]) else { return }
+        let hit = restored.filter { mayInject($0) && hosts[$0].backup != nil }
+        guard !hit.isEmpty, hit.count > 1 || mayRestore(hit[0]) else { return }
         if hit.count > 1 { checkers.muteAll() }
         for host in hit {
-            guard let copy = hosts[host].copy else { continue }
+            guard let backup = hosts[host].backup else { continue }
             crash(host, .nothing)
             statistics.count(.setBack)
             note { "\($0.hosts[host].id)'s directory is as it was" }
             // The identity file stays, because it counts the starts and must never go back.
             let name = "identity"
             let identity = hosts[host].disk.read(name) ?? []
-            hosts[host].disk = copy.disk
+            hosts[host].disk = backup.disk
             hosts[host].disk.perform(.truncate(name, length: 0))
             hosts[host].disk.perform(.append(name, identity))
             hosts[host].disk.perform(.sync(name))
-            hosts[host].copy = nil
-            hosts[host].wasSetBack = true
-            checkers.setBack(hosts[host].id)
+            hosts[host].backup = nil
+            hosts[host].wasRestored = true
+            checkers.diskRolledBack(hosts[host].id)
             if let downtime { push(.restart, after: downtime, host: host) }
         }
     }
 
     /// True if the node's disk can safely be restored from its backup: a majority of other nodes
     /// has its whole log on disk, and it has not voted or changed its term since the backup.
-    private func mayForget(_ host: Int) -> Bool {
-        guard let copy = hosts[host].copy, hosts[host].status == .up, !hosts[host].isDamaged,
+    private func mayRestore(_ host: Int) -> Bool {
+        guard let backup = hosts[host].backup, hosts[host].status == .up, !hosts[host].isDamaged,
             !hosts[host].isWiped
         else { return false }
         let raft = nodes[host].raft
@@ -302,7 +303,7 @@ extension World {
                 && nodes[other].raft.durableIndex >= raft.log.lastIndex
                 && nodes[other].raft.log.matches(raft.log.last)
         }
-        return holders > hosts.count / 2 && copy.term == raft.term && copy.vote == raft.vote
+        return holders > hosts.count / 2 && backup.term == raft.term && backup.vote == raft.vote
     }
 
     // MARK: Healing
@@ -310,10 +311,10 @@ extension World {
     /// Ends a fault whose duration has elapsed.
     mutating func heal(_ event: Scheduled) {
         let number = Int(event.payload)
-        switch plan.strikes[number].act {
+        switch plan.faults[number].action {
         case .partition, .oneWay, .cut:
             guard event.epoch == cutEpoch else { return }
-            for (from, to) in plan.strikes[number].act.paths(among: hosts.count) {
+            for (from, to) in plan.faults[number].action.paths(among: hosts.count) {
                 network.update(from, to) { $0.cuts -= 1 }
             }
         case .slowNode(let host, _, _):
@@ -337,7 +338,7 @@ extension World {
     /// What the plan's rules do with a message; nil if none applies.
     mutating func rule(
         on message: PeerMessage, _ from: Int, _ to: Int
-    ) -> MessageRule.Verb? {
+    ) -> MessageRule.Effect? {
         if let candidates, now < candidatesUntil, !candidates.contains(from),
             MessageKind.preVoteRequest.matches(message)
                 || MessageKind.voteRequest.matches(message)
@@ -346,14 +347,14 @@ extension World {
         }
         for position in rules.indices where rules[position].applies(message, from, to, now) {
             let number = rules[position].number
-            while ruled.count <= number { ruled.append(0) }
-            ruled[number] += 1
-            guard rules[position].skips == 0 else {
-                rules[position].skips -= 1
+            while ruleMatches.count <= number { ruleMatches.append(0) }
+            ruleMatches[number] += 1
+            guard rules[position].remainingSkips == 0 else {
+                rules[position].remainingSkips -= 1
                 continue
             }
-            rules[position].left -= 1
-            return rules[position].rule.verb
+            rules[position].remaining -= 1
+            return rules[position].rule.effect
         }
         return nil
     }
@@ -366,25 +367,25 @@ struct ActiveRule: Sendable {
     let number: Int
     let until: Int64
     /// The number of matching messages to skip before it applies.
-    var skips: Int
+    var remainingSkips: Int
     /// How many more messages it applies to.
-    var left: Int
+    var remaining: Int
 
     init(_ rule: MessageRule, _ number: Int, at now: Int64) {
         self.rule = rule
         self.number = number
         until = rule.lasting.map { now + $0.nanoseconds } ?? .max
-        skips = rule.skip
-        left = rule.count ?? .max
+        remainingSkips = rule.skip
+        remaining = rule.count ?? .max
     }
 
     func applies(_ message: PeerMessage, _ from: Int, _ to: Int, _ now: Int64) -> Bool {
-        left > 0 && now < until && (rule.from ?? from) == from && (rule.to ?? to) == to
+        remaining > 0 && now < until && (rule.from ?? from) == from && (rule.to ?? to) == to
             && rule.kind.matches(message)
     }
 }
 
-extension Act {
+extension FaultAction {
     /// The directed paths between hosts that this action cuts.
     func paths(among count: Int) -> [(from: Int, to: Int)] {
         var paths: [(from: Int, to: Int)] = []

@@ -11,11 +11,11 @@ struct Network: Sendable {
             set { cuts = newValue ? max(cuts, 1) : 0 }
         }
         /// Messages sent before this time arrive only after it.
-        var clogged: Int64 = 0
+        var cloggedUntil: Int64 = 0
         /// No message arrives before this time, so that messages keep their order.
-        var floor: Int64 = 0
+        var earliestArrival: Int64 = 0
         /// When the current link was opened. Not even a reordered message arrives earlier.
-        var opened: Int64 = 0
+        var openedAt: Int64 = 0
         /// Random faults are off.
         var isQuiet = false
         /// In byte mode, bytes that wait for the next flush.
@@ -23,13 +23,13 @@ struct Network: Sendable {
         /// In byte mode, received bytes that do not form a complete frame yet.
         var incoming: [UInt8] = []
         /// An event that sends `outgoing` is scheduled.
-        var flushes = false
+        var isFlushScheduled = false
         /// `outgoing` contains a message that is sent only once per link (`isSentOncePerLink`).
-        var saysOnce = false
+        var hasOncePerLinkMessage = false
         /// The epoch of the link that the sending host considers open; 0 if none.
-        var known: UInt32 = 0
+        var knownEpoch: UInt32 = 0
         /// The epoch of a closed link whose last messages may still arrive; 0 if none.
-        var lingers: UInt32 = 0
+        var lingeringEpoch: UInt32 = 0
     }
 
     /// Both directions between two hosts.
@@ -38,13 +38,13 @@ struct Network: Sendable {
         /// Counts openings and closings. Messages of an earlier epoch are lost.
         var epoch: UInt32 = 0
         /// An attempt to open it is scheduled.
-        var tries = false
+        var isConnectScheduled = false
     }
 
     /// The longest delay of an echo, which is a duplicate that arrives long after the original.
-    static let oldestEcho = Interval.seconds(10)
+    static let maxEchoDelay = Interval.seconds(10)
 
-    enum Fate {
+    enum Outcome {
         case lost
         case arrives(Int64)
         case arrivesTwice(Int64, Int64)
@@ -85,7 +85,7 @@ struct Network: Sendable {
     }
 
     /// True if messages get through in both directions.
-    func isWhole(_ a: Int, _ b: Int) -> Bool {
+    func isUncut(_ a: Int, _ b: Int) -> Bool {
         !paths[path(a, b)].isCut && !paths[path(b, a)].isCut
     }
 
@@ -93,8 +93,8 @@ struct Network: Sendable {
     mutating func open(_ a: Int, _ b: Int, learnsA: Int64, learnsB: Int64) {
         links[link(a, b)].isUp = true
         links[link(a, b)].epoch &+= 1
-        reset(path(a, b), floor: learnsB)
-        reset(path(b, a), floor: learnsA)
+        reset(path(a, b), earliestArrival: learnsB)
+        reset(path(b, a), earliestArrival: learnsA)
     }
 
     /// Closes a link. Messages in flight are lost, unless the path lingers.
@@ -105,32 +105,33 @@ struct Network: Sendable {
 
     /// True if a host still receives what the other end sent in this epoch of their link: it knows
     /// of the link, and the link is open or its last messages are in the host's kernel.
-    func hears(_ host: Int, _ other: Int, _ epoch: UInt32) -> Bool {
-        guard paths[path(host, other)].known == epoch else { return false }
-        return between(host, other).epoch == epoch || paths[path(other, host)].lingers == epoch
+    func canReceive(_ host: Int, _ other: Int, _ epoch: UInt32) -> Bool {
+        guard paths[path(host, other)].knownEpoch == epoch else { return false }
+        return between(host, other).epoch == epoch
+            || paths[path(other, host)].lingeringEpoch == epoch
     }
 
     /// True if a host can send to another one: their link is open, and the host knows it.
-    func speaks(_ host: Int, _ other: Int) -> Bool {
+    func canSend(_ host: Int, _ other: Int) -> Bool {
         let link = between(host, other)
-        return link.isUp && paths[path(host, other)].known == link.epoch
+        return link.isUp && paths[path(host, other)].knownEpoch == link.epoch
     }
 
     /// Forgets the links of a crashed process and the messages that waited for it.
     mutating func forget(_ host: Int) {
         for other in 0..<count where other != host {
-            paths[path(host, other)].known = 0
-            paths[path(other, host)].lingers = 0
+            paths[path(host, other)].knownEpoch = 0
+            paths[path(other, host)].lingeringEpoch = 0
         }
     }
 
-    private mutating func reset(_ path: Int, floor: Int64) {
-        paths[path].floor = floor
-        paths[path].opened = floor
+    private mutating func reset(_ path: Int, earliestArrival: Int64) {
+        paths[path].earliestArrival = earliestArrival
+        paths[path].openedAt = earliestArrival
         paths[path].outgoing = []
         paths[path].incoming = []
-        paths[path].flushes = false
-        paths[path].saysOnce = false
+        paths[path].isFlushScheduled = false
+        paths[path].hasOncePerLinkMessage = false
     }
 
     /// Decides when a message sent now arrives, and counts the faults that hit it.
@@ -140,56 +141,60 @@ struct Network: Sendable {
     mutating func send(
         _ from: Int, _ to: Int, isRare: Bool = false, at now: Int64, from prng: inout Prng,
         counts: inout Statistics
-    ) -> Fate {
+    ) -> Outcome {
         let number = path(from, to)
         if paths[number].isCut { return .lost }
         let bits = prng.next()
         var arrival = now + base + Int64(((bits >> 48) &* spread) >> 16)
-        var again: Int64?
+        var duplicateArrival: Int64?
         var overtakes = false
         if !paths[number].isQuiet {
             if bits & 0xFFFF < options.lossChance {
                 counts.count(.messageLost)
                 return .lost
             }
-            if bits >> 16 & 0xFFFF < weigh(options.duplicateChance, isRare) {
+            if bits >> 16 & 0xFFFF < boostIfRare(options.duplicateChance, isRare) {
                 counts.count(.messageDuplicated)
-                again = arrival + Int64(prng.below(spread * 8 + 1_000_000))
+                duplicateArrival = arrival + Int64(prng.below(spread * 8 + 1_000_000))
             }
-            if bits >> 32 & 0xFFFF < weigh(options.lateChance, isRare) {
+            if bits >> 32 & 0xFFFF < boostIfRare(options.lateChance, isRare) {
                 counts.count(.messageLate)
                 arrival += Int64(prng.below(UInt64(options.lateness.nanoseconds)))
             }
-            if options.echoChance > 0, prng.next() & 0xFFFF < weigh(options.echoChance, isRare) {
+            if options.echoChance > 0,
+                prng.next() & 0xFFFF < boostIfRare(options.echoChance, isRare)
+            {
                 counts.count(.messageEchoed)
                 // From milliseconds to seconds, so that the echo may meet another leader, term or snapshot.
-                let age = Network.oldestEcho / (1 << Int64(prng.below(11)))
-                again = arrival + prng.interval(from: age / 2, to: age).nanoseconds
+                let age = Network.maxEchoDelay / (1 << Int64(prng.below(11)))
+                duplicateArrival = arrival + prng.interval(from: age / 2, to: age).nanoseconds
             }
             overtakes =
                 options.reorderChance > 0
-                && prng.next() & 0xFFFF < weigh(options.reorderChance, isRare)
+                && prng.next() & 0xFFFF < boostIfRare(options.reorderChance, isRare)
         }
-        arrival = max(arrival, paths[number].clogged)
-        if overtakes, arrival < paths[number].floor {
+        arrival = max(arrival, paths[number].cloggedUntil)
+        if overtakes, arrival < paths[number].earliestArrival {
             counts.count(.messageReordered)
-            arrival = max(arrival, paths[number].opened)
+            arrival = max(arrival, paths[number].openedAt)
         } else {
-            arrival = max(arrival, paths[number].floor)
-            paths[number].floor = arrival
+            arrival = max(arrival, paths[number].earliestArrival)
+            paths[number].earliestArrival = arrival
         }
-        if let again { return .arrivesTwice(arrival, max(again, paths[number].opened)) }
+        if let duplicateArrival {
+            return .arrivesTwice(arrival, max(duplicateArrival, paths[number].openedAt))
+        }
         return .arrives(arrival)
     }
 
     @inline(__always)
-    private func weigh(_ chance: UInt64, _ isRare: Bool) -> UInt64 {
+    private func boostIfRare(_ chance: UInt64, _ isRare: Bool) -> UInt64 {
         isRare ? max(chance, min(chance * 16, 1 << 14)) : chance
     }
 
     /// In byte mode, decides when bytes sent now arrive, preserving their order; nil if they are
     /// lost.
-    mutating func carry(
+    mutating func sendBytes(
         _ from: Int, _ to: Int, at now: Int64, from prng: inout Prng, counts: inout Statistics
     ) -> Int64? {
         let number = path(from, to)
@@ -199,8 +204,8 @@ struct Network: Sendable {
             counts.count(.messageLate)
             arrival += Int64(prng.below(UInt64(options.lateness.nanoseconds)))
         }
-        arrival = max(arrival, paths[number].clogged, paths[number].floor)
-        paths[number].floor = arrival
+        arrival = max(arrival, paths[number].cloggedUntil, paths[number].earliestArrival)
+        paths[number].earliestArrival = arrival
         return arrival
     }
 }

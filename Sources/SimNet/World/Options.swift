@@ -37,7 +37,7 @@ public struct Load: Equatable, Sendable {
     /// The prefix of room names.
     public var rooms = "room"
     /// How many rooms there are besides the few that are drawn.
-    var moreRooms = 0
+    var extraRooms = 0
     /// Pairs of clients share a user name.
     var sharesUsers = false
     /// All clients use the same sequence of message IDs.
@@ -79,11 +79,11 @@ public struct Options: Equatable, Sendable {
     /// The limits of a node's local work, equal on all nodes.
     public var limits = NodeLimits()
     /// A state limit that is too low, with which one node is misconfigured; 0 for none.
-    public var crampedBytes = 0
+    public var undersizedStateBytes = 0
     /// The room limit of that node; 0 for no limit.
-    public var crampedRooms = 0
+    public var undersizedRoomLimit = 0
     /// That node's limit on the members of a room; 0 for no limit.
-    public var crampedMembers = 0
+    public var undersizedMemberLimit = 0
     /// How many messages per room every second node keeps; 0 if all nodes have the same limits.
     public var shortHistory = 0
     /// How long these nodes keep a message; zero means forever.
@@ -166,9 +166,9 @@ public struct Options: Equatable, Sendable {
         var presence = Stream.presence.prng(seed)
         options.drawPresence(from: &presence)
         options.drawHistories(from: &presence)
-        var narrow = Stream.narrow.prng(seed)
-        options.drawNarrow(from: &narrow)
-        options.drawEchoes(from: &narrow)
+        var tinyLimits = Stream.tinyLimits.prng(seed)
+        options.drawTinyLimits(from: &tinyLimits)
+        options.drawEchoes(from: &tinyLimits)
         options.leaves = presence.chance(1, in: 6)
         options.load.vanishes = mix != .calm && presence.chance(1, in: 4)
         var access = Stream.access.prng(seed)
@@ -185,10 +185,10 @@ public struct Options: Equatable, Sendable {
         }
         options.nodes = prng.chance(1, in: 10) ? 1 : prng.chance(1, in: 6) ? 5 : 3
         options.bytes = mix == .bytes || prng.chance(1, in: 8)
-        options.drawTimes(from: &prng)
+        options.drawTimeouts(from: &prng)
         options.drawLimits(from: &prng)
         if mix != .calm {
-            if prng.chance(1, in: 10) { options.crampedBytes = 1 << prng.int(in: 10..<15) }
+            if prng.chance(1, in: 10) { options.undersizedStateBytes = 1 << prng.int(in: 10..<15) }
             options.upgrades = prng.chance(1, in: 5)
             if options.upgrades {
                 options.limits.upgradeDelay = .milliseconds(Int64(prng.int(in: 0..<4_000)))
@@ -197,7 +197,7 @@ public struct Options: Equatable, Sendable {
         switch mix {
         case .calm, .hour: break
         case .rare: options.drawRare(from: &prng)
-        case .clusters: options.drawOneOfClusters(from: &prng)
+        case .clusters: options.drawFederatedCluster(from: &prng)
         case .members:
             options.nodes = max(3, options.nodes)
             options.load.changesMembers = true
@@ -218,7 +218,7 @@ public struct Options: Equatable, Sendable {
             if prng.chance(1, in: 8) { options[.wiped] = .seconds(40) }
             options.draw(.transfer, chance: 1, in: 3, from: &prng)
         }
-        if options.bytes { options.drawWire(from: &prng) }
+        if options.bytes { options.drawByteMode(from: &prng) }
         if mix == .swarm || mix == .bytes, prng.chance(1, in: 10) {
             options.forgeChance = 1 << UInt64(prng.int(in: 0..<9))
         }
@@ -233,7 +233,7 @@ public struct Options: Equatable, Sendable {
     private mutating func drawHour(from prng: inout Prng) {
         nodes = 3
         load.crowd = 200
-        drawTimes(from: &prng)
+        drawTimeouts(from: &prng)
         downtime = .seconds(4)
         pause = .seconds(5)
         cut = .seconds(8)
@@ -257,7 +257,7 @@ public struct Options: Equatable, Sendable {
         state.nodeSessionLife = .seconds(Int64(prng.int(in: 60..<240)))
         state.clientSessionLife = .seconds(Int64(prng.int(in: 30..<1_800)))
         // With more rooms, upkeep that goes through all of them takes several rounds.
-        if prng.chance(1, in: 2) { load.moreRooms = prng.int(in: 4..<12) }
+        if prng.chance(1, in: 2) { load.extraRooms = prng.int(in: 4..<12) }
         if prng.chance(1, in: 2) {
             shortHistory = 1 << prng.int(in: 4..<8)
             shortHistoryAge = .seconds(Int64(prng.int(in: 60..<600)))
@@ -274,11 +274,11 @@ public struct Options: Equatable, Sendable {
     }
 
     /// The faults within one cluster of several; a third of the clusters has a single node.
-    private mutating func drawOneOfClusters(from prng: inout Prng) {
+    private mutating func drawFederatedCluster(from prng: inout Prng) {
         nodes = prng.chance(1, in: 3) ? 1 : 3
         bytes = false
         upgrades = false
-        crampedBytes = 0
+        undersizedStateBytes = 0
         if prng.chance(1, in: 2) { drawNetworkFaults(from: &prng) }
         if prng.chance(1, in: 2) { drawCrashes(from: &prng, always: false) }
         if prng.chance(1, in: 4) { drawDiskFaults(from: &prng) }
@@ -286,19 +286,19 @@ public struct Options: Equatable, Sendable {
         draw(.transfer, chance: 1, in: 3, from: &prng)
     }
 
-    private mutating func drawWire(from prng: inout Prng) {
+    private mutating func drawByteMode(from prng: inout Prng) {
         if prng.chance(1, in: 2) {
             pingInterval = .milliseconds(Int64(prng.int(in: 1_000..<8_000)))
         }
         if mix != .calm, prng.chance(1, in: 2) { garbageChance = 1 << UInt64(prng.int(in: 7..<13)) }
     }
 
-    private mutating func drawTimes(from prng: inout Prng) {
-        let pace = Int64(prng.int(in: 60..<160))
-        raft.heartbeat = .milliseconds(pace)
-        raft.electionLower = .milliseconds(pace * Int64(prng.int(in: 3..<6)))
+    private mutating func drawTimeouts(from prng: inout Prng) {
+        let heartbeat = Int64(prng.int(in: 60..<160))
+        raft.heartbeat = .milliseconds(heartbeat)
+        raft.electionLower = .milliseconds(heartbeat * Int64(prng.int(in: 3..<6)))
         raft.electionUpper =
-            raft.electionLower + .milliseconds(pace * Int64(prng.int(in: 3..<6)))
+            raft.electionLower + .milliseconds(heartbeat * Int64(prng.int(in: 3..<6)))
         raft.readLease = raft.electionLower / 2
         raft.diskStall = .milliseconds(Int64(prng.int(in: 600..<2_500)))
         latency = .microseconds(Int64(prng.int(in: 20..<1_000)))
@@ -360,20 +360,20 @@ public struct Options: Equatable, Sendable {
         if prng.chance(1, in: 2) {
             // Another cluster never receives messages that a room's host trimmed before that
             // cluster joined.
-            let least = mix == .clusters ? 15_000 : 1_000
-            shortHistoryAge = .milliseconds(Int64(prng.int(in: least..<20_000)))
+            let minAge = mix == .clusters ? 15_000 : 1_000
+            shortHistoryAge = .milliseconds(Int64(prng.int(in: minAge..<20_000)))
         }
     }
 
     /// The history limits configured on this host; every second host has shorter ones.
-    func toldHistory(_ host: Int) -> HistoryLimits? {
+    func historyLimits(_ host: Int) -> HistoryLimits? {
         guard shortHistory > 0 else { return nil }
-        var told = state.history
+        var history = state.history
         if host % 2 == 0 {
-            told.count = min(told.count, shortHistory)
-            told.age = shortHistoryAge
+            history.count = min(history.count, shortHistory)
+            history.age = shortHistoryAge
         }
-        return told
+        return history
     }
 
     private mutating func drawNetworkFaults(from prng: inout Prng) {
@@ -460,7 +460,7 @@ extension Options: CustomStringConvertible {
                 guard let field = OptionField.named(name), !field.isEqual(self, calm) else {
                     continue
                 }
-                parts.append("\(Self.joined(name))=\(field.text(self))")
+                parts.append("\(Self.camelCased(name))=\(field.text(self))")
             }
         }
         add(
@@ -480,13 +480,13 @@ extension Options: CustomStringConvertible {
         for fault in Fault.allCases where self[fault] > .zero {
             parts.append("\(fault)=\(self[fault].milliseconds)ms")
         }
-        let left = ablation.faults.map { "\($0)" } + ablation.checkers
-        if !left.isEmpty { parts.append("without=" + left.joined(separator: ",")) }
+        let excluded = ablation.faults.map { "\($0)" } + ablation.checkers
+        if !excluded.isEmpty { parts.append("without=" + excluded.joined(separator: ",")) }
         return parts.joined(separator: " ")
     }
 
     /// Converts an option's name to camel case: `clientSessions` for `client-sessions`.
-    private static func joined(_ name: String) -> String {
+    private static func camelCased(_ name: String) -> String {
         let words = name.split(separator: "-")
         return words[0]
             + words.dropFirst().map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()

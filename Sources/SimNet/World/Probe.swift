@@ -4,13 +4,13 @@
 /// This lets a test drive the same simulated disks and links that the nodes of a run use.
 struct Probe: Sendable {
     /// An input that a node would have received.
-    enum Sight: Equatable, Sendable {
+    enum Input: Equatable, Sendable {
         /// A host's process started with this state on its disk.
         case started(Int, Boot, DurableState)
         /// An event for the node of a host.
-        case told(Int, NodeEvent)
+        case event(Int, NodeEvent)
     }
 
     /// The inputs that the test has not consumed yet, oldest first.
-    var sights: [Sight] = []
+    var inputs: [Input] = []
 }

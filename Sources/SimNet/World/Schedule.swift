@@ -6,9 +6,9 @@ package enum ScheduledKind: UInt8, Sendable {
     // Events of a host
     case tick, peerUp, peerDown, peerMessage, peerBytes, persisted, snapshotSaved
     case clientConnect, clientRequest, clientBytes, clientGone, backlog, edgeTick, wallClock, drain
-    case foreign, imageFile, mail, transfer
+    case remoteCall, imageFile, messageBatch, transfer
     // Events of the world
-    case wake, linkTry, peerFlush, logWritten, snapshotWritten, wallSecond
+    case wake, linkConnect, peerFlush, logWritten, snapshotWritten, wallSecond
     case clientOpened, clientMessage, serverBytes, clientClosed, clientWake, clientDrain
     case nemesis, restart, heal, ambush, liveness, checkConverged
 
@@ -40,22 +40,22 @@ struct Scheduled: Sendable {
 }
 
 /// Detects that virtual time hardly advances, because an event keeps rescheduling itself.
-struct Pace: Sendable {
+struct StallDetector: Sendable {
     /// The number of events per measurement.
-    static let span: UInt32 = 1 << 16
+    static let windowSize: UInt32 = 1 << 16
     /// The shortest virtual time that `windowSize` events may take.
-    static let least = Interval.milliseconds(500)
+    static let minDuration = Interval.milliseconds(500)
 
     private var events: UInt32 = 0
-    private var begun: Int64 = 0
+    private var windowStart: Int64 = 0
 
     /// Counts an event; true if it completes a window that took less than `minDuration`.
     @inline(__always)
-    mutating func isLost(at now: Int64) -> Bool {
+    mutating func isStalled(at now: Int64) -> Bool {
         events += 1
-        guard events == Pace.span else { return false }
-        defer { (events, begun) = (0, now) }
-        return now - begun < Pace.least.nanoseconds
+        guard events == StallDetector.windowSize else { return false }
+        defer { (events, windowStart) = (0, now) }
+        return now - windowStart < StallDetector.minDuration.nanoseconds
     }
 }
 

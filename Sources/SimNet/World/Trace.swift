@@ -56,7 +56,7 @@ package enum Trace {
         case .write(let id, let offset, let bytes):
             "write \(bytes.count) bytes of \(id) at \(offset)"
         case .read(let id, let offset, let count): "read \(count) bytes of \(id) at \(offset)"
-        case .keep(let id, let name): "keep \(id) as \(name)"
+        case .assignName(let id, let name): "keep \(id) as \(name)"
         case .remove(let id): "remove \(id)"
         case .list: "list"
         }
@@ -67,7 +67,7 @@ package enum Trace {
         case .hello(let hello): "hello founders \(hello.founders.count)"
         case .raft(let message): "[\(message.term.rawValue)] \(text(message.body))"
         case .images(let message): "images: \(message)"
-        case .takeName(let id): "take the name \(id)"
+        case .assignID(let id): "take the name \(id)"
         case .removed: "removed"
         }
     }
@@ -88,8 +88,8 @@ package enum Trace {
         case .preVoteRequest(let request): "preVoteRequest last \(text(request.last))"
         case .voteRequest(let request):
             "voteRequest last \(text(request.last))\(request.transfer ? " transfer" : "")"
-        case .readRequest(let read, let asked):
-            "readRequest \(read.sequence)" + (asked == nil ? "" : " for a lease")
+        case .readRequest(let read, let leaseRequest):
+            "readRequest \(read.sequence)" + (leaseRequest == nil ? "" : " for a lease")
         case .readResponse(let read, let index, let until):
             "readResponse \(read.sequence): \(index.map { "\($0.rawValue)" } ?? "later")"
                 + (until == nil ? "" : " with a lease")

@@ -14,7 +14,7 @@ public enum Workload {
         }
         if options.load.only?.isEmpty == true { return clients }
         if options.load.crowd > 0 { return clients + crowd(options.load, nodes, seed) }
-        let pauses = !options.ablation.lacks(.slowReader)
+        let pauses = !options.ablation.excludes(.slowReader)
         clients += draw(prng: &prng, nodes: nodes, load: options.load, pauses: pauses) {
             Stream.client($0).prng(seed)
         }
@@ -45,24 +45,25 @@ public enum Workload {
                     id: ClientID(number), nodes: nodes,
                     settings: .scripted(tag: "s\(number)", rooms: rooms), prng: prng))
         }
-        var habits = ServiceHabits()
-        habits.isScripted = true
-        habits.usesSession = false
-        habits.tag = "s\(number)"
+        var options = WorkloadOptions()
+        options.isScripted = true
+        options.usesSession = false
+        options.tag = "s\(number)"
         return .service(
             ServiceClient(
-                serviceProofs[0], id: ClientID(number), nodes: nodes, habits: habits, prng: prng))
+                serviceSimulations[0], id: ClientID(number), nodes: nodes, options: options,
+                prng: prng))
     }
 
     /// Clients that only chat, each in a room of twenty, about every 5 seconds.
     private static func crowd(_ load: Load, _ nodes: [NodeID], _ seed: UInt64) -> [SimClient] {
-        (0..<min(load.crowd, largestCrowd)).map { number in
+        (0..<min(load.crowd, maxCrowd)).map { number in
             var prng = Stream.client(number).prng(seed)
             var settings = ChatClient.Settings()
             settings.rooms = ["\(load.rooms) \(number / 20)"]
-            settings.think = pace(.seconds(5), &prng)
-            settings.rude = 0
-            settings.operations = load.operations
+            settings.thinkTime = drawThinkTime(.seconds(5), &prng)
+            settings.invalidChance = 0
+            settings.maxActions = load.operations
             return .chat(
                 ChatClient(
                     id: ClientID(number), nodes: nodes, settings: settings, prng: prng.split()))
@@ -79,34 +80,34 @@ public enum Workload {
                 (0..<2).map { "\(tag) room \($0)" }, .milliseconds(100), &prng)
             settings.tag = "\(tag).\(clients.count)"
             // The connection of a real client is always read.
-            settings.pause = 0
+            settings.pauseChance = 0
             clients.append(
                 .chat(
                     ChatClient(
                         id: ClientID(clients.count), nodes: nodes, settings: settings,
                         prng: prng.split())))
         }
-        for proof in serviceProofs where proof.service != Members.number {
+        for simulation in serviceSimulations where simulation.service != Members.number {
             for _ in 0..<3 {
-                var habits = ServiceHabits()
-                habits.keys = (0..<2).map { "\(tag).k\($0)" }
-                habits.tag = "\(tag).\(clients.count)"
-                habits.think = .milliseconds(100)
-                habits.usesSession = prng.chance(3, in: 4)
+                var options = WorkloadOptions()
+                options.keys = (0..<2).map { "\(tag).k\($0)" }
+                options.tag = "\(tag).\(clients.count)"
+                options.thinkTime = .milliseconds(100)
+                options.usesSession = prng.chance(3, in: 4)
                 clients.append(
                     .service(
                         ServiceClient(
-                            proof, id: ClientID(clients.count), nodes: nodes, habits: habits,
+                            simulation, id: ClientID(clients.count), nodes: nodes, options: options,
                             prng: prng.split())))
             }
         }
         return clients
     }
 
-    static let largestCrowd = 1_000
+    static let maxCrowd = 1_000
 
     /// The maximum number of drawn clients, not counting a crowd.
-    public static let mostClients = 16
+    public static let maxClients = 16
 
     /// The clients of a seed, for these nodes.
     public static func draw(prng: inout Prng, nodes: [NodeID]) -> [SimClient] {
@@ -118,24 +119,24 @@ public enum Workload {
 
     /// Each client has its own random stream, so that removing one changes nothing for the others.
     private static func draw(
-        prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true, own: (Int) -> Prng
+        prng: inout Prng, nodes: [NodeID], load: Load, pauses: Bool = true, stream: (Int) -> Prng
     ) -> [SimClient] {
         let chats = prng.int(in: 2..<7)
         let users = prng.int(in: 2..<7)
         let rate = Int64(prng.int(in: 6..<19))
         let think = Interval.seconds(load.stretch) * Int64(chats + users) / rate
-        let rooms = (0..<prng.int(in: 1..<4) + load.moreRooms).map { "\(load.rooms) \($0)" }
+        let rooms = (0..<prng.int(in: 1..<4) + load.extraRooms).map { "\(load.rooms) \($0)" }
         let keys = (0..<prng.int(in: 1..<4)).map { "r\($0)" }
         var clients: [SimClient] = []
         for number in 0..<chats {
-            var prng = own(number)
+            var prng = stream(number)
             var settings = chatSettings(rooms, think, &prng)
             // Some clients send a few messages and then only listen.
-            let acts = prng.chance(1, in: 8) ? prng.int(in: 1..<10) : .max
-            settings.operations = min(acts, load.operations)
+            let operations = prng.chance(1, in: 8) ? prng.int(in: 1..<10) : .max
+            settings.maxActions = min(operations, load.operations)
             if load.sharesUsers { settings.user = "user\(number / 2)" }
             settings.sharesMessageIDs = load.sharesMessageIDs
-            if !pauses { settings.pause = 0 }
+            if !pauses { settings.pauseChance = 0 }
             clients.append(
                 .chat(
                     ChatClient(
@@ -143,36 +144,36 @@ public enum Workload {
                         prng: prng.split())))
         }
         // Registers and one more service, so that each has several clients.
-        var other = 1 + (chats + users) % (serviceProofs.count - 1)
+        var other = 1 + (chats + users) % (serviceSimulations.count - 1)
         if load.changesMembers {
-            other = serviceProofs.firstIndex { $0.service == Members.number } ?? other
+            other = serviceSimulations.firstIndex { $0.service == Members.number } ?? other
         }
         // Or only that service, because more clients of one service produce more conflicts.
         let kinds = prng.chance(1, in: 2) && !load.changesMembers ? [other] : [0, other]
         for number in chats..<chats + users {
-            var prng = own(number)
-            var habits = ServiceHabits()
-            habits.stretch = load.stretch
-            habits.keys = keys
-            habits.operations = load.operations
-            habits.think = pace(think, &prng)
-            habits.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
-            habits.usesSession = prng.chance(1, in: 2)
+            var prng = stream(number)
+            var options = WorkloadOptions()
+            options.timeScale = load.stretch
+            options.keys = keys
+            options.maxOperations = load.operations
+            options.thinkTime = drawThinkTime(think, &prng)
+            options.timeout = .milliseconds(Int64(prng.int(in: 1_000..<7_000)))
+            options.usesSession = prng.chance(1, in: 2)
             // Requests over HTTP have no session numbers.
-            let proof = serviceProofs[kinds[(number - chats) % kinds.count]]
-            habits.speaksHTTP = load.speaksHTTP && proof.speaksHTTP && !habits.usesSession
+            let simulation = serviceSimulations[kinds[(number - chats) % kinds.count]]
+            options.speaksHTTP = load.speaksHTTP && simulation.speaksHTTP && !options.usesSession
             clients.append(
                 .service(
                     ServiceClient(
-                        proof,
-                        id: ClientID(number), nodes: nodes, habits: habits, prng: prng.split())))
+                        simulation,
+                        id: ClientID(number), nodes: nodes, options: options, prng: prng.split())))
         }
         let guests = prng.chance(1, in: 2) ? prng.int(in: 1..<4) : 0
         for number in clients.count..<clients.count + guests {
             clients.append(
                 guest(
                     number, "guest\(number)", in: (0..<2).map { "\(load.rooms) guests \($0)" },
-                    nodes, load, pauses: pauses, own: own(number)))
+                    nodes, load, pauses: pauses, stream: stream(number)))
         }
         return clients
     }
@@ -180,14 +181,14 @@ public enum Workload {
     /// A client of short-lived rooms: whoever creates a room also deletes it.
     package static func guest(
         _ number: Int, _ tag: String, in rooms: [String], _ nodes: [NodeID], _ load: Load = Load(),
-        pauses: Bool = true, own: Prng
+        pauses: Bool = true, stream: Prng
     ) -> SimClient {
-        var prng = own
+        var prng = stream
         var settings = chatSettings(rooms, .milliseconds(450) * load.stretch, &prng)
         settings.tag = tag
-        settings.delete = 20
-        settings.operations = load.operations
-        if !pauses { settings.pause = 0 }
+        settings.deleteChance = 20
+        settings.maxActions = load.operations
+        if !pauses { settings.pauseChance = 0 }
         return .chat(
             ChatClient(
                 id: ClientID(number), nodes: nodes, settings: settings, prng: prng.split()))
@@ -200,28 +201,28 @@ public enum Workload {
         // All clients use the first room. Each draws its own choice of the others.
         settings.rooms = rooms.enumerated().filter { $0.offset == 0 || prng.chance(2, in: 3) }
             .map(\.element)
-        settings.think = pace(think, &prng)
+        settings.thinkTime = drawThinkTime(think, &prng)
         settings.timeout = .milliseconds(Int64(prng.int(in: 1_000..<8_000)))
-        settings.leave = prng.below(60)
-        settings.joinAgain = prng.below(30)
-        settings.rude = prng.chance(1, in: 2) ? prng.below(60) : 0
-        settings.again = prng.below(60)
-        settings.list = prng.below(40)
-        settings.hop = prng.below(20)
-        settings.long = prng.below(20)
+        settings.leaveChance = prng.below(60)
+        settings.rejoinChance = prng.below(30)
+        settings.invalidChance = prng.chance(1, in: 2) ? prng.below(60) : 0
+        settings.resendChance = prng.below(60)
+        settings.listChance = prng.below(40)
+        settings.reconnectChance = prng.below(20)
+        settings.longMessageChance = prng.below(20)
         if prng.chance(1, in: 3) {
-            settings.burst = prng.below(60)
-            settings.burstSize = prng.int(in: 2..<25)
+            settings.burstChance = prng.below(60)
+            settings.maxBurstSize = prng.int(in: 2..<25)
         }
         if prng.chance(1, in: 3) {
-            settings.pause = prng.below(60)
-            settings.pauseTime = .milliseconds(Int64(prng.int(in: 200..<5_000)))
+            settings.pauseChance = prng.below(60)
+            settings.maxPause = .milliseconds(Int64(prng.int(in: 200..<5_000)))
         }
-        if prng.chance(1, in: 4) { settings.forget = prng.below(1_000) }
+        if prng.chance(1, in: 4) { settings.abandonChance = prng.below(1_000) }
         return settings
     }
 
-    private static func pace(_ think: Interval, _ prng: inout Prng) -> Interval {
+    private static func drawThinkTime(_ think: Interval, _ prng: inout Prng) -> Interval {
         prng.interval(from: think / 2, to: think * 3 / 2)
     }
 }

@@ -4,7 +4,7 @@ extension World {
     static let accessCheck = "access"
 
     /// Notifies a node of a new connection and of the client's token.
-    mutating func welcome(_ connection: ConnectionID, _ host: Int) {
+    mutating func announceConnection(_ connection: ConnectionID, _ host: Int) {
         step(host, .connected(connection))
         let client = Int(connection.slot)
         guard options.load.tokens, client < clients.count else { return }
@@ -16,17 +16,17 @@ extension World {
         // Half of the service connections behave like HTTP connections, which outlive their tokens.
         var lasts = true
         if case .service = clients[client] { lasts = clientLinks[client].prng.chance(1, in: 2) }
-        tell(host, .access(connection, access, lasts: lasts))
+        deliver(host, .access(connection, access, lasts: lasts))
     }
 
     /// Draws a token that allows everything that the client does, with a random lifetime and
     /// scopes.
     mutating func drawAccess(_ client: Int, _ host: Int) -> Access {
         let now = hosts[host].clock.wall(at: now).milliseconds
-        var life: Int64 = 3_600_000
+        var lifetime: Int64 = 3_600_000
         if phase == .chaos, clientLinks[client].prng.chance(1, in: 3) {
-            let rest = clientLinks[client].prng.int(in: 1_000..<40_000)
-            life = Int64(rest) - Access.leeway.milliseconds
+            let remaining = clientLinks[client].prng.int(in: 1_000..<40_000)
+            lifetime = Int64(remaining) - Access.leeway.milliseconds
         }
         let user = clients[client].user
         let kinds = ["lock", "queue", "cache", "register", "image", "node"]
@@ -35,7 +35,7 @@ extension World {
             clientLinks[client].prng.chance(1, in: 3) || clients[client].usesSession
             ? ["*"] : kinds.map { "\($0)*:" } + ["room*:\(rooms)", "room*:last words"]
         return Access(
-            issuer: "web", user: user, expires: WallTime(milliseconds: now + life),
+            issuer: "web", user: user, expires: WallTime(milliseconds: now + lifetime),
             write: scopes.compactMap { Scope($0) })
     }
 
@@ -48,9 +48,11 @@ extension World {
         let wall = hosts[host].clock.wall(at: now).milliseconds
         let read = hosts[host].lastWall.milliseconds
         let late = min(wall, read) - access.expires.milliseconds
-        let most = Access.leeway + .seconds(10) + options.pause
-        if late > most.milliseconds {
-            fail(Self.accessCheck, "client \(client) gets messages \(late) ms after its token")
+        let maxLateness = Access.leeway + .seconds(10) + options.pause
+        if late > maxLateness.milliseconds {
+            fail(
+                Self.accessCheck,
+                "client \(client) gets messages \(late) ms after its token expired")
         }
     }
 
@@ -58,7 +60,7 @@ extension World {
 
     /// Sometimes repeats a client's request as an unauthorized caller. It uses a copy of the node,
     /// so that the run is unaffected.
-    mutating func intrude(_ request: ClientRequest, of client: Int, _ host: Int) {
+    mutating func tryUnauthorized(_ request: ClientRequest, of client: Int, _ host: Int) {
         if case .images(let step) = request {
             // The other steps continue a transfer that was already authorized.
             guard case .append = step else { return }
@@ -67,10 +69,10 @@ extension World {
             clientLinks[client].prng.chance(1, in: 16)
         else { return }
         let wall = hosts[host].clock.wall(at: now)
-        let kind = clientLinks[client].prng.int(in: 0..<Stranger.allCases.count)
-        let stranger = Stranger.allCases[kind]
+        let kind = clientLinks[client].prng.int(in: 0..<UnauthorizedCaller.allCases.count)
+        let caller = UnauthorizedCaller.allCases[kind]
         let images = nodes[host].state.images
-        guard let access = stranger.access(for: request, images, at: wall) else { return }
+        guard let access = caller.access(for: request, images, at: wall) else { return }
         let reading = max(hosts[host].clock.monotonic(at: now), hosts[host].lastNow)
         let id = ConnectionID(slot: 1 << 20, generation: 1)
         var copy = nodes[host]
@@ -93,40 +95,42 @@ extension World {
             }
         }
         guard isAnswered || copy.pendingCount > before else { return }
-        fail(Self.accessCheck, "\(hosts[host].id) does \(request) for a stranger: \(stranger)")
+        fail(
+            Self.accessCheck,
+            "\(hosts[host].id) accepts \(request) from an unauthorized caller: \(caller)")
     }
 }
 
 /// A caller whose token does not allow a client's request.
-private enum Stranger: CaseIterable {
+private enum UnauthorizedCaller: CaseIterable {
     /// It has no token.
-    case bare
+    case noToken
     /// Its token has expired.
-    case late
+    case expired
     /// Its token is for other names.
-    case elsewhere
+    case otherScope
     /// Its token is read-only.
-    case reader
+    case readOnly
     /// Its token allows only the first command of a batch.
-    case first
+    case firstCommandOnly
     /// Its token allows only its own images.
-    case uploader
+    case ownImagesOnly
 
     /// The caller's token as an array, which is empty if it has none; nil if this caller may make
     /// the request.
     func access(for request: ClientRequest, _ images: Images, at time: WallTime) -> [Access]? {
         func token(
-            _ life: Int64, write: [String] = [], read: [String] = []
+            _ lifetime: Int64, write: [String] = [], read: [String] = []
         ) -> [Access] {
             [
                 Access(
-                    issuer: "web", expires: WallTime(milliseconds: time.milliseconds + life),
+                    issuer: "web", expires: WallTime(milliseconds: time.milliseconds + lifetime),
                     write: write.compactMap { Scope($0) }, read: read.compactMap { Scope($0) })
             ]
         }
         switch self {
-        case .bare: return []
-        case .uploader:
+        case .noToken: return []
+        case .ownImagesOnly:
             let id: String? =
                 switch request {
                 case .images(.append(let id, _, _)): id
@@ -136,13 +140,13 @@ private enum Stranger: CaseIterable {
                 }
             guard let id, images[id] != nil else { return nil }
             return token(60_000, write: ["\(Images.ownScope)*:"])
-        case .late: return token(-61_000, write: ["*"])
-        case .elsewhere:
-            guard request.isAboutNames else { return nil }
+        case .expired: return token(-61_000, write: ["*"])
+        case .otherScope:
+            guard request.namesResource else { return nil }
             let kinds = ["room", "lock", "queue", "cache", "register", "image", "node", "user"]
             return token(60_000, write: kinds.map { "\($0)*:zz" })
-        case .reader: return request.isChange ? token(60_000, read: ["*"]) : nil
-        case .first:
+        case .readOnly: return request.isMutating ? token(60_000, read: ["*"]) : nil
+        case .firstCommandOnly:
             guard case .service(let message, _) = request, let batch = message.batch,
                 let first = batch.commands.first,
                 batch.commands.contains(where: {
@@ -156,7 +160,7 @@ private enum Stranger: CaseIterable {
 
 extension ClientRequest {
     /// True if the request names a resource, so that a token can be scoped to other names.
-    fileprivate var isAboutNames: Bool {
+    fileprivate var namesResource: Bool {
         switch self {
         case .service, .watch, .images(.append): true
         case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .openSession, .images:
@@ -165,7 +169,7 @@ extension ClientRequest {
         }
     }
 
-    fileprivate var isChange: Bool {
+    fileprivate var isMutating: Bool {
         switch self {
         case .service(let message, _): !message.isQuery
         case .images(.append), .chat(.sendMessage), .chat(.createRoom), .chat(.deleteRoom): true

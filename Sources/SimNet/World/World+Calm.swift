@@ -4,15 +4,16 @@ extension World {
     /// Begins a disturbance of this length. Its effects may show for a while after that.
     mutating func disturb(lasting: Interval = .zero) {
         let end = now + lasting.nanoseconds + options.recovery.nanoseconds
-        checkers.calm.disturbed(until: Instant(nanoseconds: end), isHopeless: !canBeCalm)
+        checkers.calm.disturbed(
+            until: Instant(nanoseconds: end), isDisturbedIndefinitely: !canBeCalm)
     }
 
     /// The faults stop for the core. Messages and writes that they delayed may still be in flight.
     mutating func beginRecovery(stalledUntil: Int64) {
-        checkers.calm.recovers(by: Instant(nanoseconds: now))
-        let latest = max(stalledUntil, network.paths.map(\.floor).max() ?? 0)
+        checkers.calm.disturbancesEnded(by: Instant(nanoseconds: now))
+        let latest = max(stalledUntil, network.paths.map(\.earliestArrival).max() ?? 0)
         let late = Interval(nanoseconds: max(0, latest - now))
-        disturb(lasting: options.echoChance > 0 ? max(late, Network.oldestEcho) : late)
+        disturb(lasting: options.echoChance > 0 ? max(late, Network.maxEchoDelay) : late)
     }
 
     /// True if a majority is running and no faults hit individual messages.
@@ -20,7 +21,8 @@ extension World {
     /// Always false if there are other clusters or running nodes outside the core, because they can
     /// act like a fault.
     private var canBeCalm: Bool {
-        guard abroad == nil, hosts.count(where: { $0.status == .up }) > hosts.count / 2 else {
+        guard remoteClusters == nil, hosts.count(where: { $0.status == .up }) > hosts.count / 2
+        else {
             return false
         }
         // The first start waits for all members.
@@ -30,12 +32,12 @@ extension World {
         // A node in repair does not vote.
         guard nodes.allSatisfy({ !$0.raft.isInRepair }) else { return false }
         return phase == .chaos
-            ? !options.isRestless
+            ? !options.hasMessageFaults
             : hosts.allSatisfy { $0.isCore || $0.staysDown || $0.status == .lost }
     }
 }
 
-extension Act {
+extension FaultAction {
     /// How long this action disturbs the cluster; nil if it does not, or if the code that performs
     /// it calls `disturb`, as `crash` does.
     ///
@@ -61,7 +63,7 @@ extension Act {
 
 extension Options {
     /// True if faults may hit any message at any time.
-    fileprivate var isRestless: Bool {
+    fileprivate var hasMessageFaults: Bool {
         lossChance | duplicateChance | reorderChance | lateChance | echoChance | forgeChance > 0
     }
 
@@ -70,58 +72,59 @@ extension Options {
     fileprivate var recovery: Interval { raft.electionUpper * 4 + .seconds(1) }
 
     /// The bounds for a cluster without disturbances.
-    var calm: Calm.Bounds {
-        let plain = NodeLimits()
-        let way = latency + jitter + tickLateness
+    var calm: CalmChecker.Bounds {
+        let defaults = NodeLimits()
+        let hop = latency + jitter + tickLateness
         let write = (diskLatency + diskJitter) * 2
-        var bounds = Calm.Bounds()
+        var bounds = CalmChecker.Bounds()
         // A request goes to the leader and on to a follower's disk; the answer returns, and all
         // nodes learn of the commit. `write` allows for waiting until another write completes, and
         // 5% for clocks that run fast.
-        bounds.wait = (way * 4 + write) * 21 / 20 + .milliseconds(2)
+        bounds.maxWait = (hop * 4 + write) * 21 / 20 + .milliseconds(2)
         // The new leader first gets the missing entries; then it and its voters store the vote. The
         // transfer begins when all read leases have expired.
-        bounds.handover =
-            bounds.wait + way * 4 + write * 2 + raft.readLease + raft.readLease / 3
-        if isNarrow {
+        bounds.maxTransferTime =
+            bounds.maxWait + hop * 4 + write * 2 + raft.readLease + raft.readLease / 3
+        if hasTinyLimits {
             // With small limits, a burst of requests is replicated in many small steps.
-            bounds.wait = bounds.wait * 256
-            bounds.handover = bounds.handover * 256
+            bounds.maxWait = bounds.maxWait * 256
+            bounds.maxTransferTime = bounds.maxTransferTime * 256
         }
         if raft.uncommittedBytes < RaftConfiguration().uncommittedBytes {
             // A leader drops proposals above this limit, and they are proposed again later.
-            bounds.wait = max(bounds.wait, limits.requestTimeout)
+            bounds.maxWait = max(bounds.maxWait, limits.requestTimeout)
         }
-        if limits.pendingRequests < plain.pendingRequests
-            || limits.pendingBytes < plain.pendingBytes
+        if limits.pendingRequests < defaults.pendingRequests
+            || limits.pendingBytes < defaults.pendingBytes
         {
-            bounds.excused.append(.overloaded)
+            bounds.allowedErrors.append(.overloaded)
         }
-        if crampedRooms > 0 { bounds.excused.append(.roomLimit) }
-        if crampedMembers > 0 { bounds.excused.append(.roomFull) }
-        if crampedBytes > 0 { bounds.excused.append(.stateFull) }
-        if load.hasGreedyCaller { bounds.excused += [.stateFull, .overloaded] }
-        if limits.rateLimit > 0 { bounds.excused.append(.rateLimited) }
-        if load.tokens { bounds.excused.append(.unauthenticated) }
-        bounds.patience = limits.requestTimeout
-        if bounds.wait >= limits.requestTimeout {
-            bounds.excused += [.unavailable, .outcomeUnknown]
+        if undersizedRoomLimit > 0 { bounds.allowedErrors.append(.roomLimit) }
+        if undersizedMemberLimit > 0 { bounds.allowedErrors.append(.roomFull) }
+        if undersizedStateBytes > 0 { bounds.allowedErrors.append(.stateFull) }
+        if load.hasGreedyCaller { bounds.allowedErrors += [.stateFull, .overloaded] }
+        if limits.rateLimit > 0 { bounds.allowedErrors.append(.rateLimited) }
+        if load.tokens { bounds.allowedErrors.append(.unauthenticated) }
+        bounds.requestTimeout = limits.requestTimeout
+        if bounds.maxWait >= limits.requestTimeout {
+            bounds.allowedErrors += [.unavailable, .outcomeUnknown]
         }
         // Cluster time stands still without a leader, so a long wait may expire at its node before
         // it does in the log.
-        if load.stretch > 1 { bounds.excused.append(.outcomeUnknown) }
+        if load.stretch > 1 { bounds.allowedErrors.append(.outcomeUnknown) }
         // The requests of an idle member are refused while it is being removed.
-        if limits.inactivityTimeout > .zero { bounds.excused.append(.unavailable) }
-        bounds.dropsClients =
+        if limits.inactivityTimeout > .zero { bounds.allowedErrors.append(.unavailable) }
+        bounds.mayDisconnectClients =
             state.historyCount < StateLimits().historyCount || shortHistory > 0
         return bounds
     }
 
-    private var isNarrow: Bool {
-        let plain = RaftConfiguration()
-        return raft.inflightCount < plain.inflightCount || raft.inflightBytes < plain.inflightBytes
-            || raft.appendBytes < plain.appendBytes
-            || raft.uncommittedBytes < plain.uncommittedBytes
+    private var hasTinyLimits: Bool {
+        let defaults = RaftConfiguration()
+        return raft.inflightCount < defaults.inflightCount
+            || raft.inflightBytes < defaults.inflightBytes
+            || raft.appendBytes < defaults.appendBytes
+            || raft.uncommittedBytes < defaults.uncommittedBytes
             || state.outcomesPerSession < StateLimits().outcomesPerSession
     }
 }

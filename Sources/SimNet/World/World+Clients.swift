@@ -12,17 +12,17 @@ package struct ClientLink: Sendable {
     var toHost: Int64 = 0
     /// Nothing reaches the client before this time.
     var toClient: Int64 = 0
-    var reads = true
+    var isReading = true
     /// The pool slots of replies that the client has not read.
     var waiting: [UInt32] = []
     var waitingBytes = 0
     /// A `backlog` event for the host is scheduled.
-    var reports = false
+    var isBacklogScheduled = false
     /// The deadline for which a `clientWake` event is scheduled.
-    package var wakeFor = Instant.distantFuture
+    package var scheduledWake = Instant.distantFuture
     var wakeEpoch: UInt32 = 0
     /// Both ends of a WebSocket connection in byte mode.
-    var wire: ClientWire?
+    var webSocket: WebSocketEnds?
     /// The client's end of an HTTP connection.
     var http: HTTPClientEnd?
     /// HTTP bytes that arrived while the client was not reading.
@@ -62,17 +62,17 @@ extension World {
                 push(.clientOpened, at: time, other: client, epoch: event.epoch)
                 guard clientLinks[client].http == nil else { return acceptHTTP(connection, host) }
                 // In byte mode, the node learns of the client only after the handshake.
-                guard clientLinks[client].wire == nil else {
-                    armEdge(client, host)
+                guard clientLinks[client].webSocket == nil else {
+                    scheduleEdgeTick(client, host)
                     return
                 }
             }
-            welcome(connection, host)
+            announceConnection(connection, host)
         case .clientRequest:
             let request = requests.take(event.payload)
             if isConnected {
-                tell(host, .request(connection, request))
-                intrude(request, of: client, host)
+                deliver(host, .request(connection, request))
+                tryUnauthorized(request, of: client, host)
             }
         case .clientBytes:
             let bytes = segments.take(event.payload)
@@ -80,29 +80,29 @@ extension World {
             receiveAtHost(bytes, client, host)
         case .clientGone where isConnected:
             hosts[host].connected[client] = 0
-            tell(host, .disconnected(connection))
+            deliver(host, .disconnected(connection))
         case .clientGone where hosts[host].vanishedConnections.contains(connection):
             hosts[host].vanishedConnections.removeAll { $0 == connection }
-            tell(host, .disconnected(connection))
+            deliver(host, .disconnected(connection))
         case .edgeTick
-        where event.payload == hosts[host].life && clientLinks[client].epoch == event.epoch:
+        where event.payload == hosts[host].processEpoch && clientLinks[client].epoch == event.epoch:
             tickEdge(client, host)
         case .backlog where isConnected && clientLinks[client].epoch == event.epoch:
-            clientLinks[client].reports = false
+            clientLinks[client].isBacklogScheduled = false
             step(host, .backlog(connection, bytes: clientLinks[client].waitingBytes))
         default: break
         }
     }
 
     /// Delivers an event to a node, preceded by the current wall-clock time.
-    mutating func tell(_ host: Int, _ event: NodeEvent) {
-        tellWallClock(host)
+    mutating func deliver(_ host: Int, _ event: NodeEvent) {
+        sendWallClock(host)
         if hosts[host].status == .up { step(host, event) }
     }
 
     /// Sends one message to a client, if its connection is still open.
-    mutating func tell(_ connection: ConnectionID, _ message: ServerMessage, _ host: Int) {
-        guard connection.generation > strangers else { return }
+    mutating func deliver(_ connection: ConnectionID, _ message: ServerMessage, _ host: Int) {
+        guard connection.generation > lastInheritedGeneration else { return }
         let client = Int(connection.slot)
         guard client < clientLinks.count else {
             fail("addressing", "\(hosts[host].id) replies to connection \(client)")
@@ -115,8 +115,8 @@ extension World {
             clientLinks[client].epoch == connection.generation
         else { return }
         checkDelivery(message, to: client, host)
-        if clientLinks[client].wire != nil {
-            tellBytes(client, message)
+        if clientLinks[client].webSocket != nil {
+            sendMessageBytes(client, message)
             return
         }
         push(
@@ -135,7 +135,7 @@ extension World {
         else { return }
         hosts[host].connected[client] = 0
         guard clientLinks[client].epoch == connection.generation else { return }
-        if clientLinks[client].wire != nil {
+        if clientLinks[client].webSocket != nil {
             closeBytes(client, reason)
             return
         }
@@ -152,11 +152,11 @@ extension World {
         switch event.kind {
         case .clientWake:
             guard event.epoch == clientLinks[client].wakeEpoch else { return }
-            clientLinks[client].wakeFor = .distantFuture
+            clientLinks[client].scheduledWake = .distantFuture
             stepClient(client, .wake)
         case .clientOpened:
             guard isCurrent, clientLinks[client].state == .opening else { return }
-            guard clientLinks[client].wire == nil else {
+            guard clientLinks[client].webSocket == nil else {
                 beginHandshake(client)
                 return
             }
@@ -167,8 +167,8 @@ extension World {
                 _ = replies.take(event.payload)
                 return
             }
-            guard clientLinks[client].reads, clientLinks[client].waiting.isEmpty else {
-                keepWaiting(event.payload, client)
+            guard clientLinks[client].isReading, clientLinks[client].waiting.isEmpty else {
+                queueUnread(event.payload, client)
                 return
             }
             stepClient(client, .message(replies.take(event.payload)))
@@ -190,16 +190,16 @@ extension World {
     }
 
     /// Queues a message that the client is not reading now, and reports the backlog to the host.
-    mutating func keepWaiting(_ reply: UInt32, _ client: Int) {
+    mutating func queueUnread(_ reply: UInt32, _ client: Int) {
         clientLinks[client].waiting.append(reply)
         clientLinks[client].waitingBytes += replies.peek(reply).estimatedSize
-        reportWaiting(client)
+        reportBacklog(client)
     }
 
     /// Schedules a report of the client's backlog to the host.
-    mutating func reportWaiting(_ client: Int) {
-        guard !clientLinks[client].reports else { return }
-        clientLinks[client].reports = true
+    mutating func reportBacklog(_ client: Int) {
+        guard !clientLinks[client].isBacklogScheduled else { return }
+        clientLinks[client].isBacklogScheduled = true
         push(
             .backlog, after: draw(client: client, .microseconds(10), .milliseconds(1)),
             host: clientLinks[client].host, other: client, epoch: clientLinks[client].epoch)
@@ -207,43 +207,43 @@ extension World {
 
     /// The client resumes reading, and receives queued messages until it pauses again.
     private mutating func drainWaiting(_ client: Int) {
-        guard clientLinks[client].wire == nil else {
-            if clientLinks[client].reads { drainHeld(client) }
+        guard clientLinks[client].webSocket == nil else {
+            if clientLinks[client].isReading { drainUnread(client) }
             return
         }
         let epoch = clientLinks[client].epoch
-        while clientLinks[client].reads, !clientLinks[client].waiting.isEmpty, verdict == nil {
+        while clientLinks[client].isReading, !clientLinks[client].waiting.isEmpty, verdict == nil {
             let reply = replies.take(clientLinks[client].waiting.removeFirst())
             clientLinks[client].waitingBytes -= reply.estimatedSize
             stepClient(client, .message(reply))
             guard clientLinks[client].epoch == epoch else { return }
         }
-        reportWaiting(client)
+        reportBacklog(client)
     }
 
     /// Steps a client and performs its effects.
     mutating func stepClient(_ client: Int, _ event: ClientEvent) {
         digest.combine(UInt64(bitPattern: now) << 8 | 0x80 | UInt64(client))
-        var box = Outbox<ClientEffect>()
-        swap(&box, &clientOutbox)
-        let deadline = clients[client].step(event, at: Instant(nanoseconds: now), into: &box)
-        if trace != nil { traceClient(client, event, box.effects) }
-        if recorder != nil { recordClient(client, event, box.effects) }
-        for position in box.effects.indices { perform(box.effects[position], client) }
-        box.removeAll()
-        swap(&box, &clientOutbox)
-        armClient(client, deadline)
+        var out = Outbox<ClientEffect>()
+        swap(&out, &clientOutbox)
+        let deadline = clients[client].step(event, at: Instant(nanoseconds: now), into: &out)
+        if trace != nil { traceClient(client, event, out.effects) }
+        if recorder != nil { recordClient(client, event, out.effects) }
+        for position in out.effects.indices { perform(out.effects[position], client) }
+        out.removeAll()
+        swap(&out, &clientOutbox)
+        scheduleClientWake(client, deadline)
         // Test the flag first, because the pattern match copies the client.
-        if clients[client].isToldWhole, case .images(let user) = clients[client] {
-            checkWhole(user)
+        if clients[client].didCompleteUpload, case .images(let user) = clients[client] {
+            checkCompleteImage(user)
         }
     }
 
     /// Schedules the client's next wake-up.
-    package mutating func armClient(_ client: Int, _ deadline: Instant?) {
-        guard let deadline, deadline < clientLinks[client].wakeFor, takesPart(client)
+    package mutating func scheduleClientWake(_ client: Int, _ deadline: Instant?) {
+        guard let deadline, deadline < clientLinks[client].scheduledWake, takesPart(client)
         else { return }
-        clientLinks[client].wakeFor = deadline
+        clientLinks[client].scheduledWake = deadline
         clientLinks[client].wakeEpoch &+= 1
         push(
             .clientWake, at: max(now, deadline.nanoseconds), other: client,
@@ -258,8 +258,8 @@ extension World {
         case .disconnect: disconnect(client)
         case .request(let request): send(request, client)
         case .pauseReading(let pauses):
-            guard clientLinks[client].reads == pauses else { return }
-            clientLinks[client].reads = !pauses
+            guard clientLinks[client].isReading == pauses else { return }
+            clientLinks[client].isReading = !pauses
             if pauses {
                 statistics.count(.slowReader)
             } else if clientLinks[client].waitingBytes > 0 {
@@ -267,8 +267,8 @@ extension World {
             }
         case .record(let observation):
             if client < options.load.scripted { observations?.append((client, observation)) }
-            if abroad != nil {
-                abroad?.observed.append((client, observation))
+            if remoteClusters != nil {
+                remoteClusters?.observations.append((client, observation))
                 return
             }
             do throws(Violation) {
@@ -293,7 +293,7 @@ extension World {
         if clients[client].speaksHTTP {
             clientLinks[client].http = HTTPClientEnd()
         } else {
-            clientLinks[client].wire = newWire(client)
+            clientLinks[client].webSocket = makeWebSocketEnds(client)
         }
         push(
             .clientConnect, at: arrivalAtHost(client), host: host, other: client,
@@ -322,13 +322,13 @@ extension World {
     /// Decides whether the client becomes unreachable before it can close its connection.
     private mutating func vanishes(_ client: Int) -> Bool {
         options.load.vanishes && phase == .chaos && client >= options.load.scripted
-            && clientLinks[client].wire == nil && clientLinks[client].prng.chance(1, in: 2)
+            && clientLinks[client].webSocket == nil && clientLinks[client].prng.chance(1, in: 2)
     }
 
     private mutating func send(_ request: ClientRequest, _ client: Int) {
         guard clientLinks[client].state == .open else { return }
         guard clientLinks[client].http == nil else { return sendHTTP(request, client) }
-        guard clientLinks[client].wire == nil else { return sendBytes(request, client) }
+        guard clientLinks[client].webSocket == nil else { return sendBytes(request, client) }
         push(
             .clientRequest, at: arrivalAtHost(client), host: clientLinks[client].host,
             other: client, payload: requests.put(request), epoch: clientLinks[client].epoch)
@@ -341,12 +341,12 @@ extension World {
         for reply in clientLinks[client].waiting { _ = replies.take(reply) }
         clientLinks[client].waiting.removeAll(keepingCapacity: true)
         clientLinks[client].waitingBytes = 0
-        clientLinks[client].reports = false
-        clientLinks[client].wire = nil
+        clientLinks[client].isBacklogScheduled = false
+        clientLinks[client].webSocket = nil
         guard clientLinks[client].http != nil else { return }
         clientLinks[client].http = nil
         clientLinks[client].unread = []
-        clientLinks[client].reads = true
+        clientLinks[client].isReading = true
     }
 
     /// Tells a client that its connection attempt failed.

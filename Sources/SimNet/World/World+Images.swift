@@ -3,20 +3,20 @@ struct ImageFiles: Sendable {
     /// The contents, by image ID.
     var files = OrderedMap<TextKey, [UInt8]>()
     /// The pending operations. The first one is in progress.
-    var steps: [(number: UInt64, step: ImageFileStep)] = []
+    var operations: [(number: UInt64, step: ImageFileStep)] = []
     /// The disk is full until this time.
     var fullUntil: Int64 = 0
     /// The images on disks that this host has lost.
     var lost: Set<String> = []
     /// The images with a damaged byte.
-    var rotten: Set<String> = []
+    var corrupted: Set<String> = []
 
     /// Damages a byte of a random file; false if there is none.
     mutating func rot(from prng: inout Prng) -> Bool {
         let keys = files.filter { !$0.value.isEmpty }.map(\.key)
         guard !keys.isEmpty else { return false }
         let key = keys[prng.int(in: 0..<keys.count)]
-        rotten.insert(key.text)
+        corrupted.insert(key.text)
         files.update(key) { $0[prng.int(in: 0..<$0.count)] ^= 0x10 }
         return true
     }
@@ -38,7 +38,7 @@ struct ImageFiles: Sendable {
             }
             let bytes = Array(file[Int(offset)..<Int(offset) + Int(count)])
             return .bytes(bytes, hash: imageHash(of: bytes))
-        case .keep: return .done
+        case .assignName: return .done
         case .remove(let id):
             files.removeValue(forKey: TextKey(id))
             return .done
@@ -49,36 +49,36 @@ struct ImageFiles: Sendable {
 
 extension World {
     /// A node requests an operation on the file of an image.
-    mutating func use(_ step: ImageFileStep, _ number: UInt64, _ host: Int) {
-        hosts[host].images.steps.append((number, step))
-        if hosts[host].images.steps.count == 1 { beginImageStep(host) }
+    mutating func submitImageOperation(_ step: ImageFileStep, _ number: UInt64, _ host: Int) {
+        hosts[host].images.operations.append((number, step))
+        if hosts[host].images.operations.count == 1 { beginImageOperation(host) }
     }
 
-    private mutating func beginImageStep(_ host: Int) {
-        guard !hosts[host].images.steps.isEmpty else { return }
+    private mutating func beginImageOperation(_ host: Int) {
+        guard !hosts[host].images.operations.isEmpty else { return }
         let isSlow = host == 0 && phase == .chaos
         let delay = diskDelay(host) * (isSlow ? options.imageDiskFactor : 1)
-        push(.imageFile, at: now + delay, host: host, epoch: hosts[host].life)
+        push(.imageFile, at: now + delay, host: host, epoch: hosts[host].processEpoch)
     }
 
     /// Completes the operation in progress.
     mutating func onImageFile(_ host: Int) {
-        guard !hosts[host].images.steps.isEmpty else { return }
-        let (number, step) = hosts[host].images.steps.removeFirst()
+        guard !hosts[host].images.operations.isEmpty else { return }
+        let (number, step) = hosts[host].images.operations.removeFirst()
         let result = hosts[host].images.perform(step, at: now)
         if result == .failed, now < hosts[host].images.fullUntil { statistics.count(.diskFull) }
-        beginImageStep(host)
+        beginImageOperation(host)
         self.step(host, .imageFile(number, result))
     }
 
     /// The node crashed. The operation in progress took effect partly or not at all.
-    mutating func loseImageSteps(_ host: Int) {
-        if case .write(let id, let offset, let bytes)? = hosts[host].images.steps.first?.step {
-            let count = hosts[host].fate.int(in: 0..<bytes.count + 1)
+    mutating func loseImageOperations(_ host: Int) {
+        if case .write(let id, let offset, let bytes)? = hosts[host].images.operations.first?.step {
+            let count = hosts[host].faultStream.int(in: 0..<bytes.count + 1)
             let part = Array(bytes.prefix(count))
             _ = hosts[host].images.perform(.write(id: id, offset: offset, part), at: now)
         }
-        hosts[host].images.steps.removeAll()
+        hosts[host].images.operations.removeAll()
     }
 
     /// Checks that a majority of the members has all bytes of an image that was just reported to a
@@ -86,16 +86,18 @@ extension World {
     ///
     /// Copies that a fault has since damaged or destroyed still count. During a membership change,
     /// the smallest membership that any node knows applies.
-    mutating func checkWhole(_ client: ImageClient) {
-        guard let image = client.whole.last, !checkers.isMuted(Uploads.name) else { return }
+    mutating func checkCompleteImage(_ client: ImageClient) {
+        guard let image = client.completedImages.last, !checkers.isMuted(ImageChecker.name) else {
+            return
+        }
         let holders = hosts.filter { $0.hasHad(image) }
         let members = hosts.indices.filter { hosts[$0].status == .up }
             .map { nodes[$0].members.count }.filter { $0 > 0 }
         guard holders.count <= (members.min() ?? hosts.count) / 2 else { return }
         fail(
-            Uploads.name,
-            "image \(image.id) of \(image.content.count) bytes is said to be whole, and lies on "
-                + "\(holders.map(\.id)) alone")
+            ImageChecker.name,
+            "image \(image.id) of \(image.content.count) bytes is reported complete, but is only on "
+                + "\(holders.map(\.id))")
     }
 
     /// At the end, every complete image still exists, and each node that is listed as having it has
@@ -105,15 +107,16 @@ extension World {
     /// on other nodes.
     func checkImages(on core: [Int]) throws(Violation) {
         for case .images(let client) in clients where !core.isEmpty {
-            for image in client.whole {
+            for image in client.completedImages {
                 let others = core.filter { !hosts[$0].hasHad(image) }
-                try Uploads.require(
+                try ImageChecker.require(
                     others.count < core.count,
-                    "image \(image.id) was whole, and no node has it any more")
+                    "image \(image.id) was complete, but no node has it any more")
                 for host in others {
-                    try Uploads.require(
+                    try ImageChecker.require(
                         nodes[host].state.images.missing(at: hosts[host].id).contains(image.id),
-                        "\(hosts[host].id) is said to have image \(image.id), and has other bytes")
+                        "\(hosts[host].id) is listed as having image \(image.id), but its bytes differ"
+                    )
                 }
             }
         }
@@ -121,12 +124,12 @@ extension World {
 }
 
 extension Host {
-    fileprivate func hasHad(_ image: ImageClient.Whole) -> Bool {
+    fileprivate func hasHad(_ image: ImageClient.CompletedImage) -> Bool {
         images.files[TextKey(image.id)] == image.content || hasLost(image.id)
     }
 
     /// True if a fault may have destroyed this host's copy of the image.
     func hasLost(_ id: String) -> Bool {
-        isWiped || images.rotten.contains(id) || images.lost.contains(id)
+        isWiped || images.corrupted.contains(id) || images.lost.contains(id)
     }
 }

@@ -8,9 +8,9 @@ extension World {
     /// A batch holds the writes of one iteration of the node's event loop. It accepts writes until
     /// the iteration ends, and none of them reaches the disk before that.
     package mutating func persist(_ write: LogWrite, _ token: PersistToken, _ host: Int) {
-        closeBatch(host, ifTurnEndsBefore: now)
-        hosts[host].storage.gathered.append(write)
-        hosts[host].storage.gatheredToken = token.sequence
+        closeBatch(host, ifIterationEndsBefore: now)
+        hosts[host].storage.queued.append(write)
+        hosts[host].storage.queuedToken = token.sequence
         if !hosts[host].storage.isLogBusy { beginLogWrite(host) }
     }
 
@@ -20,37 +20,37 @@ extension World {
         hosts[host].storage.isBatchOpen = true
         // The low bits of the delay serve as another random number.
         switch delay & 3 {
-        case 0: hosts[host].storage.turnEnds = now - 1
-        case 1: hosts[host].storage.turnEnds = now
-        default: hosts[host].storage.turnEnds = now + min(delay / 4, World.longestTurn)
+        case 0: hosts[host].storage.iterationEnd = now - 1
+        case 1: hosts[host].storage.iterationEnd = now
+        default: hosts[host].storage.iterationEnd = now + min(delay / 4, World.maxIteration)
         }
-        push(.logWritten, at: now + delay, host: host, epoch: hosts[host].life)
+        push(.logWritten, at: now + delay, host: host, epoch: hosts[host].processEpoch)
     }
 
     /// The longest event loop iteration in which writes accumulate, in nanoseconds.
-    private static var longestTurn: Int64 { 200_000 }
+    private static var maxIteration: Int64 { 200_000 }
 
     /// Closes the open batch if its loop iteration is over. Its file operations are then in
     /// progress.
-    private mutating func closeBatch(_ host: Int, ifTurnEndsBefore time: Int64 = .max) {
-        guard hosts[host].storage.isBatchOpen, hosts[host].storage.turnEnds < time,
-            !hosts[host].storage.gathered.isEmpty
+    private mutating func closeBatch(_ host: Int, ifIterationEndsBefore time: Int64 = .max) {
+        guard hosts[host].storage.isBatchOpen, hosts[host].storage.iterationEnd < time,
+            !hosts[host].storage.queued.isEmpty
         else { return }
         hosts[host].storage.closeBatch()
     }
 
     /// How long a write with its sync takes now.
     mutating func diskDelay(_ host: Int) -> Int64 {
-        let delay = hosts[host].writes.interval(
+        let delay = hosts[host].writeStream.interval(
             from: options.diskLatency, to: options.diskLatency + options.diskJitter)
-        return max(delay.nanoseconds * hosts[host].diskFactor, hosts[host].diskStalled - now)
+        return max(delay.nanoseconds * hosts[host].diskFactor, hosts[host].diskStalledUntil - now)
     }
 
     /// The log write in progress completes or fails.
     mutating func onLogWritten(_ host: Int, _ event: Scheduled) {
-        guard event.epoch == hosts[host].life, hosts[host].status == .up else { return }
-        if hosts[host].diskStalled > now {
-            push(.logWritten, at: hosts[host].diskStalled, host: host, epoch: event.epoch)
+        guard event.epoch == hosts[host].processEpoch, hosts[host].status == .up else { return }
+        if hosts[host].diskStalledUntil > now {
+            push(.logWritten, at: hosts[host].diskStalledUntil, host: host, epoch: event.epoch)
             return
         }
         closeBatch(host)
@@ -60,11 +60,11 @@ extension World {
         }
         finishLog(host)
         hosts[host].storage.isLogBusy = false
-        if !hosts[host].storage.isSideBusy { beginSideJob(host) }
+        if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
         let token = UInt32(truncatingIfNeeded: hosts[host].storage.logToken)
         arrive(.persisted, host, payload: token)
         guard hosts[host].status == .up, !hosts[host].storage.isLogBusy else { return }
-        if !hosts[host].storage.gathered.isEmpty { beginLogWrite(host) }
+        if !hosts[host].storage.queued.isEmpty { beginLogWrite(host) }
     }
 
     /// Applies a fault to a write; true if the node stops because of it.
@@ -82,27 +82,29 @@ extension World {
         case .writeMisdirected:
             misdirectWrite(host)
             return false
-        default: preconditionFailure("\(fault) is no fault of a write")
+        default: preconditionFailure("\(fault) is not a write fault")
         }
     }
 
     /// The bytes of the last append overwrite older ones of the log, and zeros take their place.
     private mutating func misdirectWrite(_ host: Int) {
-        guard mayDamage(host), let target = guardedFile(host, logOnly: true) else { return }
-        let steps = hosts[host].storage.logSteps
+        guard mayDamage(host), let target = verifiedFile(host, logOnly: true) else { return }
+        let operations = hosts[host].storage.logOperations
         guard
-            let position = steps.lastIndex(where: { if case .append = $0 { true } else { false } }),
-            case .append(let name, let bytes) = steps[position]
+            let position = operations.lastIndex(where: {
+                if case .append = $0 { true } else { false }
+            }),
+            case .append(let name, let bytes) = operations[position]
         else { return }
-        var fate = hosts[host].fate
-        let isHarmed = hosts[host].disk.misdirect(
-            bytes, onto: target.name, below: target.limit, from: &fate)
-        hosts[host].fate = fate
-        guard isHarmed else { return }
+        var prng = hosts[host].faultStream
+        let isCorrupted = hosts[host].disk.misdirect(
+            bytes, onto: target.name, below: target.limit, from: &prng)
+        hosts[host].faultStream = prng
+        guard isCorrupted else { return }
         hosts[host].isDamaged = true
         statistics.count(.writeMisdirected)
         note { "\($0.hosts[host].id): a write of \(name) lands in \(target.name)" }
-        hosts[host].storage.logSteps[position] = .append(
+        hosts[host].storage.logOperations[position] = .append(
             name, [UInt8](repeating: 0, count: bytes.count))
     }
 
@@ -115,61 +117,61 @@ extension World {
             moments.snapshotsOverSuffix += 1
             moments.host = host
         }
-        hosts[host].storage.side.append(.save(snapshot, token: token.sequence))
-        if !hosts[host].storage.isSideBusy { beginSideJob(host) }
+        hosts[host].storage.backgroundJobs.append(.save(snapshot, token: token.sequence))
+        if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
     }
 
     /// Removes the log's files up to an index. The removal queues behind snapshots and runs
     /// concurrently with log writes, so a crash may leave any of the files.
     mutating func compact(_ index: LogIndex, _ host: Int) {
         guard var writer = hosts[host].storage.writer else { return }
-        let steps = writer.compact(through: index)
+        let operations = writer.compact(through: index)
         hosts[host].storage.writer = writer
-        guard !steps.isEmpty else { return }
-        hosts[host].storage.side.append(.removal(steps))
-        if !hosts[host].storage.isSideBusy { beginSideJob(host) }
+        guard !operations.isEmpty else { return }
+        hosts[host].storage.backgroundJobs.append(.removal(operations))
+        if !hosts[host].storage.isBackgroundBusy { beginBackgroundJob(host) }
     }
 
-    private mutating func beginSideJob(_ host: Int) {
-        guard let job = hosts[host].storage.side.first else { return }
+    private mutating func beginBackgroundJob(_ host: Int) {
+        guard let job = hosts[host].storage.backgroundJobs.first else { return }
         // The log write in progress may replace a file that this job removes, so it must complete
         // first. Later writes need not.
-        if case .removal = job, !hosts[host].storage.logSteps.isEmpty { return }
-        hosts[host].storage.isSideBusy = true
-        hosts[host].storage.sideSteps = steps(of: job, host)
+        if case .removal = job, !hosts[host].storage.logOperations.isEmpty { return }
+        hosts[host].storage.isBackgroundBusy = true
+        hosts[host].storage.backgroundOperations = operations(of: job, host)
         var delay = diskDelay(host)
         if case .save(let snapshot, _) = job { delay += Int64(snapshot.size) * 2 }
-        push(.snapshotWritten, at: now + delay, host: host, epoch: hosts[host].life)
+        push(.snapshotWritten, at: now + delay, host: host, epoch: hosts[host].processEpoch)
     }
 
-    private func steps(of job: SideJob, _ host: Int) -> [FileOperation] {
+    private func operations(of job: BackgroundJob, _ host: Int) -> [FileOperation] {
         switch job {
         case .save(let snapshot, _):
             hosts[host].storage.writer.map { Array($0.save(snapshot)) } ?? []
-        case .removal(let steps): steps
+        case .removal(let operations): operations
         }
     }
 
     mutating func onSnapshotWritten(_ host: Int, _ event: Scheduled) {
-        guard event.epoch == hosts[host].life, hosts[host].status == .up else { return }
-        if hosts[host].diskStalled > now {
-            push(.snapshotWritten, at: hosts[host].diskStalled, host: host, epoch: event.epoch)
+        guard event.epoch == hosts[host].processEpoch, hosts[host].status == .up else { return }
+        if hosts[host].diskStalledUntil > now {
+            push(.snapshotWritten, at: hosts[host].diskStalledUntil, host: host, epoch: event.epoch)
             return
         }
-        if let token = finishSideJob(host) {
+        if let token = finishBackgroundJob(host) {
             arrive(.snapshotSaved, host, payload: UInt32(truncatingIfNeeded: token))
         }
-        guard hosts[host].status == .up, !hosts[host].storage.isSideBusy else { return }
-        beginSideJob(host)
+        guard hosts[host].status == .up, !hosts[host].storage.isBackgroundBusy else { return }
+        beginBackgroundJob(host)
     }
 
     /// Completes the background job in progress; returns the token of a saved snapshot.
-    private mutating func finishSideJob(_ host: Int) -> UInt64? {
-        let steps = hosts[host].storage.sideSteps
-        hosts[host].storage.sideSteps = []
-        hosts[host].storage.isSideBusy = false
-        for step in steps { hosts[host].disk.perform(step) }
-        switch hosts[host].storage.side.removeFirst() {
+    private mutating func finishBackgroundJob(_ host: Int) -> UInt64? {
+        let operations = hosts[host].storage.backgroundOperations
+        hosts[host].storage.backgroundOperations = []
+        hosts[host].storage.isBackgroundBusy = false
+        for operation in operations { hosts[host].disk.perform(operation) }
+        switch hosts[host].storage.backgroundJobs.removeFirst() {
         case .removal: return nil
         case .save(let snapshot, let token):
             hosts[host].storage.writer?.saved(snapshot.point.index)
@@ -182,17 +184,17 @@ extension World {
     mutating func closeStorage(_ host: Int) {
         beginClosing(host)
         finishLog(host)
-        while let job = hosts[host].storage.side.first {
-            if !hosts[host].storage.isSideBusy {
-                hosts[host].storage.sideSteps = steps(of: job, host)
+        while let job = hosts[host].storage.backgroundJobs.first {
+            if !hosts[host].storage.isBackgroundBusy {
+                hosts[host].storage.backgroundOperations = operations(of: job, host)
             }
-            _ = finishSideJob(host)
+            _ = finishBackgroundJob(host)
         }
         hosts[host].storage.isClosed = true
         guard let seal = hosts[host].storage.writer?.seal(), !seal.isEmpty else { return }
-        for step in seal { hosts[host].disk.perform(step) }
-        for step in hosts[host].storage.writer?.syncOperations ?? [] {
-            hosts[host].disk.perform(step)
+        for operation in seal { hosts[host].disk.perform(operation) }
+        for operation in hosts[host].storage.writer?.syncOperations ?? [] {
+            hosts[host].disk.perform(operation)
         }
         if let end = hosts[host].storage.writer?.end {
             hosts[host].storage.writer?.synced(through: end)
@@ -210,38 +212,40 @@ extension World {
 
     /// Completes the log write in progress.
     private mutating func finishLog(_ host: Int) {
-        let steps = hosts[host].storage.logSteps
-        hosts[host].storage.logSteps = []
-        for step in steps { hosts[host].disk.perform(step) }
+        let operations = hosts[host].storage.logOperations
+        hosts[host].storage.logOperations = []
+        for operation in operations { hosts[host].disk.perform(operation) }
         if let end = hosts[host].storage.logEnd { hosts[host].storage.writer?.synced(through: end) }
     }
 
     // MARK: Damage
 
     /// Performs some of the file operations that were in progress when the process died.
-    mutating func landPartOfWrites(_ host: Int, _ loss: Loss) {
+    mutating func applyPartialWrites(_ host: Int, _ loss: Loss) {
         // Only a write in progress can be torn.
-        closeBatch(host, ifTurnEndsBefore: loss == .torn ? .max : now)
-        var fate = hosts[host].fate
-        let lanes = [hosts[host].storage.logSteps, hosts[host].storage.sideSteps]
-        for steps in lanes where !steps.isEmpty {
+        closeBatch(host, ifIterationEndsBefore: loss == .torn ? .max : now)
+        var prng = hosts[host].faultStream
+        let lanes = [hosts[host].storage.logOperations, hosts[host].storage.backgroundOperations]
+        for operations in lanes where !operations.isEmpty {
             switch loss {
             case .nothing, .power:
-                let count = fate.int(in: 0..<steps.count + 1)
-                for step in steps.prefix(count) { hosts[host].disk.perform(step) }
-                if count < steps.count { hosts[host].disk.performPart(steps[count], from: &fate) }
-            case .torn: tear(host, steps)
+                let count = prng.int(in: 0..<operations.count + 1)
+                for operation in operations.prefix(count) { hosts[host].disk.perform(operation) }
+                if count < operations.count {
+                    hosts[host].disk.performPartially(operations[count], from: &prng)
+                }
+            case .torn: tear(host, operations)
             case .unsynced: break
             }
         }
-        hosts[host].fate = fate
+        hosts[host].faultStream = prng
     }
 
     /// Performs the operations before the first append, and half of that append.
-    private mutating func tear(_ host: Int, _ steps: [FileOperation]) {
-        for step in steps {
-            guard case .append(let name, let bytes) = step else {
-                hosts[host].disk.perform(step)
+    private mutating func tear(_ host: Int, _ operations: [FileOperation]) {
+        for operation in operations {
+            guard case .append(let name, let bytes) = operation else {
+                hosts[host].disk.perform(operation)
                 continue
             }
             statistics.count(.writeTorn)
@@ -257,18 +261,18 @@ extension World {
     mutating func rotTail(_ host: Int, _ writer: LogWriter) {
         guard mayDamage(host) else { return }
         let (synced, guarded) = (writer.durable, writer.guarded)
-        var fate = hosts[host].fate
-        let isHarmed =
+        var prng = hosts[host].faultStream
+        let isCorrupted =
             hosts[host].storage.isClosed
             ? hosts[host].disk.rot(
-                DataFile.logName(guarded.segment), below: guarded.offset, from: &fate)
+                DataFile.logName(guarded.segment), below: guarded.offset, from: &prng)
             : hosts[host].disk.rot(
                 DataFile.logName(synced.segment),
                 start: max(guarded.segment == synced.segment ? guarded.offset : 0, 1),
-                below: synced.offset, from: &fate)
-        hosts[host].fate = fate
-        guard isHarmed else { return }
-        hosts[host].tailRots = false
+                below: synced.offset, from: &prng)
+        hosts[host].faultStream = prng
+        guard isCorrupted else { return }
+        hosts[host].hasPendingTailRot = false
         hosts[host].isDamaged = true
         statistics.count(.tailRot)
         note { "\($0.hosts[host].id): a bit of what it synced last rots" }
@@ -277,18 +281,19 @@ extension World {
     /// True if a fault may destroy this host's data: a majority has undamaged copies, and every
     /// node has the first membership on disk.
     mutating func mayDamage(_ host: Int) -> Bool {
-        noticeRenewed()
+        updateRecoveredHosts()
         guard phase == .chaos, !hosts[host].isDamaged, !hosts[host].isWiped else { return false }
-        let harmed = hosts.count {
+        let damaged = hosts.count {
             $0.isDamaged || $0.isWiped || $0.status == .lost || !$0.images.lost.isEmpty
         }
-        guard harmed + 1 <= (hosts.count - 1) / 2 else { return false }
-        return isBootstrapped && nodes.allSatisfy { isSpared(host, by: $0.raft.quorum.voters) }
+        guard damaged + 1 <= (hosts.count - 1) / 2 else { return false }
+        return isBootstrapped
+            && nodes.allSatisfy { hasMajorityWithout(host, by: $0.raft.quorum.voters) }
     }
 
     /// A member with a new disk counts as undamaged again once the other nodes see that it has
     /// fetched all images.
-    private mutating func noticeRenewed() {
+    private mutating func updateRecoveredHosts() {
         for host in hosts.indices where !hosts[host].images.lost.isEmpty && !hosts[host].isWiped {
             let others = hosts.indices.filter { $0 != host && hosts[$0].status == .up }
             func applied(_ host: Int) -> LogIndex { nodes[host].state.applied.index }
@@ -301,13 +306,13 @@ extension World {
     }
 
     /// True if a majority of these voters, not counting `host`, has undamaged data.
-    private func isSpared(_ host: Int, by voters: [NodeID]) -> Bool {
-        let whole = voters.count { voter in
+    private func hasMajorityWithout(_ host: Int, by voters: [NodeID]) -> Bool {
+        let undamaged = voters.count { voter in
             let other = Int(voter.number) - 1
             return other != host && hosts[other].id == voter && !hosts[other].isDamaged
                 && !hosts[other].isWiped && hosts[other].status != .lost
         }
-        return whole > voters.count / 2
+        return undamaged > voters.count / 2
     }
 
     /// Every node has the first membership on its disk.
@@ -316,7 +321,7 @@ extension World {
     }
 
     /// Picks a random file, with the length up to which recovery must detect damage to it.
-    mutating func guardedFile(_ host: Int, logOnly: Bool) -> (name: String, limit: Int)? {
+    mutating func verifiedFile(_ host: Int, logOnly: Bool) -> (name: String, limit: Int)? {
         guard let writer = hosts[host].storage.writer else { return nil }
         var files: [(String, Int)] = []
         var newestSnapshot: (name: String, index: LogIndex)?
@@ -336,10 +341,10 @@ extension World {
         }
         if !logOnly, let newestSnapshot {
             // The newest snapshot is one file among many segments, but as important as all of them.
-            if hosts[host].fate.chance(1, in: 3) { return (newestSnapshot.name, .max) }
+            if hosts[host].faultStream.chance(1, in: 3) { return (newestSnapshot.name, .max) }
             files.append((newestSnapshot.name, .max))
         }
         guard !files.isEmpty else { return nil }
-        return files[hosts[host].fate.int(in: 0..<files.count)]
+        return files[hosts[host].faultStream.int(in: 0..<files.count)]
     }
 }

@@ -42,9 +42,9 @@ public struct World: Sendable {
     public package(set) var nodes: [Node]
 
     /// The seed of the random streams; differs from `seed` after a branch.
-    var streams: UInt64
+    var streamSeed: UInt64
     /// The number of planned faults that have been injected.
-    package var strikesDone = 0
+    package var injectedFaults = 0
     /// Distinguishes the faults of this plan from those of the plan before a branch.
     package var planEpoch: UInt32 = 0
     /// Counts how often all cuts were ended at once.
@@ -63,7 +63,7 @@ public struct World: Sendable {
     /// The random stream of each pair of hosts, by `network.link`.
     var linkStreams: [Prng]
     /// The random stream for late batches of `ConversationMessage`s.
-    var lateMail: Prng
+    var lateBatchStream: Prng
     package var schedule = Schedule()
     package var hosts: [Host]
     var network: Network
@@ -84,26 +84,26 @@ public struct World: Sendable {
     var observations: [(client: Int, what: Observation)]?
     /// The number of messages that matched each rule, including skipped ones, by the rule's index
     /// in the plan.
-    var ruled: [Int] = []
+    var ruleMatches: [Int] = []
     /// Records the run for a report; nil without one.
     var recorder: Recorder?
     /// Connections up to this generation existed before the world began, and belong to no simulated
     /// client.
-    package var strangers: UInt32 = 0
+    package var lastInheritedGeneration: UInt32 = 0
     /// Translates connection IDs between the world and its nodes.
-    package var names: ConnectionNames
+    package var connectionNames: ConnectionIDMap
     /// Replaces the nodes when a test drives disks and links; nil in a normal run.
     var probe: Probe?
-    var pace = Pace()
+    var stallDetector = StallDetector()
     /// Calls to and from other clusters; nil in a world of one cluster.
-    package var abroad: Abroad?
+    package var remoteClusters: RemoteClusters?
     /// Events that come from other clusters.
-    var foreign = Pool<NodeEvent>(empty: .tick)
+    var remoteEvents = Pool<NodeEvent>(empty: .tick)
 
     /// When the leftover check began, after all clients had left; 0 before that.
-    var restingSince: Int64 = 0
+    var leftoverCheckStart: Int64 = 0
     /// The number of leftover checks that passed.
-    var leftoversCompared = 0
+    var leftoverChecks = 0
 
     /// Creates the world of a seed, with drawn options.
     public init(
@@ -125,7 +125,7 @@ public struct World: Sendable {
     /// of several clusters.
     package init(
         seed: UInt64, options: Options, plan: Plan, codecs: ByteCodecs? = nil,
-        guests: [SimClient] = [], abroad: Abroad? = nil
+        guests: [SimClient] = [], remoteClusters: RemoteClusters? = nil
     ) {
         var options = options
         if codecs?.http == nil { options.load.speaksHTTP = false }
@@ -134,9 +134,9 @@ public struct World: Sendable {
         self.options = options
         self.plan = plan
         self.codecs = codecs
-        streams = seed
-        lateMail = Stream.fault(.lateBatch).prng(seed)
-        self.abroad = abroad
+        streamSeed = seed
+        lateBatchStream = Stream.fault(.lateBatch).prng(seed)
+        self.remoteClusters = remoteClusters
         clients = Workload.draw(options, plan, seed: seed) + guests
         let firstGuest = clients.count - guests.count
         clientLinks = clients.indices.map {
@@ -150,14 +150,14 @@ public struct World: Sendable {
         }
         network = Network(options)
         checkers = Checkers(drift: options.clockDrift, muted: options.ablation.checkers)
-        checkers.calm = Calm(options.calm)
+        checkers.calm = CalmChecker(options.calm)
         checkers.chat.limits = options.state
         let clientCount = clients.count
-        names = ConnectionNames(clients: UInt32(clientCount))
-        if abroad == nil { checkers.listen(options.state, names) }
+        connectionNames = ConnectionIDMap(clientCount: UInt32(clientCount))
+        if remoteClusters == nil { checkers.enableModelChecker(options.state, connectionNames) }
         hosts = (0..<options.nodes).map { World.host($0, options, clientCount, seed) }
         let members = hosts.map(\.id)
-        nodes = hosts.map { World.blankNode($0, members) }
+        nodes = hosts.map { World.placeholderNode($0, members) }
         // A pair has the same number in clusters of any size, so that removing a node does not
         // change the other streams.
         let pairs = (0..<options.nodes * options.nodes).map {
@@ -174,8 +174,8 @@ public struct World: Sendable {
         var prng = Stream.host(number).prng(seed)
         var drift: Int64 = 0
         if options.clockDrift > 0 {
-            let reach = Int(options.clockDrift)
-            drift = Int64(prng.int(in: -reach..<reach + 1))
+            let maxDrift = Int(options.clockDrift)
+            drift = Int64(prng.int(in: -maxDrift..<maxDrift + 1))
         }
         let clock = HostClock(
             drift: drift, offset: Int64(prng.below(1 << 50)),
@@ -184,12 +184,13 @@ public struct World: Sendable {
             id: NodeID(UInt32(number + 1)), clock: clock,
             incarnation: Incarnation(prng.next()),
             connected: Array(repeating: 0, count: clients),
-            downtime: .seconds(1), ticks: Stream.ticks(number).prng(seed),
-            writes: Stream.disk(number).prng(seed), fate: Stream.fate(number).prng(seed))
+            downtime: .seconds(1), tickStream: Stream.ticks(number).prng(seed),
+            writeStream: Stream.disk(number).prng(seed),
+            faultStream: Stream.faultDetails(number).prng(seed))
     }
 
     /// The placeholder for a node that was never started.
-    private static func blankNode(_ host: Host, _ members: [NodeID]) -> Node {
+    private static func placeholderNode(_ host: Host, _ members: [NodeID]) -> Node {
         let configuration = NodeConfiguration(
             id: host.id, members: members, incarnation: host.incarnation, boot: Boot(0), seed: 0)
         do throws(StartRefusal) {
@@ -207,18 +208,20 @@ public struct World: Sendable {
 
     private mutating func begin() {
         digest.combine(seed)
-        if options.crampedBytes | options.crampedRooms | options.crampedMembers > 0 {
-            var prng = Stream.cramped.prng(seed)
-            hosts[prng.int(in: 0..<hosts.count)].isCramped = true
+        if options.undersizedStateBytes | options.undersizedRoomLimit
+            | options.undersizedMemberLimit > 0
+        {
+            var prng = Stream.undersized.prng(seed)
+            hosts[prng.int(in: 0..<hosts.count)].isUndersized = true
         }
         for host in hosts.indices {
             if options.upgrades { hosts[host].version = firstVersion }
             if hosts[host].clock.drift != 0 { statistics.count(.clockDrift) }
-            let delay = hosts[host].ticks.interval(from: .zero, to: .milliseconds(300))
+            let delay = hosts[host].tickStream.interval(from: .zero, to: .milliseconds(300))
             push(.restart, after: delay, host: host)
         }
-        for client in clients.indices { armClient(client, clients[client].deadline) }
-        armStrike()
+        for client in clients.indices { scheduleClientWake(client, clients[client].deadline) }
+        scheduleNextFault()
         let chaos = options.duration - options.settling
         push(.liveness, after: max(chaos, .zero))
     }
@@ -238,7 +241,7 @@ public struct World: Sendable {
             Statistics.Count(name: $0.name, count: UInt64($0.count))
         }
         statistics.checkers.append(
-            Statistics.Count(name: World.leftovers, count: UInt64(leftoversCompared)))
+            Statistics.Count(name: World.leftovers, count: UInt64(leftoverChecks)))
         return RunResult(
             seed: seed, options: options, verdict: verdict ?? .held,
             simulated: Interval(nanoseconds: now), digest: digest.value, statistics: statistics)
@@ -248,13 +251,13 @@ public struct World: Sendable {
     public mutating func advance() -> Bool {
         guard verdict == nil, let event = schedule.pop() else { return false }
         now = event.time
-        if pace.isLost(at: now) { giveUp(at: event) }
+        if stallDetector.isStalled(at: now) { failAsEndless(at: event) }
         if event.kind.isForHost {
             arrive(event)
         } else {
-            happen(event)
+            handleWorldEvent(event)
         }
-        if recorder != nil { recordTurn(event) }
+        if recorder != nil { recordEvent(event) }
         return verdict == nil
     }
 
@@ -277,57 +280,57 @@ public struct World: Sendable {
         return seen
     }
 
-    private mutating func happen(_ event: Scheduled) {
+    private mutating func handleWorldEvent(_ event: Scheduled) {
         let host = Int(event.host)
         switch event.kind {
         case .wake: wake(host)
-        case .linkTry: tryLink(host, Int(event.other))
+        case .linkConnect: connectLink(host, Int(event.other))
         case .peerFlush: flushPeer(host, Int(event.other), event.epoch)
         case .logWritten: onLogWritten(host, event)
         case .snapshotWritten: onSnapshotWritten(host, event)
         case .wallSecond: onWallSecond(host, event)
         case .clientOpened, .clientMessage, .serverBytes, .clientClosed, .clientWake, .clientDrain:
             onClientEvent(event)
-        case .nemesis: onStrike(event)
+        case .nemesis: onPlannedFault(event)
         case .restart: start(host)
         case .heal: heal(event)
         case .ambush: onAmbush(host, event)
-        case .liveness: settle()
+        case .liveness: beginSettling()
         case .checkConverged: checkConverged()
         case .tick, .peerUp, .peerDown, .peerMessage, .peerBytes, .persisted, .snapshotSaved,
             .clientConnect, .clientRequest, .clientBytes, .clientGone, .backlog, .edgeTick,
-            .wallClock, .drain, .transfer, .foreign, .imageFile, .mail:
+            .wallClock, .drain, .transfer, .remoteCall, .imageFile, .messageBatch:
             preconditionFailure("\(event.kind) is for a host")
         }
     }
 
     /// Switches to other random streams: another future of the same past.
     mutating func reseed(_ future: UInt64) {
-        streams = seed ^ future &* 0x9FB2_1C65_1E98_DF25
-        lateMail = Stream.fault(.lateBatch).prng(streams)
+        streamSeed = seed ^ future &* 0x9FB2_1C65_1E98_DF25
+        lateBatchStream = Stream.fault(.lateBatch).prng(streamSeed)
         for host in hosts.indices {
-            hosts[host].ticks = Stream.ticks(host).prng(streams)
-            hosts[host].writes = Stream.disk(host).prng(streams)
-            hosts[host].fate = Stream.fate(host).prng(streams)
+            hosts[host].tickStream = Stream.ticks(host).prng(streamSeed)
+            hosts[host].writeStream = Stream.disk(host).prng(streamSeed)
+            hosts[host].faultStream = Stream.faultDetails(host).prng(streamSeed)
         }
         for path in pathStreams.indices {
             let pair = path / hosts.count * 16 + path % hosts.count
-            pathStreams[path] = Stream.path(pair).prng(streams)
-            linkStreams[path] = Stream.link(pair).prng(streams)
+            pathStreams[path] = Stream.path(pair).prng(streamSeed)
+            linkStreams[path] = Stream.link(pair).prng(streamSeed)
         }
         for client in clients.indices {
-            clientLinks[client].prng = Stream.clientLink(client).prng(streams)
-            clients[client].reseed(Stream.client(client).prng(streams))
+            clientLinks[client].prng = Stream.clientLink(client).prng(streamSeed)
+            clients[client].reseed(Stream.client(client).prng(streamSeed))
         }
     }
 
     /// Ends a run whose time hardly advances.
-    private mutating func giveUp(at event: Scheduled) {
+    private mutating func failAsEndless(at event: Scheduled) {
         phase = .finished
         verdict = .violated(
             Violation(
                 "endless",
-                "\(Pace.span) events in less than \(Pace.least.milliseconds) ms of the world's time; "
+                "\(StallDetector.windowSize) events in less than \(StallDetector.minDuration.milliseconds) ms of virtual time; "
                     + "the last one is \(event.kind) at host \(event.host)"))
     }
 
@@ -381,6 +384,6 @@ public struct World: Sendable {
         guard trace != nil || recorder != nil else { return }
         let text = line(self)
         trace?.append("\(Trace.time(now)) \(text)")
-        recorder?.tell(-1, .note, text, at: now)
+        recorder?.record(-1, .note, text, at: now)
     }
 }

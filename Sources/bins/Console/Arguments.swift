@@ -2,29 +2,29 @@ import ParleyKernel
 
 /// An invalid command line, with a message for the user.
 public struct UsageError: Error {
-    public let text: String
+    public let message: String
 
     /// True if the unknown option is `--help` or `-h`.
-    let asksForHelp: Bool
+    let isHelpRequest: Bool
 
-    public init(_ text: String) { self.init(text, asksForHelp: false) }
+    public init(_ message: String) { self.init(message, isHelpRequest: false) }
 
-    private init(_ text: String, asksForHelp: Bool) {
-        self.text = text
-        self.asksForHelp = asksForHelp
+    private init(_ message: String, isHelpRequest: Bool) {
+        self.message = message
+        self.isHelpRequest = isHelpRequest
     }
 
     /// The error for an unknown option or an unexpected argument.
-    public static func unknown(_ word: String) -> UsageError {
-        let parts = word.split(separator: "=", maxSplits: 1)
-        if word.hasPrefix("--"), parts.count == 2 {
+    public static func unknown(_ argument: String) -> UsageError {
+        let parts = argument.split(separator: "=", maxSplits: 1)
+        if argument.hasPrefix("--"), parts.count == 2 {
             return UsageError(
-                "there is no option '\(parts[0])' here, or it takes no value such as '\(parts[1])'")
+                "unknown option '\(parts[0])', or it does not take a value such as '\(parts[1])'")
         }
         return UsageError(
-            word.hasPrefix("-")
-                ? "there is no option '\(word)' here" : "'\(word)' is one word too many",
-            asksForHelp: ["--help", "-h"].contains(word))
+            argument.hasPrefix("-")
+                ? "unknown option '\(argument)'" : "'\(argument)' is an unexpected argument",
+            isHelpRequest: ["--help", "-h"].contains(argument))
     }
 }
 
@@ -33,42 +33,44 @@ public struct UsageError: Error {
 /// `--option=value` is the same as `--option value`. Arguments after `--` are never split.
 public struct Arguments {
     /// The arguments that have not been consumed.
-    public private(set) var rest: ArraySlice<String>
+    public private(set) var remaining: ArraySlice<String>
     /// The option that `next` last returned and its value, if they were joined by `=`.
-    private var attached: (option: String, value: String)?
-    private var hasPlainWords = false
+    private var inlineValue: (option: String, value: String)?
+    private var isAfterSeparator = false
 
     /// Takes the arguments that follow the name of a program or command.
-    public init(_ words: some Sequence<String>) { rest = Array(words)[...] }
+    public init(_ arguments: some Sequence<String>) { remaining = Array(arguments)[...] }
 
     public mutating func next() -> String? {
-        if let (option, value) = attached {
+        if let (option, value) = inlineValue {
             // The option takes no value. No caller knows the joined form, so it is rejected.
-            attached = nil
+            inlineValue = nil
             return "\(option)=\(value)"
         }
-        guard let word = rest.popFirst() else { return nil }
-        if word == "--" { hasPlainWords = true }
-        guard !hasPlainWords, word.hasPrefix("--"), let sign = word.firstIndex(of: "=") else {
-            return word
+        guard let argument = remaining.popFirst() else { return nil }
+        if argument == "--" { isAfterSeparator = true }
+        guard !isAfterSeparator, argument.hasPrefix("--"),
+            let equalsSign = argument.firstIndex(of: "=")
+        else {
+            return argument
         }
-        let option = String(word[..<sign])
-        attached = (option, String(word[word.index(after: sign)...]))
+        let option = String(argument[..<equalsSign])
+        inlineValue = (option, String(argument[argument.index(after: equalsSign)...]))
         return option
     }
 
     /// Consumes all remaining arguments verbatim.
-    public mutating func takeRest() -> [String] {
-        defer { rest = [] }
-        return Array(rest)
+    public mutating func takeRemaining() -> [String] {
+        defer { remaining = [] }
+        return Array(remaining)
     }
 
     /// Consumes an option's value, which must be valid UTF-8.
     public mutating func value(of option: String) throws(UsageError) -> String {
-        let value = attached?.value ?? rest.popFirst()
-        attached = nil
-        guard let value else { throw UsageError("\(option) takes a value") }
-        return try SystemText.checked(value)
+        let value = inlineValue?.value ?? remaining.popFirst()
+        inlineValue = nil
+        guard let value else { throw UsageError("\(option) requires a value") }
+        return try SystemString.validated(value)
     }
 
     /// Consumes an option's value as an integer in `range`.
@@ -82,7 +84,7 @@ public struct Arguments {
     public mutating func list(of option: String) throws(UsageError) -> [String] {
         let parts = try value(of: option).split { ",;".contains($0) || $0.isWhitespace }
             .map(String.init)
-        guard !parts.isEmpty else { throw UsageError("\(option) takes a value") }
+        guard !parts.isEmpty else { throw UsageError("\(option) requires a value") }
         return parts
     }
 
@@ -99,15 +101,18 @@ public struct Arguments {
 
     /// Consumes an option's value as a duration such as 500ms, 2.5s or 2m. The default unit is
     /// seconds.
-    public mutating func time(
-        of option: String, upTo most: Interval = .seconds(86_400)
+    public mutating func duration(
+        of option: String, upTo maximum: Interval = .seconds(86_400)
     ) throws(UsageError) -> Interval {
         let text = try value(of: option)
-        guard let time = Interval(text) ?? Interval(text + "s"), time > .zero, time <= most else {
+        guard let duration = Interval(text) ?? Interval(text + "s"), duration > .zero,
+            duration <= maximum
+        else {
             throw UsageError(
-                "\(option) \(text): give a time such as 60s, 500ms or 2m, \(most.text) at the most")
+                "\(option) \(text): expected a duration such as 60s, 500ms or 2m, up to \(maximum.text)"
+            )
         }
-        return time
+        return duration
     }
 
     private static func number(
@@ -115,7 +120,7 @@ public struct Arguments {
     ) throws(UsageError) -> Int {
         guard let number = Int(text), range.contains(number) else {
             throw UsageError(
-                "\(option) takes \(range.lowerBound) to \(range.upperBound), not \(text)")
+                "\(option) must be from \(range.lowerBound) to \(range.upperBound), not \(text)")
         }
         return number
     }

@@ -4,38 +4,38 @@ import ParleyKernel
 /// Blocking helpers for files and directories.
 public enum Files {
     /// The contents of a file, or of standard input for `-`; nil on error.
-    public static func content(of path: String) -> [UInt8]? {
+    public static func contents(of path: String) -> [UInt8]? {
         let file = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
         guard file >= 0 else { return nil }
         defer { close(file) }
         var bytes: [UInt8] = []
-        while let part = part(of: file) {
-            if part.isEmpty { return bytes }
-            bytes += part
+        while let chunk = chunk(of: file) {
+            if chunk.isEmpty { return bytes }
+            bytes += chunk
         }
         return nil
     }
 
     /// Reads up to 64 KiB from a file or pipe. Returns an empty array at end of file and nil on
     /// error.
-    public static func part(of descriptor: Int32) -> [UInt8]? {
+    public static func chunk(of descriptor: Int32) -> [UInt8]? {
         while true {
             var count = 0
-            let part = [UInt8](unsafeUninitializedCapacity: 65_536) { buffer, filled in
+            let chunk = [UInt8](unsafeUninitializedCapacity: 65_536) { buffer, filled in
                 count = read(descriptor, buffer.baseAddress, buffer.count)
                 filled = max(0, count)
             }
-            if count >= 0 { return part }
+            if count >= 0 { return chunk }
             guard errno == EINTR else { return nil }
         }
     }
 
-    /// Reads a text file in any encoding that `SavedText` accepts.
+    /// Reads a text file in any encoding that `TextFile` accepts.
     public static func text(of path: String) throws(UsageError) -> String {
-        guard let bytes = content(of: path) else {
+        guard let bytes = contents(of: path) else {
             throw UsageError("\(path) cannot be read: \(String(cString: strerror(errno)))")
         }
-        do { return try SavedText.read(bytes) } catch { throw UsageError("\(path): \(error)") }
+        do { return try TextFile.read(bytes) } catch { throw UsageError("\(path): \(error)") }
     }
 
     /// Writes a text file, or standard output for `-`. Returns false on error.

@@ -9,7 +9,7 @@ public enum Output {
         let code = write(1, text)
         guard code != 0 else { return }
         if code == EPIPE { exit(141) }
-        error("the standard output cannot be written: \(String(cString: strerror(code)))")
+        error("cannot write to standard output: \(String(cString: strerror(code)))")
         exit(1)
     }
 
@@ -26,7 +26,7 @@ public enum Output {
 
     /// Returns `errno` on failure, or 0.
     private static func write(_ descriptor: Int32, _ text: String) -> Int32 {
-        let text = isatty(descriptor) == 1 ? harmless(text) : text
+        let text = isatty(descriptor) == 1 ? replacingControlCharacters(text) : text
         var bytes = Array((text + "\n").utf8)[...]
         while !bytes.isEmpty {
             let count = bytes.withUnsafeBytes {
@@ -40,15 +40,18 @@ public enum Output {
     }
 
     /// Replaces control characters and indents continuation lines.
-    public static func plain(_ text: String) -> String { harmless(text, lineEnd: "\n    ") }
+    public static func sanitized(_ text: String) -> String {
+        replacingControlCharacters(text, newline: "\n    ")
+    }
 
-    private static func harmless(_ text: String, lineEnd: String = "\n") -> String {
+    private static func replacingControlCharacters(_ text: String, newline: String = "\n") -> String
+    {
         var result = String.UnicodeScalarView()
         var rest = text.unicodeScalars[...]
         while let scalar = rest.popFirst() {
             switch scalar.value {
             case 0x0D where rest.first == "\n": break
-            case 0x0A: result.append(contentsOf: lineEnd.unicodeScalars)
+            case 0x0A: result.append(contentsOf: newline.unicodeScalars)
             case 0x09: result.append(scalar)
             case 0..<0x20, 0x7F..<0xA0: result.append("\u{FFFD}")
             default: result.append(scalar)

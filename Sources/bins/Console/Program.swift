@@ -1,7 +1,7 @@
 import CBuild
 
 /// The commit that this program was built from.
-public let builtFrom = String(cString: build_commit())
+public let buildCommit = String(cString: build_commit())
 
 /// A program with subcommands, such as `parley chat`.
 public struct Program: Sendable {
@@ -9,20 +9,20 @@ public struct Program: Sendable {
     public struct Command: Sendable {
         let name: String
         let usage: String
-        let takesForeignWords: Bool
+        let takesRawArguments: Bool
         let run: @Sendable (inout Arguments) throws -> Int32
 
         /// - Parameters:
         ///   - takesRawArguments: Some arguments are file names or belong to another program. `run`
-        ///     must then handle `--help` and invalid UTF-8 (see `SystemText`) itself.
+        ///     must then handle `--help` and invalid UTF-8 (see `SystemString`) itself.
         ///   - run: Receives the arguments after the command's name and returns the exit code.
         public init(
-            _ name: String, _ usage: String, takesForeignWords: Bool = false,
+            _ name: String, _ usage: String, takesRawArguments: Bool = false,
             run: @escaping @Sendable (inout Arguments) throws -> Int32
         ) {
             self.name = name
             self.usage = usage
-            self.takesForeignWords = takesForeignWords
+            self.takesRawArguments = takesRawArguments
             self.run = run
         }
     }
@@ -39,56 +39,56 @@ public struct Program: Sendable {
     }
 
     /// Runs the command that the arguments name and returns its exit code, or 2 for a usage error.
-    public func run(_ words: some Collection<String>) -> Int32 {
-        guard let first = words.first else {
+    public func run(_ commandLine: some Collection<String>) -> Int32 {
+        guard let first = commandLine.first else {
             Output.error(overview)
             return 2
         }
-        var rest = Arguments(words.dropFirst())
+        var arguments = Arguments(commandLine.dropFirst())
         if first == "--version" {
-            Output.line("\(name) \(String(cString: build_version())), commit \(builtFrom)")
+            Output.line("\(name) \(String(cString: build_version())), commit \(buildCommit)")
             return 0
         }
         if ["help", "--help", "-h"].contains(first) {
-            let asked = commands.first { $0.name == rest.rest.first }
-            Output.line(asked?.usage ?? overview)
+            let requested = commands.first { $0.name == arguments.remaining.first }
+            Output.line(requested?.usage ?? overview)
             return 0
         }
         guard let command = commands.first(where: { $0.name == first }) else {
-            return misuse("there is no command '\(first)'", "\(name) --help")
+            return reportUsageError("unknown command '\(first)'", "\(name) --help")
         }
         let isHelp = { $0 == "--help" || $0 == "-h" }
         // Arguments after `--` belong to another program.
-        if !command.takesForeignWords,
-            rest.rest.prefix(while: { $0 != "--" }).contains(where: isHelp)
+        if !command.takesRawArguments,
+            arguments.remaining.prefix(while: { $0 != "--" }).contains(where: isHelp)
         {
             Output.line(command.usage)
             return 0
         }
         do {
-            if !command.takesForeignWords {
-                for word in rest.rest { _ = try SystemText.checked(word) }
+            if !command.takesRawArguments {
+                for argument in arguments.remaining { _ = try SystemString.validated(argument) }
             }
-            return try command.run(&rest)
+            return try command.run(&arguments)
         } catch let error as UsageError {
-            guard !error.asksForHelp else {
+            guard !error.isHelpRequest else {
                 Output.line(command.usage)
                 return 0
             }
-            return misuse(error.text, "\(name) \(first) --help")
+            return reportUsageError(error.message, "\(name) \(first) --help")
         } catch {
             Output.error("\(name): \(error)")
-            return (error as? any ExitCoded)?.exitCode ?? 1
+            return (error as? any ExitCodeProviding)?.exitCode ?? 1
         }
     }
 
-    private func misuse(_ text: String, _ help: String) -> Int32 {
-        Output.error("\(name): \(text)\n'\(help)' says what there is")
+    private func reportUsageError(_ message: String, _ help: String) -> Int32 {
+        Output.error("\(name): \(message)\nRun '\(help)' for usage.")
         return 2
     }
 }
 
 /// An error that sets the program's exit code. Other errors exit with 1.
-public protocol ExitCoded: Error {
+public protocol ExitCodeProviding: Error {
     var exitCode: Int32 { get }
 }

@@ -7,19 +7,19 @@ let bench = Program(
     Usage: parley-bench <command> [options]
 
     Commands:
-      chat      load over WebSocket against any nodes; checks loss, doubles and order
-      check     chat and all services, while you do what you like to the nodes: does anybody notice?
+      chat      chat load over WebSocket; checks for loss, duplicates and reordering
+      check     check all services on real nodes while you inject faults
       http      locks, queues and cache over HTTP; etcd and Redis for comparison
-      nats      messages of NATS JetStream, to compare chat with
+      nats      NATS JetStream, for comparison with chat
       idle      idle connections to one node: memory, and whether it stays responsive
       echo      a WebSocket echo server on the node's own server code
-      micro     codecs and machines, in nanoseconds
-      disk      a script against a data directory, and what is seen
-      state     the longest wait while the state grows to 1 GB
-      storage   batches made durable a second
+      micro     microbenchmarks of codecs and state machines
+      disk      run a script of storage operations on a data directory
+      state     write latency while the state grows to 1 GB
+      storage   durable log batches per second
 
-    parley-bench <command> --help says more; parley-bench --version names the commit that
-    it was built from.
+    parley-bench <command> --help shows the options of a command.
+    parley-bench --version shows the version and commit.
     """,
     [
         .load("chat", ChatLoad.self),

@@ -10,14 +10,14 @@ protocol BenchOptions: SendableMetatype {
     init()
 
     /// Handles an argument that is not in the table. By default, it is an error.
-    mutating func addOperand(_ word: String) throws(UsageError)
+    mutating func addOperand(_ argument: String) throws(UsageError)
 
     /// Checks what the table cannot, after all arguments are parsed.
     func validate() throws(UsageError)
 }
 
 extension BenchOptions {
-    mutating func addOperand(_ word: String) throws(UsageError) { throw .unknown(word) }
+    mutating func addOperand(_ argument: String) throws(UsageError) { throw .unknown(argument) }
 
     func validate() throws(UsageError) {}
 
@@ -25,13 +25,13 @@ extension BenchOptions {
         self.init()
         let table = Self.table
         var missing = table.filter(\.isRequired).map(\.name)
-        while let word = arguments.next() {
-            guard let option = table.first(where: { $0.name == word }) else {
-                try addOperand(word)
+        while let argument = arguments.next() {
+            guard let option = table.first(where: { $0.name == argument }) else {
+                try addOperand(argument)
                 continue
             }
             try option.parse(&self, &arguments)
-            missing.removeAll { $0 == word }
+            missing.removeAll { $0 == argument }
         }
         if let name = missing.first { throw UsageError("\(name) is missing") }
         try validate()
@@ -74,7 +74,7 @@ struct BenchOption<Options> {
     static func webSocket(_ name: String, _ field: Field<WebSocketURL?>) -> Self {
         value(name, field) { text in
             guard let url = WebSocketURL("ws://" + text) else {
-                throw UsageError("\(text) is no address such as 127.0.0.1:8081")
+                throw UsageError("\(text) is not an address such as 127.0.0.1:8081")
             }
             return url
         }
@@ -85,7 +85,7 @@ struct BenchOption<Options> {
         Self(name: name) { options, arguments in
             let text = try arguments.value(of: name)
             guard let url = WebSocketURL(text) else {
-                throw UsageError("\(text) is no URL such as ws://127.0.0.1:8081")
+                throw UsageError("\(text) is not a URL such as ws://127.0.0.1:8081")
             }
             options[keyPath: field].append(url)
         }
@@ -96,7 +96,7 @@ struct BenchOption<Options> {
         Self(name: name) { options, arguments in
             for text in try arguments.list(of: name) {
                 guard let endpoint = Endpoint(text) else {
-                    throw UsageError("\(text) is no address such as 127.0.0.1:8001")
+                    throw UsageError("\(text) is not an address such as 127.0.0.1:8001")
                 }
                 options[keyPath: field].append(endpoint)
             }

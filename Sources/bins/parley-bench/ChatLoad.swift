@@ -25,15 +25,15 @@ final class ChatLoad: LoadGenerator {
     private var connected = 0
     private var joinedOnce = 0
     private(set) var hasStarted = false
-    private(set) var isOver = false
+    private(set) var isClosed = false
     /// All sent messages are acknowledged and delivered, or the wait for them has ended.
     private var isFinished = false
     private var isSending = false
 
     // Times are in nanoseconds of the monotonic clock.
     private var startedAt: Int64 = 0
-    private var countFrom: Int64 = .max
-    private var countUntil: Int64 = .max
+    private var measureFrom: Int64 = .max
+    private var measureUntil: Int64 = .max
     private var issued: Int64 = 0
     private var nextSender = 0
     private var lastAck: Int64 = 0
@@ -46,12 +46,12 @@ final class ChatLoad: LoadGenerator {
     var lastError = ""
 
     /// In seconds.
-    private static let joinLimit = 30
+    private static let joinTimeout = 30
 
     init(_ options: ChatOptions) { self.options = options }
 
     func close() {
-        isOver = true
+        isClosed = true
         for member in members { member.close() }
     }
 
@@ -59,27 +59,28 @@ final class ChatLoad: LoadGenerator {
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 1, repeating: 1) { [unowned self] in tick() }
         defer { ticker.close() }
-        loop.onSignal(SIGINT) { [unowned self] in endEarly() }
-        rooms = try loop.makeRooms(options.rooms, at: options.urls, compresses: options.compresses)
+        loop.onSignal(SIGINT) { [unowned self] in onInterrupt() }
+        rooms = try loop.createRooms(
+            options.rooms, at: options.urls, compresses: options.compresses)
         ledgers = rooms.map { _ in Ledger() }
         makeMembers()
-        guard loop.run(within: Self.joinLimit, until: { hasStarted }) else {
+        guard loop.run(within: Self.joinTimeout, until: { hasStarted }) else {
             throw BenchFailure("\(joinedOnce) of \(members.count) members joined: \(lastError)")
         }
         while !isFinished { loop.runOnce() }
         if options.checksMembers { checkMembers() }
-        return conclude()
+        return printSummary()
     }
 
     /// The first SIGINT ends the measurement. Another one also ends the wait for outstanding
     /// messages.
-    private func endEarly() {
+    private func onInterrupt() {
         guard hasStarted else {
-            Output.error("parley-bench chat: ended before all members had joined")
+            Output.error("parley-bench chat: interrupted before all members had joined")
             exit(1)
         }
         let now = monotonicNanoseconds()
-        if countUntil > now { countUntil = now } else { isFinished = true }
+        if measureUntil > now { measureUntil = now } else { isFinished = true }
     }
 
     private func makeMembers() {
@@ -116,13 +117,13 @@ final class ChatLoad: LoadGenerator {
         hasStarted = true
         isSending = true
         startedAt = monotonicNanoseconds()
-        countFrom = startedAt + Int64(options.warmUp) * 1_000_000_000
-        countUntil = countFrom + Int64(options.seconds) * 1_000_000_000
+        measureFrom = startedAt + Int64(options.warmUp) * 1_000_000_000
+        measureUntil = measureFrom + Int64(options.seconds) * 1_000_000_000
         lastProgress = startedAt
         if options.rate == nil {
             // Fill the windows round-robin instead of one after the other.
             for _ in 0..<options.inflight {
-                for sender in senders where sender.hasRoom { sender.send(at: startedAt) }
+                for sender in senders where sender.canSend { sender.send(at: startedAt) }
             }
         }
     }
@@ -130,49 +131,49 @@ final class ChatLoad: LoadGenerator {
     // MARK: - Sending
 
     /// Does nothing with `--rate`, where the clock decides when to send.
-    func fill(_ sender: LoadSender) {
+    func fillWindow(_ sender: LoadSender) {
         guard isSending, options.rate == nil else { return }
         let now = monotonicNanoseconds()
-        while sender.hasRoom { sender.send(at: now) }
+        while sender.canSend { sender.send(at: now) }
     }
 
     private func sendDue(_ now: Int64) {
         guard let rate = options.rate else { return }
         let due = Int64(Double(now - startedAt) / 1e9 * Double(rate))
         while issued < due {
-            guard let sender = nextFree() else { return }
+            guard let sender = nextReadySender() else { return }
             sender.send(at: startedAt + Int64(Double(issued) / Double(rate) * 1e9))
             issued += 1
         }
     }
 
-    private func nextFree() -> LoadSender? {
+    private func nextReadySender() -> LoadSender? {
         for _ in senders.indices {
             let sender = senders[nextSender]
             nextSender = (nextSender + 1) % senders.count
-            if sender.hasRoom { return sender }
+            if sender.canSend { return sender }
         }
         return nil
     }
 
     private func tick() {
-        guard hasStarted, !isOver else { return }
+        guard hasStarted, !isClosed else { return }
         let now = monotonicNanoseconds()
-        if cpuBefore == 0, now >= countFrom { cpuBefore = processorSeconds() }
-        if now - lastProgress >= 1_000_000_000 { progress(now) }
+        if cpuBefore == 0, now >= measureFrom { cpuBefore = processorSeconds() }
+        if now - lastProgress >= 1_000_000_000 { printProgress(now) }
         for sender in senders { sender.retryDue(now) }
         if isSending {
-            if now >= countUntil {
+            if now >= measureUntil {
                 isSending = false
-                noteGap(until: countUntil)
-                report.seconds = Double(max(countUntil - countFrom, 1)) / 1e9
+                recordGap(until: measureUntil)
+                report.seconds = Double(max(measureUntil - measureFrom, 1)) / 1e9
                 report.cpu = processorSeconds() - cpuBefore
             } else {
                 sendDue(now)
             }
         } else {
             let limit: Int64 = options.reconnects ? 30_000_000_000 : 10_000_000_000
-            if isSettled || now - countUntil > limit { isFinished = true }
+            if isSettled || now - measureUntil > limit { isFinished = true }
         }
     }
 
@@ -186,33 +187,33 @@ final class ChatLoad: LoadGenerator {
 
     // MARK: - Counting
 
-    func acknowledged(sentAt time: Int64, _ now: Int64) {
+    func recordAck(sentAt time: Int64, _ now: Int64) {
         progressAcks += 1
         report.answers += 1
-        if time >= countFrom, time < countUntil { report.ackLatency.add(now - time) }
-        guard now >= countFrom, now < countUntil else { return }
-        noteGap(until: now)
+        if time >= measureFrom, time < measureUntil { report.ackLatency.add(now - time) }
+        guard now >= measureFrom, now < measureUntil else { return }
+        recordGap(until: now)
         report.acknowledged += 1
     }
 
-    private func noteGap(until now: Int64) {
-        let gap = now - max(lastAck, countFrom)
+    private func recordGap(until now: Int64) {
+        let gap = now - max(lastAck, measureFrom)
         if gap > report.longestGap {
             report.longestGap = gap
-            report.longestGapAt = now - gap - countFrom
+            report.longestGapAt = now - gap - measureFrom
         }
         lastAck = now
     }
 
-    func delivered(sentAt time: Int64, _ now: Int64) {
+    func recordDelivery(sentAt time: Int64, _ now: Int64) {
         progressDeliveries += 1
-        if time >= countFrom, time < countUntil { report.deliveryLatency.add(now - time) }
-        if now >= countFrom, now < countUntil { report.deliveries += 1 }
+        if time >= measureFrom, time < measureUntil { report.deliveryLatency.add(now - time) }
+        if now >= measureFrom, now < measureUntil { report.deliveries += 1 }
     }
 
-    private func progress(_ now: Int64) {
+    private func printProgress(_ now: Int64) {
         let seconds = Double(now - lastProgress) / 1e9
-        let phase = now < countFrom ? "warm-up" : isSending ? "measuring" : "finishing"
+        let phase = now < measureFrom ? "warm-up" : isSending ? "measuring" : "finishing"
         Output.error(
             "\(column(String((now - startedAt) / 1_000_000_000), 4)) s  "
                 + "\(column(fixed(Double(progressAcks) / seconds, 0), 8)) acknowledged/s  "
@@ -224,20 +225,20 @@ final class ChatLoad: LoadGenerator {
         lastProgress = now
     }
 
-    private func conclude() -> Bool {
+    private func printSummary() -> Bool {
         for receiver in receivers {
             report.lost += ledgers[receiver.roomIndex].lost(receiver.receipts)
             report.duplicates += receiver.receipts.duplicates
-            report.disorder += receiver.receipts.late
+            report.orderViolations += receiver.receipts.late
         }
         for ledger in ledgers {
-            report.duplicates += ledger.doubled
-            report.disorder += ledger.contradictions + ledger.gaps
+            report.duplicates += ledger.duplicates
+            report.orderViolations += ledger.conflicts + ledger.gaps
         }
         report.unanswered = senders.reduce(0) { $0 + $1.outstanding }
-        let isGood = report.isGood(options)
+        let passed = report.passed(options)
         if !options.isJSONOnly { report.printTable() }
-        printResult(of: "chat", report.json(options, isGood))
-        return isGood
+        printResult(of: "chat", report.json(options, passed))
+        return passed
     }
 }

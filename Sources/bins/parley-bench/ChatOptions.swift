@@ -26,30 +26,30 @@ struct ChatOptions: BenchOptions {
         Usage: parley-bench chat --url ws://HOST:PORT [--url ...] [options]
 
         Puts a chat load on nodes and checks it: every acknowledged message must reach every
-        receiver of its room once, and in one order. Members are spread over the URLs. New rooms
-        are made for each run.
+        receiver in its room exactly once, in the same order. Members are spread over the URLs.
+        Each run creates new rooms.
 
-          --url URL        a node; give all nodes
+          --url URL        a node's WebSocket URL; repeat for each node
           --senders N      members that send (default 4)
           --receivers N    members that only receive (default 30)
           --rooms N        rooms among which members are spread (default 1)
           --seconds S      length of the measurement (default 10)
-          --warmup S       time before it that does not count (default 1)
-          --rate R|max     messages a second of all senders together (default max). With a rate,
-                           latency counts from when a message was due
-          --inflight K     unacknowledged messages of one sender (default 16)
-          --size BYTES     content of a message, 40 to 5000 (default 200)
-          --reconnect      lost members go on with the next URL: senders repeat what was not
-                           acknowledged, receivers ask for what they missed
-          --members        check at the end who is in each room: as each member was told, and as
-                           each node answers one more that joins
-          --leavers N      receivers that leave before that, every other one without a word
+          --warmup S       warm-up before the measurement (default 1)
+          --rate R|max     messages per second, over all senders (default max). With a rate,
+                           latency is measured from a message's scheduled time
+          --inflight K     unacknowledged messages per sender (default 16)
+          --size BYTES     message size, 40 to 5000 (default 200)
+          --reconnect      fail over to the next URL: senders resend what was not
+                           acknowledged, and receivers fetch what they missed
+          --members        at the end, check each room's member list, as seen by each member
+                           and as returned by each node to a new member
+          --leavers N      receivers that leave before that check; half just disconnect
           --deflate        offer permessage-deflate, and compress if the node agrees
-          --json           nothing but the JSON line on the standard output
+          --json           print only the JSON line to standard output
 
-        SIGINT ends the measurement early, and what was sent until then is judged.
-        Progress goes to the standard error, the last line of the output is JSON.
-        Exit codes: 0 all well; 1 loss, doubles, disorder, refusals, or no connection;
+        SIGINT ends the measurement early; the messages sent so far are still checked.
+        Progress goes to standard error. The last line of the output is JSON.
+        Exit codes: 0 success; 1 loss, duplicates, reordering, rejections, or no connection;
         2 bad arguments.
         """
 
@@ -75,14 +75,14 @@ struct ChatOptions: BenchOptions {
     private static func parseRate(_ text: String) throws -> Int? {
         if text == "max" { return nil }
         guard let rate = Int(text), (1...10_000_000).contains(rate) else {
-            throw UsageError("--rate takes a number from 1 or max, not \(text)")
+            throw UsageError("--rate takes a positive number or max, not \(text)")
         }
         return rate
     }
 
     func validate() throws(UsageError) {
         guard leavers == 0 || checksMembers && leavers < receivers else {
-            throw UsageError("--leavers goes with --members and more receivers than that")
+            throw UsageError("--leavers needs --members, and must be less than --receivers")
         }
     }
 }

@@ -19,7 +19,7 @@ struct ChatReport {
     /// Messages that were delivered twice, or that have two sequence numbers.
     var duplicates = 0
     /// Messages delivered out of order, and sequence numbers that conflict or were skipped.
-    var disorder = 0
+    var orderViolations = 0
     /// Messages rejected with a permanent error.
     var rejected = 0
     /// Messages resent with the same client message ID.
@@ -43,8 +43,8 @@ struct ChatReport {
     /// This process's CPU time during the measurement, in seconds.
     var cpu: Double = 0
 
-    func isGood(_ options: ChatOptions) -> Bool {
-        lost + duplicates + disorder + rejected + unreadable + unanswered + memberFaults == 0
+    func passed(_ options: ChatOptions) -> Bool {
+        lost + duplicates + orderViolations + rejected + unreadable + unanswered + memberFaults == 0
             && (options.reconnects || disconnects == 0) && ackLatency.count > 0
     }
 
@@ -53,22 +53,22 @@ struct ChatReport {
             """
             acknowledged   \(fixed(Double(acknowledged) / seconds, 0)) messages/s
             delivered      \(fixed(Double(deliveries) / seconds, 0)) messages/s
-            ack latency    \(ackLatency.text)
-            delivery       \(deliveryLatency.text)
+            ack latency    \(ackLatency.summary)
+            delivery       \(deliveryLatency.summary)
             lost           \(lost)
             duplicates     \(duplicates)
-            out of order   \(disorder)
+            out of order   \(orderViolations)
             refused        \(rejected), unanswered \(unanswered), unreadable \(unreadable)
             membership     \(memberFaults) wrong, of \(listsCompared) lists and \(memberEvents) events
-            connections    \(disconnects) lost, \(reconnects) regained, \(retried) messages repeated
+            connections    \(disconnects) lost, \(reconnects) restored, \(retried) messages resent
             longest gap    \(milliseconds(longestGap)) ms without an acknowledgement
-            own processor  \(fixed(cpu / seconds * 100, 0))% of one core
+            client CPU     \(fixed(cpu / seconds * 100, 0))% of one core
             """)
     }
 
-    func json(_ options: ChatOptions, _ isGood: Bool) -> JSONFields {
+    func json(_ options: ChatOptions, _ passed: Bool) -> JSONFields {
         [
-            "ok": isGood, "urls": options.urls.map { "\($0)" },
+            "ok": passed, "urls": options.urls.map { "\($0)" },
             "senders": options.senders, "receivers": options.receivers,
             "rooms": options.rooms, "seconds": options.seconds, "size": options.size,
             "inflight": options.inflight, "rate": options.rate ?? 0,
@@ -76,7 +76,7 @@ struct ChatReport {
             "acknowledged_per_s": JSONLiteral(Double(acknowledged) / seconds, decimals: 1),
             "deliveries_per_s": JSONLiteral(Double(deliveries) / seconds, decimals: 1),
             "ack_ms": ackLatency.json(), "delivery_ms": deliveryLatency.json(),
-            "lost": lost, "duplicates": duplicates, "order_violations": disorder,
+            "lost": lost, "duplicates": duplicates, "order_violations": orderViolations,
             "rejected": rejected, "unanswered": unanswered, "unreadable": unreadable,
             "member_faults": memberFaults, "member_lists": listsCompared,
             "member_events": memberEvents, "retried": retried,

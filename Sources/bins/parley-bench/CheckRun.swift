@@ -15,17 +15,17 @@ struct CheckOptions: BenchOptions {
     static let usage = """
         Usage: parley-bench check --url ws://HOST:PORT [--url ...] --http HOST:PORT [options]
 
-        Chats, and uses registers, locks, queues, the cache and batches as the simulator's clients do. Meanwhile
-        kill nodes, pause them, cut them off, replace them. The simulator's checkers judge all that the clients
-        are told, and at the end what a node has kept.
+        Runs the simulator's clients for chat, registers, locks, queues, the cache and batches
+        against real nodes, while you kill, pause, partition or replace them. The simulator's
+        checkers verify every response and, at the end, the state of one node.
 
-          --url URL        a node; give all nodes
-          --http ADDR      the HTTP address of a node, or of several with commas between them, for the
-                           backup that the end is compared with
-          --seconds S      how long (default 30); SIGINT ends it early, and it is judged
-          --seed N         what the clients draw from (default: the time)
+          --url URL        a node's WebSocket URL; repeat for each node
+          --http ADDR      comma-separated HTTP addresses of nodes; one provides the
+                           backup for the final check
+          --seconds S      duration (default 30); SIGINT ends the load early
+          --seed N         random seed of the clients (default: from the clock)
 
-        Exit codes: 0 no promise was broken; 1 one was, or the nodes do not serve within a minute after
+        Exit codes: 0 no violation; 1 a violation, or the nodes do not recover within a minute of
         the end; 2 bad arguments.
         """
 
@@ -40,7 +40,7 @@ struct CheckOptions: BenchOptions {
 
     func validate() throws(UsageError) {
         guard !urls.isEmpty, !httpEndpoints.isEmpty else {
-            throw UsageError("--url and --http are needed")
+            throw UsageError("--url and --http are required")
         }
     }
 }
@@ -53,7 +53,7 @@ final class CheckRun: LoadGenerator {
     let loop = Loop()
     let options: CheckOptions
     let reader = JSONReader(maximumBytes: 16 << 20)
-    private let began: Instant
+    private let startedAt: Instant
     private var clients: [CheckClient] = []
     private var checkers = Checkers()
     private(set) var failure: String?
@@ -63,7 +63,7 @@ final class CheckRun: LoadGenerator {
 
     init(_ options: CheckOptions) {
         self.options = options
-        began = loop.now
+        startedAt = loop.now
         let seed = UInt64(options.seed)
         let nodes = options.urls.indices.map { NodeID(UInt32($0 + 1)) }
         // The tag must not contain a space, because a message's ID ends at the first one.
@@ -75,35 +75,35 @@ final class CheckRun: LoadGenerator {
 
     /// The time since the start of the run, since simulated clients expect a clock that starts at
     /// zero.
-    var now: Instant { .zero + (loop.now - began) }
+    var now: Instant { .zero + (loop.now - startedAt) }
 
     func run() -> Bool {
         let time = Interval.seconds(Int64(options.seconds))
         let ticker = Timer(loop: loop)
-        ticker.start(milliseconds: 1_000, repeating: 1_000) { [unowned self] in progress() }
+        ticker.start(milliseconds: 1_000, repeating: 1_000) { [unowned self] in printProgress() }
         loop.onSignal(SIGINT) { [unowned self] in isClosing = true }
         for client in clients { client.step(.wake) }
         while failure == nil, !isClosing, now < .zero + time { loop.runOnce() }
         isClosing = true
-        let end = now + .seconds(60)
+        let deadline = now + .seconds(60)
         for client in clients { client.step(.quiesce) }
-        while failure == nil, now < end, !clients.allSatisfy(\.machine.isSatisfied) {
+        while failure == nil, now < deadline, !clients.allSatisfy(\.machine.isSatisfied) {
             loop.runOnce()
         }
-        if let waiting = clients.first(where: { !$0.machine.isSatisfied }), failure == nil {
-            failure = "after a minute without faults: \(waiting.machine.waitsFor)"
+        if let unfinished = clients.first(where: { !$0.machine.isSatisfied }), failure == nil {
+            failure = "after a minute without faults: \(unfinished.machine.statusDescription)"
         }
         for client in clients { client.close() }
         ticker.close()
-        compareWithState()
-        return report()
+        checkFinalState()
+        return printSummary()
     }
 
-    private func progress() {
+    private func printProgress() {
         Output.error(
             "\(column("\((now - .zero).milliseconds / 1_000)", 4)) s  \(column("\(answers)", 7)) answers  "
                 + "\(column("\(reconnects)", 4)) reconnects"
-                + (isClosing ? "  waiting for all clients to be content" : ""))
+                + (isClosing ? "  waiting for all clients to finish" : ""))
     }
 
     /// Passes a client's observation to the checkers.
@@ -119,22 +119,23 @@ final class CheckRun: LoadGenerator {
         }
     }
 
-    func fail(_ why: String) {
-        if failure == nil { failure = why }
+    func fail(_ message: String) {
+        if failure == nil { failure = message }
     }
 
     /// Checks the clients' observations against a backup of a node's state.
-    private func compareWithState() {
+    private func checkFinalState() {
         guard failure == nil else { return }
         for endpoint in options.httpEndpoints {
             guard
-                let answer = try? HTTPClient(endpoint).ask("GET", "/backup", within: .seconds(30)),
-                answer.status == .ok
+                let response = try? HTTPClient(endpoint).request(
+                    "GET", "/backup", within: .seconds(30)),
+                response.status == .ok
             else { continue }
             var backup = Backup()
             do {
-                try backup.add(sections: answer.body)
-                try checkers.answered(clients.map(\.machine))
+                try backup.add(sections: response.body)
+                try checkers.checkAnswers(clients.map(\.machine))
                 try checkers.finished(try backup.state(), of: NodeID(1))
             } catch let violation as Violation {
                 fail("\(violation.checker): \(violation.message)")
@@ -143,10 +144,10 @@ final class CheckRun: LoadGenerator {
             }
             return
         }
-        fail("no node gives a backup to compare with")
+        fail("no node returned a backup for the final check")
     }
 
-    private func report() -> Bool {
+    private func printSummary() -> Bool {
         let used = checkers.exercised.filter { $0.count > 0 }
         for checker in used { Output.error("\(column("\(checker.count)", 9)) \(checker.name)") }
         if let failure { Output.error("parley-bench check: \(failure)") }
@@ -195,24 +196,24 @@ final class CheckClient: WebSocketClientHandler {
             self.node = node
             socket = WebSocketClient(
                 loop: run.loop, url: run.options.urls[Int(node.number) - 1],
-                limitMilliseconds: 2_000,
+                timeoutMilliseconds: 2_000,
                 handler: self)
-        case .disconnect: drop()
+        case .disconnect: disconnect()
         case .request(let request): socket?.send(request)
         case .pauseReading: break
         case .record(let observation): run.record(observation, of: id)
         }
     }
 
-    private func drop() {
+    private func disconnect() {
         let old = socket
         socket = nil
-        old?.abandon("the client turns to another node")
+        old?.abandon("the client fails over to another node")
     }
 
     func close() {
         timer.close()
-        drop()
+        disconnect()
     }
 
     // MARK: Connection

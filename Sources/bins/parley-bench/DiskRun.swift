@@ -14,16 +14,16 @@ struct DiskOptions: BenchOptions {
     static let usage = """
         Usage: parley-bench disk --path DIR [--segment BYTES] [--die-after MICROSECONDS] SCRIPT
 
-        Does to a data directory what the script says, such as
+        Runs a script of storage operations on a data directory, such as
         'append 10 2000; vote; turn; rewrite 1; snapshot 2 100; settle', and prints
 
           began BOOT          the directory is open
-          did N               the script's act N, from 0, is about to be done
-          write TOKEN         the node is told that writes up to the token are durable
-          snapshot TOKEN      the node is told that the snapshot is durable
+          did N               action N of the script, counted from 0, is about to run
+          write TOKEN         writes up to the token are durable
+          snapshot TOKEN      the snapshot is durable
           stopped             the directory is closed
 
-        With --die-after a signal ends the process so long after the directory was opened.
+        With --die-after, a signal kills the process that long after the directory is opened.
         """
 
     static var table: [BenchOption<Self>] {
@@ -34,9 +34,9 @@ struct DiskOptions: BenchOptions {
         ]
     }
 
-    mutating func addOperand(_ word: String) throws(UsageError) {
-        guard script == nil, let parsed = DiskScript(word) else {
-            throw UsageError("'\(word)' is no script")
+    mutating func addOperand(_ argument: String) throws(UsageError) {
+        guard script == nil, let parsed = DiskScript(argument) else {
+            throw UsageError("'\(argument)' is not a valid script")
         }
         script = parsed
     }
@@ -80,28 +80,28 @@ final class DiskRun {
         Output.line("began \(opened.identity.boot.rawValue)")
         storage.onPersisted = { [unowned self] in
             Output.line("write \($0.sequence)")
-            ask(player.hear(.persisted($0)))
+            execute(player.handle(.persisted($0)))
         }
         storage.onSnapshotSaved = { [unowned self] in
             Output.line("snapshot \($0.sequence)")
-            ask(player.hear(.snapshotSaved($0)))
+            execute(player.handle(.snapshotSaved($0)))
         }
         storage.onFailure = { [unowned self] in failure = $0 }
     }
 
     private func perform(_ script: DiskScript) -> Bool {
-        for (number, act) in script.acts.enumerated() {
+        for (number, action) in script.actions.enumerated() {
             while player.mustWait, failure == nil { loop.runOnce() }
             Output.line("did \(number)")
-            ask(player.perform(act))
-            switch act {
+            execute(player.perform(action))
+            switch action {
             case .turn: loop.runOnce(waiting: false)
             case .settle: while !player.isSettled, failure == nil { loop.runOnce() }
             case .append, .vote, .rewrite, .snapshot, .install, .end: break
             }
         }
-        let last = storage.close()
-        if let failure = failure ?? last {
+        let closeFailure = storage.close()
+        if let failure = failure ?? closeFailure {
             Output.error("\(failure)")
             return false
         }
@@ -110,7 +110,7 @@ final class DiskRun {
         return true
     }
 
-    private func ask(_ effects: [NodeEffect]) {
+    private func execute(_ effects: [NodeEffect]) {
         for effect in effects {
             switch effect {
             case .persist(let write, let token): storage.persist(write, token)

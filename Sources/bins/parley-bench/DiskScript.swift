@@ -1,7 +1,7 @@
 import Protocols
 
 /// How a process with an open data directory ends.
-enum DiskEnding: String, CaseIterable, Sendable {
+enum DiskShutdown: String, CaseIterable, Sendable {
     /// The process is killed. Everything that it handed to the kernel survives.
     case kill
     /// The host loses power. Only synced data is guaranteed to survive.
@@ -11,7 +11,7 @@ enum DiskEnding: String, CaseIterable, Sendable {
 }
 
 /// One step of a disk script.
-enum DiskAct: Equatable, Sendable {
+enum DiskAction: Equatable, Sendable {
     /// Appends entries with these payload lengths, in one write.
     case append([Int])
     /// Writes a higher term with a vote.
@@ -29,32 +29,37 @@ enum DiskAct: Equatable, Sendable {
     /// Waits until all requests have completed.
     case settle
     /// Ends the process and restarts it.
-    case end(DiskEnding)
+    case end(DiskShutdown)
 }
 
 /// A sequence of storage operations that a node might perform, with a one-line syntax:
 /// `append 10 2000; vote; turn; rewrite 1; snapshot 2 100; settle; end kill`.
 struct DiskScript: Equatable, Sendable, CustomStringConvertible {
-    var acts: [DiskAct]
+    var actions: [DiskAction]
 
-    init(_ acts: [DiskAct]) { self.acts = acts }
+    init(_ actions: [DiskAction]) { self.actions = actions }
 
     /// Parses a script, or returns nil if it is invalid. Numbers range from 0 to 1,000,000.
     init?(_ text: String) {
-        acts = []
+        actions = []
         for part in text.split(separator: ";") {
             let words = part.split(separator: " ")
-            guard let verb = words.first, let act = DiskScript.act(verb, words.dropFirst()) else {
+            guard let verb = words.first,
+                let action = DiskScript.parseAction(verb, words.dropFirst())
+            else {
                 return nil
             }
-            acts.append(act)
+            actions.append(action)
         }
     }
 
-    private static func act(_ verb: Substring, _ words: ArraySlice<Substring>) -> DiskAct? {
-        if verb == "end", words.count == 1, let ending = DiskEnding(rawValue: String(words.first!))
+    private static func parseAction(_ verb: Substring, _ words: ArraySlice<Substring>)
+        -> DiskAction?
+    {
+        if verb == "end", words.count == 1,
+            let shutdown = DiskShutdown(rawValue: String(words.first!))
         {
-            return .end(ending)
+            return .end(shutdown)
         }
         let numbers = words.compactMap { Int($0) }.filter { (0...1_000_000).contains($0) }
         guard numbers.count == words.count else { return nil }
@@ -72,8 +77,8 @@ struct DiskScript: Equatable, Sendable, CustomStringConvertible {
 
     /// The inverse of parsing.
     var description: String {
-        acts.map { act in
-            switch act {
+        actions.map { action in
+            switch action {
             case .append(let lengths): "append " + lengths.map(String.init).joined(separator: " ")
             case .vote: "vote"
             case .rewrite(let count): "rewrite \(count)"
@@ -81,33 +86,34 @@ struct DiskScript: Equatable, Sendable, CustomStringConvertible {
             case .install(let ahead, let bytes): "install \(ahead) \(bytes)"
             case .turn: "turn"
             case .settle: "settle"
-            case .end(let ending): "end \(ending.rawValue)"
+            case .end(let shutdown): "end \(shutdown.rawValue)"
             }
         }.joined(separator: "; ")
     }
 
     /// Generates `count` random actions followed by a restart. `power` allows power failures.
     static func draw(_ count: Int, power: Bool, from prng: inout Prng) -> DiskScript {
-        var acts: [DiskAct] = []
-        let endings: [DiskEnding] = power ? [.kill, .power, .stop] : [.kill, .stop]
-        while acts.count < count {
+        var actions: [DiskAction] = []
+        let shutdowns: [DiskShutdown] = power ? [.kill, .power, .stop] : [.kill, .stop]
+        while actions.count < count {
             switch prng.int(in: 0..<16) {
             case 0...5:
                 let lengths = (0..<prng.int(in: 1..<4)).map { _ in
                     prng.chance(1, in: 8) ? prng.int(in: 0..<5_000) : prng.int(in: 0..<200)
                 }
-                acts.append(.append(lengths))
-            case 6: acts.append(.vote)
-            case 7: acts.append(.rewrite(prng.int(in: 1..<4)))
+                actions.append(.append(lengths))
+            case 6: actions.append(.vote)
+            case 7: actions.append(.rewrite(prng.int(in: 1..<4)))
             case 8, 9:
-                acts.append(.snapshot(back: prng.int(in: 0..<4), bytes: prng.int(in: 1..<3_000)))
-            case 10: acts.append(.install(ahead: prng.int(in: 1..<5), bytes: prng.int(in: 1..<500)))
-            case 11, 12, 13: acts.append(.turn)
-            case 14: acts.append(.settle)
-            default: acts.append(.end(endings[prng.int(in: 0..<endings.count)]))
+                actions.append(.snapshot(back: prng.int(in: 0..<4), bytes: prng.int(in: 1..<3_000)))
+            case 10:
+                actions.append(.install(ahead: prng.int(in: 1..<5), bytes: prng.int(in: 1..<500)))
+            case 11, 12, 13: actions.append(.turn)
+            case 14: actions.append(.settle)
+            default: actions.append(.end(shutdowns[prng.int(in: 0..<shutdowns.count)]))
             }
         }
-        acts.append(.end(endings[prng.int(in: 0..<endings.count)]))
-        return DiskScript(acts)
+        actions.append(.end(shutdowns[prng.int(in: 0..<shutdowns.count)]))
+        return DiskScript(actions)
     }
 }

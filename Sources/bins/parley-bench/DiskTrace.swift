@@ -1,16 +1,16 @@
 import Protocols
 
 /// An event at the boundary between a node and its data directory.
-enum DiskSight: Equatable, Sendable {
+enum DiskTraceEvent: Equatable, Sendable {
     /// The process started and recovered this state.
     case began(Boot, DurableState)
     /// The node performed the script's next action.
-    case did(DiskAct)
+    case did(DiskAction)
     /// The node requested a write, a snapshot or a compaction.
-    case asked(NodeEffect)
+    case requested(NodeEffect)
     /// Storage reported that a write or a snapshot is durable.
-    case told(NodeEvent)
-    case ended(DiskEnding)
+    case completed(NodeEvent)
+    case ended(DiskShutdown)
 }
 
 /// Plays the node's part in a disk script: turns actions into effects, and handles their
@@ -20,21 +20,21 @@ enum DiskSight: Equatable, Sendable {
 /// simulated disks use the same player, so their traces differ only in what storage reports.
 struct DiskPlayer: Sendable {
     /// Oldest first.
-    private(set) var trace: [DiskSight] = []
+    private(set) var trace: [DiskTraceEvent] = []
     private(set) var boot = Boot(0)
     private var sequence: UInt64 = 0
     private var start = SnapshotPoint.zero
     private var entries: [Entry] = []
     private var term = Term(1)
     private var saving: [(token: PersistToken, point: SnapshotPoint, installs: Bool)] = []
-    private var newest = LogIndex.zero
-    private var told: UInt64 = 0
-    private var written: UInt64 = 0
+    private var snapshotIndex = LogIndex.zero
+    private var lastDurable: UInt64 = 0
+    private var lastWritten: UInt64 = 0
 
     init() {}
 
     /// Whether all requests have completed.
-    var isSettled: Bool { told >= written && saving.isEmpty }
+    var isSettled: Bool { lastDurable >= lastWritten && saving.isEmpty }
 
     /// The next action must wait while a snapshot is being installed, because the log restarts once
     /// it is durable.
@@ -49,38 +49,40 @@ struct DiskPlayer: Sendable {
         self.boot = boot
         start = durable.snapshot?.point ?? .zero
         entries = durable.entries
-        newest = start.index
+        snapshotIndex = start.index
         term = max(Term(1), durable.hardState.term, last.term)
         saving = []
-        (sequence, told, written) = (0, 0, 0)
+        (sequence, lastDurable, lastWritten) = (0, 0, 0)
     }
 
-    mutating func ended(_ ending: DiskEnding) { trace.append(.ended(ending)) }
+    mutating func ended(_ shutdown: DiskShutdown) { trace.append(.ended(shutdown)) }
 
     /// Returns the effects to execute.
-    mutating func perform(_ act: DiskAct) -> [NodeEffect] {
-        trace.append(.did(act))
-        switch act {
+    mutating func perform(_ action: DiskAction) -> [NodeEffect] {
+        trace.append(.did(action))
+        switch action {
         case .append(let lengths):
-            return ask(LogWrite(entries: lengths.map { append($0) }))
+            return persist(LogWrite(entries: lengths.map { append($0) }))
         case .vote:
             term = Term(term.rawValue + 1)
-            return ask(LogWrite(hardState: HardState(term: term, vote: NodeID(1))))
+            return persist(LogWrite(hardState: HardState(term: term, vote: NodeID(1))))
         case .rewrite(let count):
             // Entries covered by a snapshot are committed, and are never replaced.
-            let kept = max(entries.count - count, max(0, newest - start.index))
+            let kept = max(entries.count - count, max(0, snapshotIndex - start.index))
             guard kept < entries.count else { return [] }
             entries.removeLast(entries.count - kept)
             term = Term(term.rawValue + 1)
-            return ask(
+            return persist(
                 LogWrite(
                     hardState: HardState(term: term, vote: nil),
                     entries: [append(7)]))
         case .snapshot(let back, let bytes):
-            let place = entries.count - 1 - back
-            guard entries.indices.contains(place), entries[place].index > newest else { return [] }
+            let offset = entries.count - 1 - back
+            guard entries.indices.contains(offset), entries[offset].index > snapshotIndex else {
+                return []
+            }
             return save(
-                SnapshotPoint(index: entries[place].index, term: entries[place].term), bytes,
+                SnapshotPoint(index: entries[offset].index, term: entries[offset].term), bytes,
                 installs: false)
         case .install(let ahead, let bytes):
             term = Term(term.rawValue + 1)
@@ -91,20 +93,20 @@ struct DiskPlayer: Sendable {
     }
 
     /// Handles a completion, and returns the effects to execute next.
-    mutating func hear(_ event: NodeEvent) -> [NodeEffect] {
-        trace.append(.told(event))
+    mutating func handle(_ event: NodeEvent) -> [NodeEffect] {
+        trace.append(.completed(event))
         switch event {
         case .persisted(let token):
-            told = max(told, token.sequence)
+            lastDurable = max(lastDurable, token.sequence)
             return []
         case .snapshotSaved(let token):
-            guard let place = saving.firstIndex(where: { $0.token == token }) else { return [] }
-            let (_, point, installs) = saving.remove(at: place)
-            guard installs else { return asked(.compactLog(through: point.index)) }
+            guard let offset = saving.firstIndex(where: { $0.token == token }) else { return [] }
+            let (_, point, installs) = saving.remove(at: offset)
+            guard installs else { return emit(.compactLog(through: point.index)) }
             start = point
             entries = []
-            return ask(LogWrite(hardState: HardState(term: term), startAfter: point))
-                + asked(.compactLog(through: point.index))
+            return persist(LogWrite(hardState: HardState(term: term), startAfter: point))
+                + emit(.compactLog(through: point.index))
         default: return []
         }
     }
@@ -119,25 +121,25 @@ struct DiskPlayer: Sendable {
         return entry
     }
 
-    private mutating func ask(_ write: LogWrite) -> [NodeEffect] {
+    private mutating func persist(_ write: LogWrite) -> [NodeEffect] {
         sequence += 1
-        written = sequence
-        return asked(.persist(write, PersistToken(boot: boot, sequence: sequence)))
+        lastWritten = sequence
+        return emit(.persist(write, PersistToken(boot: boot, sequence: sequence)))
     }
 
     private mutating func save(
         _ point: SnapshotPoint, _ bytes: Int, installs: Bool
     ) -> [NodeEffect] {
         sequence += 1
-        newest = point.index
+        snapshotIndex = point.index
         let token = PersistToken(boot: boot, sequence: sequence)
         saving.append((token, point, installs))
         let chunk = [UInt8](repeating: UInt8(truncatingIfNeeded: sequence), count: bytes)
-        return asked(.saveSnapshot(Snapshot(point: point, chunks: [chunk]), token))
+        return emit(.saveSnapshot(Snapshot(point: point, chunks: [chunk]), token))
     }
 
-    private mutating func asked(_ effect: NodeEffect) -> [NodeEffect] {
-        trace.append(.asked(effect))
+    private mutating func emit(_ effect: NodeEffect) -> [NodeEffect] {
+        trace.append(.requested(effect))
         return [effect]
     }
 }

@@ -17,7 +17,7 @@ struct EchoOptions: BenchOptions {
 
           --port P              port to listen on; 0 lets the system choose
           --host H              address to listen on (default 127.0.0.1)
-          --max-message BYTES   longest message (default 16777216)
+          --max-message BYTES   maximum message size (default 16777216)
 
         Ends on SIGTERM and SIGINT. Exit codes: 0 stopped, 1 cannot listen, 2 bad arguments.
         """
@@ -111,7 +111,7 @@ final class EchoConnection: StreamHandler {
     }
 
     private func step(_ event: EdgeEvent) {
-        guard !edge.isOver else { return }
+        guard !edge.isFinished else { return }
         edge.step(event, at: stream.loop.now, into: &outbox)
         let effects = outbox.effects
         outbox.removeAll()
@@ -125,7 +125,7 @@ final class EchoConnection: StreamHandler {
             case .disconnect: stream.closeAfterFlush()
             case .opened, .closed, .refused: break
             case .request, .head, .refusing, .part, .bodyEnd, .upgradePeer:
-                preconditionFailure("no effect of a WebSocket port")
+                preconditionFailure("unexpected effect on a WebSocket port")
             }
         }
     }

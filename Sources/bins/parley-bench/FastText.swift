@@ -9,7 +9,7 @@ struct FastText {
 
     /// The offset of each key in the previous message, indexed by the key's length. The next
     /// message usually has the same layout. The load is single-threaded.
-    nonisolated(unsafe) private static var places = [Int](repeating: 0, count: 32)
+    nonisolated(unsafe) private static var lastOffsets = [Int](repeating: 0, count: 32)
 
     init(_ text: UnsafeRawBufferPointer) { self.text = text }
 
@@ -99,11 +99,11 @@ struct FastText {
     /// The offset of a key's value.
     private func value(of key: StaticString, fromEnd: Bool = true) -> Int? {
         let length = key.utf8CodeUnitCount
-        var position = Self.places[length]
+        var position = Self.lastOffsets[length]
         if position + length > text.count || find(key, in: position..<position + length) == nil {
             guard let found = find(key, in: 0..<text.count, fromEnd: fromEnd) else { return nil }
             position = found
-            Self.places[length] = found
+            Self.lastOffsets[length] = found
         }
         position += length
         while position < text.count, text[position] == 0x3A || text[position] == 0x20 {
@@ -115,13 +115,13 @@ struct FastText {
     private func hex(_ start: Int, _ digits: Int) -> UInt64? {
         guard start + digits <= text.count else { return nil }
         var value: UInt64 = 0
-        var faults: UInt8 = 0
+        var invalid: UInt8 = 0
         for position in start..<start + digits {
             // Branchless, because the CPU cannot predict whether a digit or a letter comes next.
             let byte = text[position]
-            faults |= (byte &- 48 < 10 ? 0 : 1) & (byte &- 97 < 6 ? 0 : 1)
+            invalid |= (byte &- 48 < 10 ? 0 : 1) & (byte &- 97 < 6 ? 0 : 1)
             value = value << 4 | UInt64(byte & 15 &+ 9 &* (byte >> 6))
         }
-        return faults == 0 ? value : nil
+        return invalid == 0 ? value : nil
     }
 }

@@ -6,7 +6,7 @@ import Protocols
 /// The options of `parley-bench http`.
 struct HTTPOptions: BenchOptions {
     var endpoints: [Endpoint] = []
-    var work = HTTPWork.Kind.read
+    var workload = HTTPWorkload.Kind.read
     var connections = 128
     var seconds = 5
     var keys = 1_000
@@ -14,34 +14,34 @@ struct HTTPOptions: BenchOptions {
     static let usage = """
         Usage: parley-bench http --node HOST:PORT --work WORK [options]
 
-        Asks over connections that stay open, one request after the other on each, and prints how many
-        were answered a second and how long that took. scripts/bench-peers runs it against nodes of
+        Sends requests over keep-alive connections, one at a time on each, and prints the
+        throughput and latency. scripts/bench-peers runs it against nodes of
         Parley, and against etcd and Redis if they are installed. The last line of the output is JSON.
 
-          --node HOST:PORT   several with commas between them share the connections
-          --work WORK        \(HTTPWork.Kind.allCases.map(\.rawValue).joined(separator: ", "))
-          --connections N    (128)
-          --seconds S        (5)
-          --keys N           different values to read and write (1000)
+          --node HOST:PORT   comma-separated servers; the connections are spread over them
+          --work WORK        \(HTTPWorkload.Kind.allCases.map(\.rawValue).joined(separator: ", "))
+          --connections N    concurrent connections (default 128)
+          --seconds S        length of the measurement (default 5)
+          --keys N           distinct keys to read and write (default 1000)
 
-        Exit codes: 0 all answers were good; 1 some were not, or there is no connection; 2 bad arguments.
+        Exit codes: 0 all requests succeeded; 1 some failed, or there is no connection; 2 bad arguments.
         """
 
     static var table: [BenchOption<Self>] {
         [
             .endpoints("--node", \.endpoints).required(),
-            .value("--work", \.work, parseWork),
+            .value("--work", \.workload, parseWorkload),
             .number("--connections", \.connections, in: 1...50_000),
             .number("--seconds", \.seconds, in: 1...3_600),
             .number("--keys", \.keys, in: 1...100_000_000),
         ]
     }
 
-    private static func parseWork(_ text: String) throws -> HTTPWork.Kind {
-        guard let work = HTTPWork.Kind(rawValue: text) else {
-            throw UsageError("there is no work '\(text)'")
+    private static func parseWorkload(_ text: String) throws -> HTTPWorkload.Kind {
+        guard let workload = HTTPWorkload.Kind(rawValue: text) else {
+            throw UsageError("unknown workload '\(text)'")
         }
-        return work
+        return workload
     }
 }
 
@@ -58,10 +58,10 @@ final class HTTPLoad: LoadGenerator {
         connections = (0..<options.connections).map { number in
             HTTPLoadConnection(
                 measurement, options.endpoints[number % options.endpoints.count],
-                HTTPWork(options.work, number, keys: options.keys))
+                HTTPWorkload(options.workload, number, keys: options.keys))
         }
         measurement.run(seconds: options.seconds)
-        return measurement.conclude(options.work.rawValue)
+        return measurement.printSummary(options.workload.rawValue)
     }
 
     func close() {
@@ -74,18 +74,18 @@ final class HTTPLoad: LoadGenerator {
 /// It finds the end of a response in place, without `HTTP1ResponseParser` and its allocations: the
 /// load shares its cores with the servers that it measures.
 private final class HTTPLoadConnection: LoadConnection {
-    private var work: HTTPWork
+    private var workload: HTTPWorkload
     private var sentAt: Int64 = 0
 
-    init(_ measurement: Measurement, _ endpoint: Endpoint, _ work: HTTPWork) {
-        self.work = work
+    init(_ measurement: Measurement, _ endpoint: Endpoint, _ workload: HTTPWorkload) {
+        self.workload = workload
         super.init(measurement, endpoint)
     }
 
     override func onConnected() { sendRequest(after: UnsafeRawBufferPointer(start: nil, count: 0)) }
 
     private func sendRequest(after responseBody: UnsafeRawBufferPointer) {
-        let request = work.next(responseBody)
+        let request = workload.next(responseBody)
         sentAt = monotonicNanoseconds()
         stream?.write(request)
     }
@@ -102,7 +102,7 @@ private final class HTTPLoadConnection: LoadConnection {
         if !status.elementsEqual("200".utf8), !status.elementsEqual("404".utf8) {
             measurement.fail(String(decoding: bytes, as: UTF8.self))
         }
-        measurement.answered(sentAt: sentAt)
+        measurement.recordResponse(sentAt: sentAt)
         sendRequest(after: UnsafeRawBufferPointer(rebasing: bytes[head...]))
         return bytes.count
     }
@@ -120,14 +120,14 @@ extension UnsafeRawBufferPointer {
     func position(after text: StaticString) -> Int? {
         guard let start = baseAddress else { return nil }
         let length = text.utf8CodeUnitCount
-        var place = 0
-        while place + length <= count,
+        var offset = 0
+        while offset + length <= count,
             let hit = memchr(
-                start + place, Int32(text.utf8Start.pointee), count - place - length + 1)
+                start + offset, Int32(text.utf8Start.pointee), count - offset - length + 1)
         {
-            place = UnsafeRawPointer(hit) - start
-            if memcmp(hit, text.utf8Start, length) == 0 { return place + length }
-            place += 1
+            offset = UnsafeRawPointer(hit) - start
+            if memcmp(hit, text.utf8Start, length) == 0 { return offset + length }
+            offset += 1
         }
         return nil
     }

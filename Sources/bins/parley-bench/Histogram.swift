@@ -4,8 +4,8 @@ import Console
 /// depend on the number of samples.
 struct Histogram {
     /// The number of buckets per power of two.
-    private static let parts = 64
-    private var counts = [UInt64](repeating: 0, count: 60 * parts)
+    private static let subBuckets = 64
+    private var counts = [UInt64](repeating: 0, count: 60 * subBuckets)
     private(set) var count: UInt64 = 0
     private(set) var maximum: Int64 = 0
 
@@ -18,7 +18,7 @@ struct Histogram {
     }
 
     /// The median, 99th percentile and maximum, for samples in nanoseconds.
-    var text: String {
+    var summary: String {
         "p50 \(milliseconds(quantile(0.5))) ms, p99 \(milliseconds(quantile(0.99))) ms, "
             + "max \(milliseconds(maximum)) ms"
     }
@@ -36,23 +36,23 @@ struct Histogram {
     func quantile(_ fraction: Double) -> Int64 {
         guard count > 0 else { return 0 }
         let rank = max(1, UInt64((Double(count) * fraction).rounded(.up)))
-        var seen: UInt64 = 0
-        for position in counts.indices {
-            seen += counts[position]
-            if seen >= rank { return min(maximum, Self.top(position)) }
+        var cumulative: UInt64 = 0
+        for index in counts.indices {
+            cumulative += counts[index]
+            if cumulative >= rank { return min(maximum, Self.upperBound(index)) }
         }
         return maximum
     }
 
     private static func bucket(_ value: Int64) -> Int {
-        guard value >= parts else { return Int(value) }
+        guard value >= subBuckets else { return Int(value) }
         let shift = 63 - 6 - value.leadingZeroBitCount
-        return (shift + 1) * parts + Int(value >> Int64(shift)) - parts
+        return (shift + 1) * subBuckets + Int(value >> Int64(shift)) - subBuckets
     }
 
-    private static func top(_ bucket: Int) -> Int64 {
-        guard bucket >= parts else { return Int64(bucket) }
-        let shift = bucket / parts - 1
-        return (Int64(bucket % parts + parts + 1) << Int64(shift)) - 1
+    private static func upperBound(_ bucket: Int) -> Int64 {
+        guard bucket >= subBuckets else { return Int64(bucket) }
+        let shift = bucket / subBuckets - 1
+        return (Int64(bucket % subBuckets + subBuckets + 1) << Int64(shift)) - 1
     }
 }

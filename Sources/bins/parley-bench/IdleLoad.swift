@@ -20,9 +20,9 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
     private var isClosing = false
 
     /// Limited because the listen backlog is.
-    private static let opening = 128
+    private static let maxConcurrentOpens = 128
     /// The time between two baseline probes, in milliseconds.
-    private static let probePause: Int64 = 20
+    private static let probeInterval: Int64 = 20
 
     init(_ options: IdleOptions) { self.options = options }
 
@@ -31,41 +31,41 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
     func run() throws(BenchFailure) -> Bool {
         guard raiseDescriptorLimit() >= options.connections + 64 else {
             throw BenchFailure(
-                "\(options.connections) connections take as many open files; "
+                "\(options.connections) connections need as many open files; "
                     + "raise the limit with ulimit -n")
         }
-        rooms = try loop.makeRooms(
+        rooms = try loop.createRooms(
             1 + options.rooms, at: [options.url], compresses: options.compresses)
         let room = rooms.removeFirst()
-        let probe = ChatCaller(loop, options.url, compresses: options.compresses)
+        let probe = BlockingChatClient(loop, options.url, compresses: options.compresses)
         let join = ChatRequest.joinRoom(room: room, user: "probe", since: nil, limit: 0)
-        guard case .joined? = probe.ask(join) else {
-            throw BenchFailure("no room could be joined: \(probe.problem)")
+        guard case .joined? = probe.call(join) else {
+            throw BenchFailure("cannot join a room: \(probe.lastError)")
         }
         /// Times `options.probes` sequential round trips. Returns nil if one fails.
         func measure(pause: Int64) -> Histogram? {
             var latency = Histogram()
             for _ in 0..<options.probes {
-                loop.pass(milliseconds: pause)
+                loop.runFor(milliseconds: pause)
                 let sentAt = monotonicNanoseconds()
                 let message = ChatRequest.sendMessage(
                     room: room, user: "probe", content: "ping", clientMessageID: nil)
-                guard case .newMessage? = probe.ask(message) else { return nil }
-                latency.add(probe.answeredAt - sentAt)
+                guard case .newMessage? = probe.call(message) else { return nil }
+                latency.add(probe.repliedAt - sentAt)
             }
             return latency
         }
         // Discard the first round as a warm-up.
-        guard let _ = measure(pause: 2), let before = measure(pause: Self.probePause)
-        else { throw BenchFailure("the node does not answer: \(probe.problem)") }
+        guard let _ = measure(pause: 2), let before = measure(pause: Self.probeInterval)
+        else { throw BenchFailure("the node does not answer: \(probe.lastError)") }
         let memoryBefore = options.process.flatMap { ProcessMemory(of: $0) }
         if options.process != nil, memoryBefore == nil {
-            throw BenchFailure("process \(options.process ?? 0) cannot be looked at")
+            throw BenchFailure("process \(options.process ?? 0) cannot be inspected")
         }
         let start = monotonicNanoseconds()
-        for _ in 0..<min(Self.opening, options.connections) { openNext() }
-        let patience = 30 + options.connections / 100
-        guard loop.run(within: patience, until: { isComplete || lost > 0 }), lost == 0 else {
+        for _ in 0..<min(Self.maxConcurrentOpens, options.connections) { openNext() }
+        let maxWait = 30 + options.connections / 100
+        guard loop.run(within: maxWait, until: { isComplete || lost > 0 }), lost == 0 else {
             throw BenchFailure("\(opened) of \(options.connections) connections open: \(lastError)")
         }
         let openSeconds = Double(monotonicNanoseconds() - start) / 1e9
@@ -73,10 +73,10 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
         let heldSince = loop.now
         let pause = max(1, Int64(options.seconds) * 1000 / Int64(options.probes))
         guard let during = measure(pause: pause) else {
-            throw BenchFailure("the node stopped to answer: \(probe.problem)")
+            throw BenchFailure("the node stopped responding: \(probe.lastError)")
         }
         let memory = options.process.flatMap { ProcessMemory(of: $0) }
-        let pinged = clients.count { $0.lastHeard > heldSince }
+        let pinged = clients.count { $0.lastReceivedAt > heldSince }
         IdleReport(
             options: options, lost: lost, pinged: pinged, openSeconds: openSeconds, before: before,
             during: during, memoryBefore: memoryBefore, memory: memory
@@ -91,7 +91,7 @@ final class IdleLoad: LoadGenerator, WebSocketClientHandler {
         clients.append(
             WebSocketClient(
                 loop: loop, url: options.url, source: options.source(of: clients.count),
-                limitMilliseconds: 20_000, offersCompression: options.compresses, handler: self))
+                timeoutMilliseconds: 20_000, offersCompression: options.compresses, handler: self))
     }
 
     private var isComplete: Bool {

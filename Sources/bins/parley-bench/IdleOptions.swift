@@ -17,21 +17,21 @@ struct IdleOptions: BenchOptions {
         Usage: parley-bench idle --node HOST:PORT [--pid PID] [options]
 
         Opens many WebSocket connections to one node, keeps them idle, answers pings, and measures
-        what a connection costs the node and whether the node stays responsive: the time from
-        sending a message to receiving it, one message at a time, before and with the connections.
+        the memory per connection and whether the node stays responsive: the round-trip time of
+        one message at a time, without and with the idle connections.
 
           --node HOST:PORT   the node's WebSocket port
           --pid PID          the node's process; without it no memory is measured. The kernel's
                              memory is that of both ends when the node is on this machine
-          --connections N    idle connections (default 10000); each 20000 come from another
+          --connections N    idle connections (default 10000); every 20000 use a different
                              loopback address
           --seconds S        how long they are held (default 60; nodes ping after 25)
-          --probes K         messages in each measurement of responsiveness (default 500), spread
-                             over the time
-          --rooms R          the connections are members of so many rooms (default 0: of none)
+          --probes K         messages per latency measurement (default 500), spread
+                             over that time
+          --rooms R          rooms to spread the connections over (default 0: join none)
           --deflate          offer permessage-deflate
 
-        The last line of the output is JSON. Exit codes: 0 all well; 1 no connection, or one was
+        The last line of the output is JSON. Exit codes: 0 success; 1 no connection, or one was
         lost; 2 bad arguments.
         """
 

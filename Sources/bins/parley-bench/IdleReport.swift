@@ -21,8 +21,8 @@ struct IdleReport {
             """
             connections    \(count) in \(fixed(openSeconds, 1)) s, held for \(options.seconds) s, \
             \(lost) lost, \(pinged) pinged
-            before         \(before.text)
-            with them      \(during.text)
+            before         \(before.summary)
+            with them      \(during.summary)
             """)
         var fields: JSONFields = [
             "ok": lost == 0, "connections": count, "lost": lost,
@@ -30,15 +30,15 @@ struct IdleReport {
             "before_ms": before.json(), "with_ms": during.json(),
         ]
         if let memoryBefore, let memory {
-            func each(_ part: KeyPath<ProcessMemory, Int>) -> Int {
+            func perConnection(_ part: KeyPath<ProcessMemory, Int>) -> Int {
                 (memory[keyPath: part] - memoryBefore[keyPath: part]) / count
             }
-            let (pss, rss) = (each(\.proportional), each(\.resident))
-            let (slab, tcp) = (each(\.slab), each(\.tcpBuffers))
+            let (pss, rss) = (perConnection(\.proportional), perConnection(\.resident))
+            let (slab, tcp) = (perConnection(\.slab), perConnection(\.tcpBuffers))
             Output.line(
                 """
-                user space     \(pss) B a connection (PSS), \(rss) B (RSS)
-                kernel         \(slab) B a connection (slab), \(tcp) B (TCP buffers), both ends
+                user space     \(pss) B per connection (PSS), \(rss) B (RSS)
+                kernel         \(slab) B per connection (slab), \(tcp) B (TCP buffers), both ends
                 node           \(memory.resident >> 20) MiB resident, \(memory.descriptors) open files
                 """)
             fields += [

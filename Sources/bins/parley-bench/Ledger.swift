@@ -6,12 +6,12 @@ struct Ledger {
     /// The highest acknowledged sequence number.
     private(set) var lastAcknowledged: UInt64 = 0
     /// How often a sequence number was invalid, or was seen with a different message than before.
-    private(set) var contradictions = 0
+    private(set) var conflicts = 0
 
     /// Records that a member saw this message with this sequence number.
-    mutating func note(_ identity: UInt64, at sequence: UInt64) {
+    mutating func record(_ identity: UInt64, at sequence: UInt64) {
         guard sequence > 0, sequence < 1 << 32 else {
-            contradictions += 1
+            conflicts += 1
             return
         }
         let index = Int(sequence - 1)
@@ -22,12 +22,12 @@ struct Ledger {
         if identities[index] == 0 {
             identities[index] = identity
         } else if identities[index] != identity {
-            contradictions += 1
+            conflicts += 1
         }
     }
 
     mutating func acknowledge(_ identity: UInt64, at sequence: UInt64) {
-        note(identity, at: sequence)
+        record(identity, at: sequence)
         guard sequence > 0, Int(sequence) <= acknowledged.count else { return }
         acknowledged[Int(sequence - 1)] = true
         lastAcknowledged = max(lastAcknowledged, sequence)
@@ -53,7 +53,7 @@ struct Ledger {
     var gaps: Int { identities.prefix(Int(lastAcknowledged)).count { $0 == 0 } }
 
     /// Messages that appear under more than one sequence number.
-    var doubled: Int {
+    var duplicates: Int {
         let sorted = identities.filter { $0 != 0 }.sorted()
         return zip(sorted, sorted.dropFirst()).count { $0 == $1 }
     }
@@ -70,7 +70,7 @@ struct Receipts {
     private(set) var late = 0
 
     /// Returns false for a duplicate.
-    mutating func take(_ sequence: UInt64) -> Bool {
+    mutating func record(_ sequence: UInt64) -> Bool {
         if sequence == next {
             next += 1
             return true
@@ -81,8 +81,8 @@ struct Receipts {
             next = sequence + 1
             return true
         }
-        if let position = missing.firstIndex(of: sequence) {
-            missing.remove(at: position)
+        if let index = missing.firstIndex(of: sequence) {
+            missing.remove(at: index)
             late += 1
             return true
         }

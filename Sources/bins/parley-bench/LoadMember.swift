@@ -18,7 +18,7 @@ class LoadMember: WebSocketClientHandler {
     private var failures = 0
     private let retry: Timer
     /// Caches the clock for each socket read: all messages of one read share a timestamp.
-    private var heard: (at: Instant, now: Int64) = (.zero, 0)
+    private var lastRead: (at: Instant, now: Int64) = (.zero, 0)
 
     init(_ load: ChatLoad, number: Int, name: String, url: Int) {
         self.load = load
@@ -33,16 +33,16 @@ class LoadMember: WebSocketClientHandler {
     /// The sequence number after which the next join requests history. Nil requests none.
     var since: UInt64? { nil }
     /// Handles a `new_message` or `message_sent`.
-    func take(_ text: FastText, _ now: Int64) {}
+    func receive(_ text: FastText, _ now: Int64) {}
     /// Called after each successful join.
-    func joined() {}
+    func onJoined() {}
     /// Called when the node rejects a message. `name` is its client message ID.
-    func refused(_ name: String?, _ error: RequestError) {}
+    func onRejected(_ name: String?, _ error: RequestError) {}
 
     func connect() {
         let urls = load.options.urls
         client = WebSocketClient(
-            loop: load.loop, url: urls[nextURL % urls.count], limitMilliseconds: 2000,
+            loop: load.loop, url: urls[nextURL % urls.count], timeoutMilliseconds: 2000,
             offersCompression: load.options.compresses, handler: self)
         nextURL += 1
     }
@@ -63,12 +63,12 @@ class LoadMember: WebSocketClientHandler {
     }
 
     /// Leaves the room permanently, either with a request or by closing the connection.
-    func leave(withoutWord: Bool) {
+    func leave(abruptly: Bool) {
         isLeaving = true
-        if withoutWord { client?.close() } else { askToLeave() }
+        if abruptly { client?.close() } else { sendLeave() }
     }
 
-    private func askToLeave() {
+    private func sendLeave() {
         client?.send(.chat(.leaveRoom(room: load.rooms[roomIndex], user: name)))
     }
 
@@ -79,42 +79,47 @@ class LoadMember: WebSocketClientHandler {
     }
 
     func webSocket(_ client: WebSocketClient, received message: [UInt8]) {
-        if !message.withUnsafeBytes({ webSocket(client, takesInPlace: $0) }) { takeOther(message) }
+        if !message.withUnsafeBytes({ webSocket(client, consumeInPlace: $0) }) {
+            handleReply(message)
+        }
     }
 
-    func webSocket(_ client: WebSocketClient, takesInPlace bytes: UnsafeRawBufferPointer) -> Bool {
+    func webSocket(_ client: WebSocketClient, consumeInPlace bytes: UnsafeRawBufferPointer) -> Bool
+    {
         let text = FastText(bytes)
         guard text.isType("\"new_message\"") || text.isType("\"message_sent\"") else {
             return false
         }
-        if heard.at != client.lastHeard { heard = (client.lastHeard, monotonicNanoseconds()) }
-        take(text, heard.now)
+        if lastRead.at != client.lastReceivedAt {
+            lastRead = (client.lastReceivedAt, monotonicNanoseconds())
+        }
+        receive(text, lastRead.now)
         return true
     }
 
-    private func takeOther(_ text: [UInt8]) {
+    private func handleReply(_ text: [UInt8]) {
         switch load.reader.chat(text) {
         case .joined(let reply):
             isJoined = true
             roster.joined(reply.members, count: reply.room.memberCount)
             failures = 0
-            joined()
+            onJoined()
             load.memberJoined(self)
         case .joinFailed(_, let error, _):
             load.lastError = "join: \(error.code)"
             retryLater(200) { [unowned self] in join() }
         case .messageFailed(_, let name, let error, _):
             load.lastError = "send: \(error.code)"
-            refused(name, error)
-        case .memberJoined(_, let user, let count, _): roster.came(user, count: count)
+            onRejected(name, error)
+        case .memberJoined(_, let user, let count, _): roster.memberJoined(user, count: count)
         case .memberLeft(_, let user, let count, _, _):
-            roster.left(user, count: count)
+            roster.memberLeft(user, count: count)
             // A member that was unreachable for too long is removed, sees its own leave event, and
             // rejoins.
             if user == name, !isLeaving { rejoin() }
         case .left: client?.close()
         case .leaveFailed:
-            retryLater(200) { [unowned self] in askToLeave() }
+            retryLater(200) { [unowned self] in sendLeave() }
         default: break
         }
     }
@@ -123,7 +128,7 @@ class LoadMember: WebSocketClientHandler {
         self.client = nil
         let wasJoined = isJoined
         isJoined = false
-        guard !load.isOver, !isLeaving else { return }
+        guard !load.isClosed, !isLeaving else { return }
         load.lastError = "\(client.url): \(end)"
         if wasJoined { load.report.disconnects += 1 }
         guard load.options.reconnects || !load.hasStarted else { return }
@@ -133,7 +138,7 @@ class LoadMember: WebSocketClientHandler {
     }
 
     private func retryLater(_ milliseconds: Int64, _ action: @escaping () -> Void) {
-        guard !load.isOver else { return }
+        guard !load.isClosed else { return }
         retry.start(milliseconds: milliseconds, action)
     }
 }
@@ -144,13 +149,13 @@ final class LoadReceiver: LoadMember {
 
     override var since: UInt64? { receipts.next - 1 }
 
-    override func take(_ text: FastText, _ now: Int64) {
+    override func receive(_ text: FastText, _ now: Int64) {
         guard let sequence = text.number("\"sequence_number\""), let stamp = text.stamp else {
             load.report.unreadable += 1
             return
         }
-        load.ledgers[roomIndex].note(stamp.identity, at: sequence)
-        if receipts.take(sequence) { load.delivered(sentAt: stamp.time, now) }
+        load.ledgers[roomIndex].record(stamp.identity, at: sequence)
+        if receipts.record(sequence) { load.recordDelivery(sentAt: stamp.time, now) }
     }
 }
 
@@ -166,11 +171,11 @@ final class LoadSender: LoadMember {
     private var window: [Outstanding] = []
     private var base: UInt64 = 0
     private(set) var outstanding = 0
-    private lazy var filling = (0..<load.options.size).map { 97 + UInt8($0 % 26) }
+    private lazy var padding = (0..<load.options.size).map { 97 + UInt8($0 % 26) }
 
     override var since: UInt64? { load.ledgers[roomIndex].lastAcknowledged }
 
-    var hasRoom: Bool { isJoined && outstanding < load.options.inflight }
+    var canSend: Bool { isJoined && outstanding < load.options.inflight }
 
     /// Sends a message whose latency is measured from `time`.
     func send(at time: Int64) {
@@ -184,7 +189,7 @@ final class LoadSender: LoadMember {
         var content: [UInt8] = []
         content.reserveCapacity(load.options.size)
         FastText.Stamp(sender: UInt64(number), counter: counter, time: time).append(to: &content)
-        content += filling.dropFirst(content.count)
+        content += padding.dropFirst(content.count)
         var id = Array("\(name)-".utf8)
         FastText.append(counter, digits: 10, to: &id)
         client?.send(
@@ -195,43 +200,43 @@ final class LoadSender: LoadMember {
                     clientMessageID: String(decoding: id, as: UTF8.self))))
     }
 
-    override func joined() {
+    override func onJoined() {
         // Resend unanswered messages with the same client message ID.
         for index in window.indices where !window[index].isDone {
             load.report.retried += 1
             window[index].retryAt = nil
             transmit(base + UInt64(index), window[index].time)
         }
-        if load.hasStarted { load.fill(self) }
+        if load.hasStarted { load.fillWindow(self) }
     }
 
-    override func take(_ text: FastText, _ now: Int64) {
+    override func receive(_ text: FastText, _ now: Int64) {
         guard text.isType("\"message_sent\"") else { return }
         guard let sequence = text.number("\"sequence_number\"") else {
             load.report.unreadable += 1
             return
         }
-        guard let index = place(of: text.counter) else { return }
+        guard let index = windowIndex(of: text.counter) else { return }
         let stamp = FastText.Stamp(
             sender: UInt64(number), counter: base + UInt64(index), time: window[index].time)
         load.ledgers[roomIndex].acknowledge(stamp.identity, at: sequence)
         finish(index)
-        load.acknowledged(sentAt: stamp.time, now)
-        load.fill(self)
+        load.recordAck(sentAt: stamp.time, now)
+        load.fillWindow(self)
     }
 
     /// The index of an unanswered message in the window. A server that does not echo the client
     /// message ID is assumed to reply in order.
-    private func place(of counter: UInt64?) -> Int? {
+    private func windowIndex(of counter: UInt64?) -> Int? {
         let counter = counter ?? base
         guard counter >= base, counter - base < UInt64(window.count) else { return nil }
         let index = Int(counter - base)
         return window[index].isDone ? nil : index
     }
 
-    override func refused(_ name: String?, _ error: RequestError) {
+    override func onRejected(_ name: String?, _ error: RequestError) {
         let counter = name.flatMap { UInt64($0.suffix(10), radix: 16) }
-        guard let index = place(of: counter) else { return }
+        guard let index = windowIndex(of: counter) else { return }
         switch error {
         case .unavailable, .outcomeUnknown, .overloaded, .rateLimited:
             window[index].retryAt = monotonicNanoseconds() + 100_000_000

@@ -10,11 +10,11 @@ struct MicroOptions: BenchOptions {
     static let usage = """
         Usage: parley-bench micro [--filter TEXT] [--rounds N] [--json]
 
-        Codecs and machines, in nanoseconds for one operation: the median round, and the round
-        that 99 of 100 do not exceed.
+        Times codecs and state machines, in nanoseconds per operation. Prints the median
+        and the 99th percentile of the rounds.
 
           --filter TEXT   only the rows whose name contains the text
-          --rounds N      rounds a row after warming up (default 100)
+          --rounds N      rounds per row, after a warm-up (default 100)
           --json          one JSON object instead of the table
         """
 
@@ -47,8 +47,8 @@ enum Micro {
         let table =
             options.isJSON ? nil : ResultTable(["nanoseconds": -46, "median": 10, "p99": 10])
         var results: [Result] = []
-        for make in makers {
-            for row in make() where filter.isEmpty || row.name.contains(filter) {
+        for factory in factories {
+            for row in factory() where filter.isEmpty || row.name.contains(filter) {
                 let result = measure(row, options.rounds)
                 results.append(result)
                 table?.printRow([result.name + " ", fixed(result.median, 1), fixed(result.p99, 1)])
@@ -89,18 +89,18 @@ enum Micro {
             let start = monotonicNanoseconds()
             for _ in 0..<operations { sum &+= body() }
             let end = monotonicNanoseconds()
-            keep(sum)
+            blackHole(sum)
             return end - start
         }
     }
 
     /// Keeps the optimizer from discarding a value.
     @inline(never)
-    static func keep(_ value: Int) {
+    static func blackHole(_ value: Int) {
         if value == .min { Output.error("") }
     }
 
-    private static var makers: [() -> [Row]] {
-        MicroCodecs.makers + MicroMachines.makers + MicroNode.makers
+    private static var factories: [() -> [Row]] {
+        MicroCodecs.factories + MicroMachines.factories + MicroNode.factories
     }
 }

@@ -16,7 +16,9 @@ enum MicroCodecs {
         .sendMessage(
             room: room, user: "alice", content: text, clientMessageID: "0123456789abcdef-17"))
 
-    static var makers: [() -> [Micro.Row]] { [sockets, json, compression, members, commands] }
+    static var factories: [() -> [Micro.Row]] {
+        [sockets, json, compression, peerMessages, commands]
+    }
 
     static func jsonBytes(_ request: ClientRequest) -> [UInt8] {
         var bytes: [UInt8] = []
@@ -44,7 +46,7 @@ enum MicroCodecs {
                 socket.feed(frame)
                 guard case .text(let message)? = try? socket.next(),
                     (try? socket.next()) == .some(nil)
-                else { preconditionFailure("the frame is whole") }
+                else { preconditionFailure("the frame must be complete") }
                 return message.count
             },
             Micro.simple("WebSocket: encode a frame of \(text.count) B") {
@@ -53,7 +55,7 @@ enum MicroCodecs {
             Micro.simple("HTTP: parse a request of \(head.count) B") {
                 http.feed(head)
                 guard case .request(let request)? = try? http.next() else {
-                    preconditionFailure("the request is whole")
+                    preconditionFailure("the request must be complete")
                 }
                 return request.target.utf8.count
             },
@@ -61,17 +63,17 @@ enum MicroCodecs {
     }
 
     private static func json() -> [Micro.Row] {
-        let asked = jsonBytes(request)
-        let told = jsonBytes(message)
+        let requestJSON = jsonBytes(request)
+        let messageJSON = jsonBytes(message)
         let reader = JSONReader()
         let cluster = ChatJSON.Cluster(node: NodeID(1))
         var bytes: [UInt8] = []
         return [
-            Micro.simple("JSON: parse send_message of \(asked.count) B") {
+            Micro.simple("JSON: parse send_message of \(requestJSON.count) B") {
                 guard
                     case .success(.chat(.sendMessage(_, _, let content, _))) = ChatJSON.request(
-                        parsing: asked, with: reader)
-                else { preconditionFailure("the request is right") }
+                        parsing: requestJSON, with: reader)
+                else { preconditionFailure("the request must be valid") }
                 return content.utf8.count
             },
             Micro.simple("JSON: encode send_message") {
@@ -79,16 +81,16 @@ enum MicroCodecs {
                 ChatJSON.encode(request, into: &bytes)
                 return bytes.count
             },
-            Micro.simple("JSON: encode new_message of \(told.count) B") {
+            Micro.simple("JSON: encode new_message of \(messageJSON.count) B") {
                 bytes.removeAll(keepingCapacity: true)
                 ChatJSON.encode(message, in: cluster, into: &bytes)
                 return bytes.count
             },
-            Micro.simple("JSON: parse new_message of \(told.count) B") {
+            Micro.simple("JSON: parse new_message of \(messageJSON.count) B") {
                 guard
                     case .chat(.newMessage(_, let message))? = try? ChatJSON.message(
-                        parsing: told, with: reader)
-                else { preconditionFailure("the message is right") }
+                        parsing: messageJSON, with: reader)
+                else { preconditionFailure("the message must be valid") }
                 return message.content.utf8.count
             },
         ]
@@ -135,7 +137,7 @@ enum MicroCodecs {
                         commit: LogIndex(990), entries: entries))))
     }()
 
-    private static func members() -> [Micro.Row] {
+    private static func peerMessages() -> [Micro.Row] {
         let bytes = append.encoded()
         let block = (0..<4096).map { UInt8(truncatingIfNeeded: $0 &* 31) }
         return [
@@ -145,7 +147,7 @@ enum MicroCodecs {
             Micro.simple("peer: decode an append, 16 entries, \(bytes.count) B", 500) {
                 guard case .raft(let message)? = try? PeerMessage(decoding: bytes),
                     case .append(let request) = message.body
-                else { preconditionFailure("the message is right") }
+                else { preconditionFailure("the message must be valid") }
                 return request.entries.count
             },
             Micro.simple("CRC32C of 4096 B", 500) { Int(CRC32C.checksum(block)) },
@@ -158,7 +160,7 @@ enum MicroCodecs {
             Micro.simple("command: encode a send of \(bytes.count) B") { command.encoded().count },
             Micro.simple("command: decode a send of \(bytes.count) B") {
                 guard let command = try? Command(decoding: bytes) else {
-                    preconditionFailure("the command is right")
+                    preconditionFailure("the command must be valid")
                 }
                 return Int(command.sequence)
             },

@@ -3,7 +3,7 @@ import Protocols
 
 /// Benchmarks of state machines.
 enum MicroMachines {
-    static var makers: [() -> [Micro.Row]] {
+    static var factories: [() -> [Micro.Row]] {
         [{ [outbox(), apply(), propose(batch: 1), propose(batch: 64), edge()] }]
     }
 
@@ -24,10 +24,10 @@ enum MicroMachines {
         let now = Instant(nanoseconds: 0)
         var edge = ClientEdge(kind: .webSocket, at: now)
         var out = Outbox<EdgeEffect>()
-        let hello = WebSocketHandshake.request(
+        let handshake = WebSocketHandshake.request(
             host: "h", target: "/", key: "AAAAAAAAAAAAAAAAAAAAAA==")
-        edge.step(.received(hello), at: now, into: &out)
-        precondition(edge.isOpen, "the handshake is right")
+        edge.step(.received(handshake), at: now, into: &out)
+        precondition(edge.isOpen, "the handshake must succeed")
         out.removeAll()
         let frame = WebSocketFrame.encoded(
             .text, MicroCodecs.jsonBytes(MicroCodecs.request), mask: WebSocketMask(0x1234_5678))
@@ -42,7 +42,7 @@ enum MicroMachines {
     // MARK: State
 
     /// A replicated state with one node session, one room and one user in it.
-    private struct StateBase {
+    private struct StateFixture {
         var state = ReplicatedState()
         var effects: [StateEffect] = []
         var session = SessionID(0)
@@ -61,7 +61,7 @@ enum MicroMachines {
                     at: WallTime(milliseconds: 0)))
             apply(.command, open.encoded())
             guard let session = state.nodeSession(of: NodeID(1)) else {
-                preconditionFailure("the session is open: \(effects)")
+                preconditionFailure("the session must be open: \(effects)")
             }
             self.session = session
             apply(
@@ -114,18 +114,18 @@ enum MicroMachines {
     }
 
     private static func apply() -> Micro.Row {
-        var base = StateBase()
+        var fixture = StateFixture()
         let operations = 500
         return Micro.Row(
             name: "state: apply a message of 200 B, with a key", operations: operations
         ) {
-            let entries = base.sends(operations)
-            base.effects.removeAll(keepingCapacity: true)
+            let entries = fixture.sends(operations)
+            fixture.effects.removeAll(keepingCapacity: true)
             let start = monotonicNanoseconds()
-            base.apply(entries)
+            fixture.apply(entries)
             let end = monotonicNanoseconds()
             // Each entry yields an outcome and a message, unless it was rejected.
-            precondition(base.effects.count == 2 * operations, "every message is new")
+            precondition(fixture.effects.count == 2 * operations, "every message is new")
             return end - start
         }
     }
@@ -134,7 +134,7 @@ enum MicroMachines {
 
     private static func propose(batch: Int) -> Micro.Row {
         let operations = 512
-        var cluster = RaftTrio()
+        var cluster = RaftFixture()
         let payload = MicroCodecs.command.encoded()
         var rounds = 0
         return Micro.Row(
@@ -142,7 +142,7 @@ enum MicroMachines {
         ) {
             // The log is never compacted, so start over to bound its size.
             rounds += 1
-            if rounds % 64 == 0 { cluster = RaftTrio() }
+            if rounds % 64 == 0 { cluster = RaftFixture() }
             let start = monotonicNanoseconds()
             for _ in 0..<operations / batch { cluster.commit(payload, times: batch) }
             return monotonicNanoseconds() - start
@@ -151,7 +151,7 @@ enum MicroMachines {
 }
 
 /// Three Raft members with zero network and disk latency.
-struct RaftTrio {
+struct RaftFixture {
     private var members: [Raft] = []
     private var out = Outbox<Raft.Effect>()
     private var events: [(to: Int, event: Raft.Event)] = []

@@ -2,14 +2,14 @@ import Protocols
 
 /// Measures the cost of a node's step while many requests are pending.
 enum MicroNode {
-    static var makers: [() -> [Micro.Row]] {
+    static var factories: [() -> [Micro.Row]] {
         [10, 1_000, 100_000].map { count in { [waiting(count)] } }
     }
 
     private static func waiting(_ count: Int) -> Micro.Row {
-        let stage = Stage(waiting: count)
-        let now = stage.now
-        var node = stage.node
+        let fixture = NodeFixture(waiting: count)
+        let now = fixture.now
+        var node = fixture.node
         var out = Outbox<NodeEffect>()
         return Micro.simple("node: a step while \(count) requests wait") {
             node.step(.wallClock(WallTime(milliseconds: 1)), at: now, into: &out)
@@ -20,7 +20,7 @@ enum MicroNode {
     }
 
     /// A single-node cluster whose disk has stalled, so that commands and reads stay pending.
-    private struct Stage {
+    private struct NodeFixture {
         var node: Node
         var now = Instant.zero
         var out = Outbox<NodeEffect>()
@@ -35,7 +35,7 @@ enum MicroNode {
             configuration.raft.uncommittedBytes = .max
             configuration.raft.diskStall = .seconds(1_000)
             guard let node = try? Node(configuration, durable: DurableState(), now: .zero) else {
-                preconditionFailure("an empty directory is right for a new node")
+                preconditionFailure("a new node must start from an empty directory")
             }
             self.node = node
             let client = ConnectionID(slot: 1, generation: 1)

@@ -28,9 +28,9 @@ final class NATSClient: LoadConnection {
         stream?.write(Array((text + "PING\r\n").utf8))
     }
 
-    func publish(_ subject: String, answer: String, _ payload: [UInt8]) {
+    func publish(_ subject: String, replyTo: String, _ payload: [UInt8]) {
         stream?.write { bytes in
-            bytes += "PUB \(subject) \(answer) \(payload.count)\r\n".utf8
+            bytes += "PUB \(subject) \(replyTo) \(payload.count)\r\n".utf8
             bytes += payload
             bytes += "\r\n".utf8
         }

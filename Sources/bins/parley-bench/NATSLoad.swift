@@ -13,15 +13,15 @@ struct NATSOptions: BenchOptions {
     static let usage = """
         Usage: parley-bench nats --node HOST:PORT [options]
 
-        Does with NATS JetStream what parley-bench chat does with one sender: publishes messages to a
+        The NATS JetStream equivalent of parley-bench chat with one sender: publishes messages to a
         stream with three replicas, while subscribers receive them. Prints how many messages were
-        acknowledged a second and how long that took. The last line of the output is JSON.
+        acknowledged per second, and their latency. The last line of the output is JSON.
 
-          --node HOST:PORT   several with commas between them share the subscribers; the publisher
+          --node HOST:PORT   comma-separated servers that share the subscribers; the publisher
                              connects to the first
           --receivers N      subscribers (default 30)
-          --inflight K       messages that are not acknowledged yet (default 16)
-          --size BYTES       content of a message (default 200)
+          --inflight K       unacknowledged messages (default 16)
+          --size BYTES       message size (default 200)
           --seconds S        length of the measurement, after a second of warm-up (default 10)
 
         Exit codes: 0 all messages arrived; 1 some did not, or there is no connection; 2 bad arguments.
@@ -64,8 +64,8 @@ final class NATSLoad: LoadGenerator {
 
     func run() -> Bool {
         connect()
-        if makeStream() { measure() }
-        return measurement.conclude("nats")
+        if createStream() { measure() }
+        return measurement.printSummary("nats")
     }
 
     func close() {
@@ -75,7 +75,7 @@ final class NATSLoad: LoadGenerator {
     private func connect() {
         let endpoints = options.endpoints
         let publisher = NATSClient(measurement, endpoints[0], subjects: ["ack.*", "made"]) {
-            [unowned self] in take($0, $1)
+            [unowned self] in onReply($0, $1)
         }
         let subscribers = (0..<options.receivers).map { number in
             NATSClient(measurement, endpoints[number % endpoints.count], subjects: ["bench"]) {
@@ -87,14 +87,14 @@ final class NATSLoad: LoadGenerator {
 
     /// Retries until the stream exists, because new servers must elect a leader first. The request
     /// is idempotent.
-    private func makeStream() -> Bool {
+    private func createStream() -> Bool {
         let settings = #"{"name":"bench","subjects":["bench"],"storage":"file","num_replicas":3}"#
         let timer = Timer(loop: loop)
         defer { timer.close() }
         timer.start(milliseconds: 10, repeating: 500) { [unowned self] in
             guard clients.allSatisfy(\.isReady) else { return }
             clients[0].publish(
-                "$JS.API.STREAM.CREATE.bench", answer: "made", Array(settings.utf8))
+                "$JS.API.STREAM.CREATE.bench", replyTo: "made", Array(settings.utf8))
         }
         _ = loop.run(within: 30) { hasStream || measurement.hasFailed }
         if !hasStream { measurement.fail("there is no stream after 30 seconds") }
@@ -102,31 +102,31 @@ final class NATSLoad: LoadGenerator {
     }
 
     private func measure() {
-        for place in sentAt.indices { send(from: place) }
+        for slot in sentAt.indices { send(from: slot) }
         measurement.run(seconds: options.seconds)
         isSending = false
-        let isWhole = loop.run(within: 10) { delivered == published * options.receivers }
-        if !isWhole {
+        let isComplete = loop.run(within: 10) { delivered == published * options.receivers }
+        if !isComplete {
             measurement.fail("\(delivered) deliveries of \(published) messages")
         }
     }
 
-    private func send(from place: Int) {
+    private func send(from slot: Int) {
         guard isSending else { return }
         published += 1
-        sentAt[place] = monotonicNanoseconds()
-        clients[0].publish("bench", answer: "ack.\(place)", payload)
+        sentAt[slot] = monotonicNanoseconds()
+        clients[0].publish("bench", replyTo: "ack.\(slot)", payload)
     }
 
-    private func take(_ line: UnsafeRawBufferPointer, _ payload: UnsafeRawBufferPointer) {
-        let isGood = payload.position(after: #""error""#) == nil
-        guard let place = line.number(after: "MSG ack.") else {
+    private func onReply(_ line: UnsafeRawBufferPointer, _ payload: UnsafeRawBufferPointer) {
+        let isSuccess = payload.position(after: #""error""#) == nil
+        guard let slot = line.number(after: "MSG ack.") else {
             // A reply to the stream's creation. It is an error until there is a leader.
-            hasStream = hasStream || isGood
+            hasStream = hasStream || isSuccess
             return
         }
-        if !isGood { measurement.fail(String(decoding: payload, as: UTF8.self)) }
-        measurement.answered(sentAt: sentAt[place])
-        send(from: place)
+        if !isSuccess { measurement.fail(String(decoding: payload, as: UTF8.self)) }
+        measurement.recordResponse(sentAt: sentAt[slot])
+        send(from: slot)
     }
 }

@@ -44,7 +44,7 @@ struct ProcessMemory {
 
     /// The lines of a file, each split at spaces.
     private static func lines(of path: String) -> [[Substring]] {
-        String(decoding: Files.content(of: path) ?? [], as: UTF8.self)
+        String(decoding: Files.contents(of: path) ?? [], as: UTF8.self)
             .split(separator: "\n").map { $0.split(separator: " ") }
     }
 }

@@ -36,10 +36,10 @@ func fixed(_ value: Double, _ decimals: Int = 2) -> String {
     var scale = 1.0
     for _ in 0..<decimals { scale *= 10 }
     let total = Int64((value.magnitude * scale).rounded())
-    let whole = "\(value < 0 ? "-" : "")\(total / Int64(scale))"
-    guard decimals > 0 else { return whole }
-    let rest = String(total % Int64(scale))
-    return whole + "." + String(repeating: "0", count: decimals - rest.count) + rest
+    let integer = "\(value < 0 ? "-" : "")\(total / Int64(scale))"
+    guard decimals > 0 else { return integer }
+    let fraction = String(total % Int64(scale))
+    return integer + "." + String(repeating: "0", count: decimals - fraction.count) + fraction
 }
 
 extension JSONLiteral {

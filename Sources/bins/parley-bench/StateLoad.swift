@@ -17,16 +17,16 @@ struct StateOptions: BenchOptions {
     static let usage = """
         Usage: parley-bench state --node HOST:PORT [--pid PID] [options]
 
-        Writes registers to one node until its state has grown to each of several sizes, then writes
-        known registers anew for a while, and prints the longest time that any write took. Start the
+        Writes registers to one node until its state reaches each of several sizes. At each size,
+        overwrites existing registers for a while, and prints the write latencies. Start the
         nodes with RATE_LIMIT=0 and a STATE_LIMIT of twice the last size.
 
           --node HOST:PORT   the node's WebSocket port
           --pid PID          the node's process, whose memory is shown
           --sizes A,B,C      megabytes of values (default 10,100,1000)
           --value B          bytes of a value (default 400)
-          --inflight N       writes without an answer (default 64)
-          --rewrite S        seconds of writing anew at each size (default 20)
+          --inflight N       writes in flight (default 64)
+          --rewrite S        seconds of overwriting at each size (default 20)
 
         Exit codes: 0 every write succeeded; 1 no connection, or a write failed; 2 bad arguments.
         """
@@ -62,11 +62,11 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
     private var count: UInt64 = 0
     /// The register count for the current size. Once it is reached, writes go to existing
     /// registers.
-    private var wanted: UInt64 = 0
+    private var targetCount: UInt64 = 0
     private var prng = Prng(seed: 1)
     private var sentAt: [String: Int64] = [:]
     private var isPaused = true
-    private var waits = Histogram()
+    private var latencies = Histogram()
     private var failures = 0
     private var lastError: String?
 
@@ -83,8 +83,8 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
             "memory MB": 11,
         ])
         for size in options.sizes {
-            wanted = UInt64(size) * 1_000_000 / UInt64(options.valueBytes)
-            table.printRow(try measure("grow", size) { _ in count >= wanted })
+            targetCount = UInt64(size) * 1_000_000 / UInt64(options.valueBytes)
+            table.printRow(try measure("grow", size) { _ in count >= targetCount })
             table.printRow(try measure("rewrite", size) { $0 >= Double(options.rewriteSeconds) })
         }
         if failures > 0 { Output.error("\(failures) writes failed: \(lastError ?? "")") }
@@ -94,21 +94,21 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
     /// Writes until the condition, given the elapsed seconds, holds and all writes are answered.
     /// Returns the table row. Throws if the connection closes or no reply arrives for a minute.
     private func measure(
-        _ phase: String, _ size: Int, until isOver: (Double) -> Bool
+        _ phase: String, _ size: Int, until isDone: (Double) -> Bool
     ) throws(BenchFailure) -> [String] {
-        waits = Histogram()
+        latencies = Histogram()
         isPaused = false
         let start = monotonicNanoseconds()
         let ticker = Timer(loop: loop)
         ticker.start(milliseconds: 100, repeating: 100) {}
         defer { ticker.close() }
-        var (answers, answeredAt) = (waits.count, start)
-        fill()
+        var (answers, answeredAt) = (latencies.count, start)
+        fillWindow()
         while !isPaused || !sentAt.isEmpty {
             loop.runOnce()
             let now = monotonicNanoseconds()
-            if isOver(Double(now - start) / 1e9) { isPaused = true }
-            if waits.count > answers { (answers, answeredAt) = (waits.count, now) }
+            if isDone(Double(now - start) / 1e9) { isPaused = true }
+            if latencies.count > answers { (answers, answeredAt) = (latencies.count, now) }
             guard client != nil, now - answeredAt < 60_000_000_000 else {
                 throw BenchFailure(lastError ?? "no answer")
             }
@@ -116,17 +116,17 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
         let memory = options.process.flatMap { ProcessMemory(of: $0) }
         return [
-            "\(size)", "  " + phase, fixed(Double(waits.count) / seconds, 0),
-            milliseconds(waits.quantile(0.5), 1), milliseconds(waits.quantile(0.99), 1),
-            milliseconds(waits.maximum, 1), memory.map { "\($0.resident / 1_000_000)" } ?? "-",
+            "\(size)", "  " + phase, fixed(Double(latencies.count) / seconds, 0),
+            milliseconds(latencies.quantile(0.5), 1), milliseconds(latencies.quantile(0.99), 1),
+            milliseconds(latencies.maximum, 1), memory.map { "\($0.resident / 1_000_000)" } ?? "-",
         ]
     }
 
-    private func fill() {
+    private func fillWindow() {
         guard let client, client.isOpen else { return }
         while !isPaused, sentAt.count < options.inflight {
-            if count < wanted { count += 1 }
-            let number = count < wanted ? count : prng.below(count) + 1
+            if count < targetCount { count += 1 }
+            let number = count < targetCount ? count : prng.below(count) + 1
             // Scatter consecutive numbers across the key space, like the keys of real clients.
             let key = "key-" + String(number &* 0x9E37_79B9_7F4A_7C15, radix: 36)
             // With few registers, all of them may have a write in flight.
@@ -136,24 +136,24 @@ final class StateLoad: LoadGenerator, WebSocketClientHandler {
         }
     }
 
-    func webSocketOpened(_ client: WebSocketClient) { fill() }
+    func webSocketOpened(_ client: WebSocketClient) { fillWindow() }
 
     func webSocket(_ client: WebSocketClient, received text: [UInt8]) {
         let now = monotonicNanoseconds()
         switch try? ChatJSON.message(parsing: text, with: reader) {
-        case .answered(let answer): answered(answer.key, now)
+        case .answered(let answer): recordResponse(answer.key, now)
         case .serviceFailed(_, let key, let error):
             failures += 1
             lastError = "register_set: \(error.code)"
-            answered(key, now)
+            recordResponse(key, now)
         default: break
         }
-        fill()
+        fillWindow()
     }
 
-    private func answered(_ key: String, _ now: Int64) {
+    private func recordResponse(_ key: String, _ now: Int64) {
         guard let sent = sentAt.removeValue(forKey: key) else { return }
-        waits.add(now - sent)
+        latencies.add(now - sent)
     }
 
     func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd) {

@@ -14,8 +14,8 @@ struct StorageOptions: BenchOptions {
         Usage: parley-bench storage --dir D [--seconds S] [--size BYTES] [--json]
 
         Writes entries in batches of 1, 8, 64, 512 and 4096 through the node's storage, one write
-        and one fdatasync a batch, and says how many batches and entries become durable a second.
-        A directory of its own is made inside D and removed.
+        and one fdatasync per batch, and prints how many batches and entries become durable per second.
+        It works in a temporary directory inside D.
 
           --dir D        a directory on the disk to be measured; it must exist
           --seconds S    time for each batch size (default 2)
@@ -36,7 +36,7 @@ struct StorageOptions: BenchOptions {
 
     func validate() throws(UsageError) {
         guard access(directory, W_OK | X_OK) == 0 else {
-            throw UsageError("--dir: \(directory) is no directory that can be written to")
+            throw UsageError("--dir: \(directory) is not a writable directory")
         }
     }
 }
@@ -54,7 +54,7 @@ enum StorageBench {
 
     private static var columns: KeyValuePairs<String, Int> {
         [
-            "entries a batch": 15, "batches/s": 12, "entries/s": 12, "syncs/s": 10, "MB/s": 8,
+            "entries/batch": 15, "batches/s": 12, "entries/s": 12, "syncs/s": 10, "MB/s": 8,
             "p50 ms": 9, "p99 ms": 9, "max ms": 9,
         ]
     }
@@ -97,8 +97,8 @@ enum StorageBench {
         var latency = Histogram()
         var batches = 0
         var failure: StorageFailure?
-        var askedAt: Int64 = 0
-        func ask() {
+        var submittedAt: Int64 = 0
+        func submitBatch() {
             let batch = (1...entries).map {
                 Entry(
                     index: index + $0, term: Term(1), stamp: .zero, kind: .command,
@@ -106,7 +106,7 @@ enum StorageBench {
             }
             index = index + entries
             token = PersistToken(boot: token.boot, sequence: token.sequence + 1)
-            askedAt = monotonicNanoseconds()
+            submittedAt = monotonicNanoseconds()
             let first = token.sequence == 1 ? HardState(term: Term(1)) : nil
             storage.persist(LogWrite(hardState: first, entries: batch), token)
         }
@@ -118,7 +118,7 @@ enum StorageBench {
         storage.onPersisted = { _ in
             let now = monotonicNanoseconds()
             if start > 0 {
-                latency.add(now - askedAt)
+                latency.add(now - submittedAt)
                 batches += 1
             } else if now > warmUntil {
                 start = now
@@ -126,22 +126,22 @@ enum StorageBench {
                 bytes = storage.bytesWritten
             }
             if start == 0 || now - start < Int64(seconds) * 1_000_000_000 {
-                ask()
+                submitBatch()
             } else {
                 loop.stop()
             }
         }
         let keepAlive = Timer(loop: loop)
         keepAlive.start(milliseconds: 100, repeating: 100) { if failure != nil { loop.stop() } }
-        ask()
+        submitBatch()
         loop.run()
         let end = monotonicNanoseconds()
         syncs = storage.syncs - syncs
         bytes = storage.bytesWritten - bytes
         keepAlive.close()
-        let last = storage.close()
+        let closeFailure = storage.close()
         loop.shutDown()
-        if let failure = failure ?? last { throw failure }
+        if let failure = failure ?? closeFailure { throw failure }
         return Result(
             entries: entries, batches: batches, seconds: Double(end - start) / 1e9, syncs: syncs,
             bytes: bytes, latency: latency)

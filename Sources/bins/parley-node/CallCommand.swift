@@ -9,18 +9,18 @@ struct CallCommand {
     static let usage = """
         usage: parley-node call [--timeout SECONDS] METHOD URL [ARGUMENT ...]
 
-        Makes one call of XML-RPC and prints the result as one line of JSON.
+        Makes one XML-RPC call and prints the result as one line of JSON.
 
             parley-node call heartbeat http://127.0.0.1:9091
             parley-node call system.listMethods http://127.0.0.1:9091
             parley-node call leave_room http://127.0.0.1:9091 ROOM_ID alice node2
 
-        An ARGUMENT is a string, or another value when it begins so:
+        An ARGUMENT is a string unless it has a type prefix:
           int:42  bool:true  nil:  string:int:42  xml:<struct>...</struct>
 
-        --timeout SECONDS   how long to wait (5)
+        --timeout SECONDS   how long to wait for the response (default 5)
 
-        Exit status: 0 answered, 1 no answer, 2 wrong usage, 3 the answer is a fault.
+        Exit status: 0 success, 1 no response, 2 bad arguments, 3 the response is a fault.
 
         """
 
@@ -29,21 +29,21 @@ struct CallCommand {
     private let parameters: [RPCValue]
     private let timeout: Interval
 
-    init(_ words: inout Arguments) throws(UsageError) {
+    init(_ arguments: inout Arguments) throws(UsageError) {
         var timeout = Interval.seconds(5)
-        while let option = words.rest.first, option.hasPrefix("--") {
-            _ = words.next()
+        while let option = arguments.remaining.first, option.hasPrefix("--") {
+            _ = arguments.next()
             guard option == "--timeout" else { throw .unknown(option) }
-            timeout = try words.time(of: option, upTo: .seconds(3_600))
+            timeout = try arguments.duration(of: option, upTo: .seconds(3_600))
         }
-        guard let method = words.next(), let url = words.next() else {
+        guard let method = arguments.next(), let url = arguments.next() else {
             throw UsageError("expected METHOD URL")
         }
         guard let address = RPCAddress(url) else {
             throw UsageError("\(url): expected http://host:port")
         }
         var parameters: [RPCValue] = []
-        for text in words.rest { parameters.append(try Self.value(text)) }
+        for text in arguments.remaining { parameters.append(try Self.value(text)) }
         self.method = method
         self.address = address
         self.parameters = parameters
@@ -70,7 +70,7 @@ struct CallCommand {
             }
         default: return .string(text)
         }
-        throw UsageError("\(text): this is no \(parts[0])")
+        throw UsageError("\(text): not a valid \(parts[0])")
     }
 
     /// Makes the call and returns the exit status.
@@ -105,13 +105,13 @@ struct CallCommand {
             Output.line(String(decoding: writer.bytes, as: UTF8.self))
             return 0
         case .success(.fault(let fault)):
-            complain("fault \(fault.code): \(fault.text)")
+            printError("fault \(fault.code): \(fault.text)")
             return 3
         case .failure(let failure):
-            complain("\(address): \(failure)")
+            printError("\(address): \(failure)")
             return 1
         case nil:
-            complain("\(address): no answer within \(timeout.text)")
+            printError("\(address): no answer within \(timeout.text)")
             return 1
         }
     }

@@ -7,33 +7,33 @@ enum HealthCommand {
     static let usage = """
         usage: parley-node healthcheck [--flag value ...]
 
-        Asks the node that runs on this machine, with the same settings, whether it can do its work. It says
-        nothing about the cluster: a node that waits for the others is healthy.
+        Checks the health of the node that runs on this machine with the same settings. It does
+        not check the cluster: a node that is waiting for its peers is healthy.
 
-        Exit status: 0 healthy, 1 not, and a line says why, 2 bad settings.
+        Exit status: 0 healthy, 1 unhealthy (the reason is printed), 2 bad settings.
 
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
         let settings: NodeSettings
         do {
             settings = try NodeSettings(
-                arguments: Array(words.rest), environment: Setting.environment)
+                arguments: Array(arguments.remaining), environment: Setting.environment)
         } catch {
-            complain("\(error)")
+            printError("\(error)")
             return 2
         }
         guard let endpoint = settings.http ?? settings.xmlRPC else {
-            complain("the node has neither PORT nor XMLRPC_PORT, so it cannot be asked")
+            printError("the node has neither PORT nor XMLRPC_PORT, so it cannot be checked")
             return 2
         }
         do {
-            let answer = try HTTPClient(endpoint.fromHere)
-                .ask("GET", "/health", within: .seconds(2))
-            guard answer.status != .ok else { return 0 }
-            complain(answer.detail)
+            let response = try HTTPClient(endpoint.connectable)
+                .request("GET", "/health", within: .seconds(2))
+            guard response.status != .ok else { return 0 }
+            printError(response.detail)
         } catch let failure as HTTPClient.Failure {
-            complain("\(endpoint.fromHere): \(failure.reason)")
+            printError("\(endpoint.connectable): \(failure.reason)")
         }
         return 1
     }

@@ -16,15 +16,15 @@ let program = Program(
         .init("healthcheck", HealthCommand.usage, run: HealthCommand.run),
     ])
 if let name = arguments.first, !name.hasPrefix("-") { exit(program.run(arguments)) }
-if let asked = arguments.first(where: { ["--help", "-h", "--version"].contains($0) }) {
-    exit(program.run([asked]))
+if let option = arguments.first(where: { ["--help", "-h", "--version"].contains($0) }) {
+    exit(program.run([option]))
 }
 
 let settings: NodeSettings
 do {
     settings = try NodeSettings(arguments: arguments, environment: Setting.environment)
 } catch {
-    complain("\(error)")
+    printError("\(error)")
     exit(2)
 }
 exit(run(settings))
@@ -38,24 +38,27 @@ func run(_ settings: NodeSettings) -> Int32 {
             log = Log(level: settings.logLevel, format: settings.logFormat)
         }
     } catch {
-        complain("\(error)")
+        printError("\(error)")
         return 2
     }
     // Checked here to exit with 2, so that systemd does not restart the node with the same files.
     do { _ = try settings.loadCertificate() } catch {
         log.error("\(error)", [:])
-        if settings.logFile != nil { complain("\(error)") }
+        if settings.logFile != nil { printError("\(error)") }
         return 2
     }
-    for doubt in Setting.doubts(about: Setting.environmentNames) { log.warning(doubt, [:]) }
+    for warning in Setting.typoWarnings(about: Setting.environmentNames) {
+        log.warning(warning, [:])
+    }
     for key in settings.ignoredKeys {
-        log.warning("CONFIG_FILE: there is no setting \"\(key)\"; it is ignored", [:])
+        log.warning("CONFIG_FILE: unknown setting \"\(key)\"; it is ignored", [:])
     }
     // systemd ignores lines that start with `export` or a byte order mark, so the list of members
     // can go missing unnoticed.
     if settings.address.isEmpty, settings.members.count == 1, settings.node != NodeID(1) {
         log.warning(
-            "no PEERS, ALL_NODES or PEER_NODES: a new \(settings.node) is a cluster of its own", [:]
+            "no PEERS, ALL_NODES or PEER_NODES: a new \(settings.node) forms a single-node cluster",
+            [:]
         )
     }
     // Each client needs a file descriptor.
@@ -70,7 +73,7 @@ func run(_ settings: NodeSettings) -> Int32 {
     } catch {
         log.error("cannot start: \(error)", [:])
         // Also report on standard error: the log file may be on the disk that failed.
-        if settings.logFile != nil { complain("cannot start: \(error)") }
+        if settings.logFile != nil { printError("cannot start: \(error)") }
         loop.shutDown()
         return 1
     }
@@ -79,16 +82,17 @@ func run(_ settings: NodeSettings) -> Int32 {
         case .cluster: break
         case .clients:
             log.warning(
-                "no CLUSTER_KEY: members use ENCRYPTION_KEY, which clients that send images know",
+                "no CLUSTER_KEY: members use ENCRYPTION_KEY, which image clients also know",
                 [:])
         case .none:
             log.warning(
-                "no CLUSTER_KEY: links between members can be read by whoever is on the way", [:])
+                "no CLUSTER_KEY: anyone on the network path can read the traffic between members",
+                [:])
         }
     }
     loop.onSignal(SIGHUP) {
         log.reopen()
-        node.renewCertificate()
+        node.reloadCertificate()
         for provider in settings.providers { provider.requestRefresh() }
     }
     // The first signal drains the node; a second one stops it immediately.
@@ -98,18 +102,18 @@ func run(_ settings: NodeSettings) -> Int32 {
     loop.run()
     node.shutDown()
     loop.shutDown()
-    switch node.ending {
+    switch node.exitReason {
     case .stopped, nil:
         log.info("stopped", [:])
         return 0
     case .failed(let line):
-        if settings.logFile != nil { complain(line) }
+        if settings.logFile != nil { printError(line) }
         return 1
-    case .misplaced(let line):
-        if settings.logFile != nil { complain(line) }
+    case .needsOperator(let line):
+        if settings.logFile != nil { printError(line) }
         return 2
     case .renamed(let id):
-        do { try Storage.change(path: settings.dataDirectory, node: id) } catch {
+        do { try Storage.changeIdentity(path: settings.dataDirectory, node: id) } catch {
             log.error("cannot start: \(error)", [:])
             return 1
         }
@@ -127,7 +131,7 @@ func unblockSignals() {
     sigprocmask(SIG_UNBLOCK, &signals, nil)
 }
 
-func complain(_ line: String) { Output.error("parley-node: \(line)") }
+func printError(_ line: String) { Output.error("parley-node: \(line)") }
 
 func usage() -> String {
     var text = """
@@ -136,18 +140,18 @@ func usage() -> String {
                parley-node healthcheck
                parley-node --version
 
-        One node of a Parley cluster. Each setting is a flag, or a variable of the environment, or a key in
-        CONFIG_FILE (JSON, in lower case), looked for in that order.
+        Runs one node of a Parley cluster. Each setting is read from a flag, an environment
+        variable or a lowercase key in the JSON file CONFIG_FILE, in that order of precedence.
 
 
         """
-    let width = Setting.all.map { $0.flag.count + $0.form.count }.max() ?? 0
+    let width = Setting.all.map { $0.flag.count + $0.placeholder.count }.max() ?? 0
     for setting in Setting.all {
-        let left = "\(setting.flag) \(setting.form)"
-        let padding = String(repeating: " ", count: max(1, min(width, 44) + 3 - left.count))
-        text += "  \(left)\(padding)\(setting.meaning)  [\(setting.variable)]\n"
+        let column = "\(setting.flag) \(setting.placeholder)"
+        let padding = String(repeating: " ", count: max(1, min(width, 44) + 3 - column.count))
+        text += "  \(column)\(padding)\(setting.help)  [\(setting.variable)]\n"
     }
     text +=
-        "\nExit status: 0 stopped as asked, 1 could not start or go on, 2 bad settings, or no member any more.\n"
+        "\nExit status: 0 stopped on request, 1 failed to start or continue, 2 bad settings or no longer a member.\n"
     return text
 }

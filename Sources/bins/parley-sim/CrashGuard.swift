@@ -14,10 +14,10 @@ enum CrashGuard {
         table.initialize(repeating: 0, count: 512)
         return table
     }()
-    private nonisolated(unsafe) static var threads = 0
+    private nonisolated(unsafe) static var threadCount = 0
     private nonisolated(unsafe) static let lock = Lock()
     /// The thread-local key for the address of a thread's slot.
-    private static let place: pthread_key_t = {
+    private static let slotKey: pthread_key_t = {
         var key = pthread_key_t()
         pthread_key_create(&key, nil)
         return key
@@ -25,7 +25,7 @@ enum CrashGuard {
 
     /// Installs the signal handlers. The printed replay command is `command`, the seed, then
     /// `options`. If `options` is nil, it is `command` alone.
-    static func arm(
+    static func install(
         _ kind: StaticString = "seed", command text: String, options tail: String? = nil
     ) {
         self.kind = kind
@@ -35,57 +35,57 @@ enum CrashGuard {
     }
 
     /// Records the seed that the calling thread is running, or nil if it is idle.
-    static func enter(_ seed: UInt64?) {
-        own().pointee = seed.map { UInt($0 &+ 1) } ?? 0
+    static func setCurrentSeed(_ seed: UInt64?) {
+        threadSlot().pointee = seed.map { UInt($0 &+ 1) } ?? 0
     }
 
-    private static func own() -> UnsafeMutablePointer<UInt> {
-        if let known = pthread_getspecific(place) {
-            return known.assumingMemoryBound(to: UInt.self)
+    private static func threadSlot() -> UnsafeMutablePointer<UInt> {
+        if let existing = pthread_getspecific(slotKey) {
+            return existing.assumingMemoryBound(to: UInt.self)
         }
-        let own = lock.held {
-            threads += 1
-            return seeds + (threads < 512 ? threads : 0)
+        let threadSlot = lock.withLock {
+            threadCount += 1
+            return seeds + (threadCount < 512 ? threadCount : 0)
         }
-        pthread_setspecific(place, own)
+        pthread_setspecific(slotKey, threadSlot)
         // After a stack overflow, the handler needs a stack of its own.
         let size = 65_536
         var stack = stack_t(ss_sp: malloc(size), ss_flags: 0, ss_size: size)
         sigaltstack(&stack, nil)
-        return own
+        return threadSlot
     }
 
     private static func report() {
-        if let mark = pthread_getspecific(place)?.load(as: UInt.self), mark > 0 {
-            say("\ncrashed: a machine trapped in ")
-            say(kind)
-            say(" ")
-            tell(mark)
+        if let slotValue = pthread_getspecific(slotKey)?.load(as: UInt.self), slotValue > 0 {
+            writeError("\ncrashed: a machine trapped in ")
+            writeError(kind)
+            writeError(" ")
+            printSeed(slotValue)
         }
         _exit(4)
     }
 
     /// Safe to call from a signal handler.
-    static func tellRunning() {
+    static func printRunningSeeds() {
         for thread in 0..<512 where seeds[thread] > 0 {
-            say("\nrunning: seed ")
-            tell(seeds[thread])
+            writeError("\nrunning: seed ")
+            printSeed(seeds[thread])
         }
     }
 
-    private static func tell(_ mark: UInt) {
-        let seed = UInt64(mark - 1)
+    private static func printSeed(_ slotValue: UInt) {
+        let seed = UInt64(slotValue - 1)
         write(seed, to: 2)
         if let command { _ = write(2, command, strlen(command)) }
         if let options {
-            say(" ")
+            writeError(" ")
             write(seed, to: 2)
             _ = write(2, options, strlen(options))
         }
-        say("\n")
+        writeError("\n")
     }
 
-    private static func say(_ text: StaticString) {
+    private static func writeError(_ text: StaticString) {
         _ = write(2, text.utf8Start, text.utf8CodeUnitCount)
     }
 }

@@ -6,7 +6,7 @@ import SimNet
 struct ExploreArguments {
     var configuration: ExploreConfiguration
     var plant = 0
-    var isTerse = false
+    var json = false
     /// The value of `--out`.
     private var out: String?
     /// The step at which an earlier run of this search trapped. `TrapGuard` passes it.
@@ -27,68 +27,73 @@ struct ExploreArguments {
     ]
 
     /// The options that do not affect the search.
-    private static let aside = ["--trapped", "--out", "--json"]
+    private static let nonSearchOptions = ["--trapped", "--out", "--json"]
 
     /// Returns nil if the user asks for the list of searches.
-    init?(_ words: inout Arguments) throws(UsageError) {
-        guard let name = words.next(), name != "--list" else { return nil }
+    init?(_ arguments: inout Arguments) throws(UsageError) {
+        guard let name = arguments.next(), name != "--list" else { return nil }
         // These are the former names of searches over whole nodes. The closest Raft search replaces
         // them.
-        let wanted = name.hasPrefix("node-chat-") ? "raft-replication-3" : name
-        guard let found = ExploreConfiguration.named.first(where: { $0.name == wanted }) else {
-            let known = names(ExploreConfiguration.named.map(\.name))
-            throw UsageError("'\(name)' is no search: there are \(known)")
+        let canonicalName = name.hasPrefix("node-chat-") ? "raft-replication-3" : name
+        guard let found = ExploreConfiguration.named.first(where: { $0.name == canonicalName })
+        else {
+            let known = joinedNames(ExploreConfiguration.named.map(\.name))
+            throw UsageError("'\(name)' is not a search: write one of \(known)")
         }
         configuration = found
-        while let option = words.next() {
-            let before = words.rest
-            try take(option, &words)
-            guard !ExploreArguments.aside.contains(option) else { continue }
-            let taken = before[..<words.rest.startIndex]
-            options += ([option] + taken).map { " \($0)" }.joined()
+        while let option = arguments.next() {
+            let before = arguments.remaining
+            try parseOption(option, &arguments)
+            guard !ExploreArguments.nonSearchOptions.contains(option) else { continue }
+            let values = before[..<arguments.remaining.startIndex]
+            options += ([option] + values).map { " \($0)" }.joined()
         }
     }
 
-    private mutating func take(
-        _ option: String, _ words: inout Arguments
+    private mutating func parseOption(
+        _ option: String, _ arguments: inout Arguments
     ) throws(UsageError) {
         if let budget = ExploreArguments.budgets.first(where: { "--\($0.name)" == option }) {
-            configuration.bounds[keyPath: budget.bound] = try words.number(
-                of: option, in: 0...ExploreBudget.most)
+            configuration.bounds[keyPath: budget.bound] = try arguments.number(
+                of: option, in: 0...ExploreBudget.maxCount)
             return
         }
         switch option {
         // A former option for client retries. Each retry counts as one more proposal.
         case "--resends":
-            configuration.bounds.proposals += try words.number(
-                of: option, in: 0...ExploreBudget.most)
+            configuration.bounds.proposals += try arguments.number(
+                of: option, in: 0...ExploreBudget.maxCount)
         case "--no-symmetry": configuration.isSymmetric = false
-        case "--json": isTerse = true
-        case "--depth": configuration.bounds.depth = try words.number(of: option, in: 1...1_000)
+        case "--json": json = true
+        case "--depth": configuration.bounds.depth = try arguments.number(of: option, in: 1...1_000)
         case "--term":
-            configuration.bounds.term = UInt64(try words.number(of: option, in: 1...14))
-        case "--flight": configuration.bounds.flight = try words.number(of: option, in: 1...64)
+            configuration.bounds.term = UInt64(try arguments.number(of: option, in: 1...14))
+        case "--flight":
+            configuration.bounds.inFlight = try arguments.number(of: option, in: 1...64)
         case "--start":
-            let start = try words.number(of: option, in: 1...configuration.starts.count)
+            let start = try arguments.number(of: option, in: 1...configuration.starts.count)
             configuration.starts = [configuration.starts[start - 1]]
         case "--liveness":
-            configuration.livenessSample = UInt64(try words.number(of: option, in: 0...1_000_000))
+            configuration.livenessSample = UInt64(
+                try arguments.number(of: option, in: 0...1_000_000))
         case "--memory":
-            configuration.memory = try words.number(of: option, in: 1...1_000_000) << 20
-        case "--out": out = try words.value(of: option)
+            configuration.maxMemoryBytes = try arguments.number(of: option, in: 1...1_000_000) << 20
+        case "--out": out = try arguments.value(of: option)
         case "--without":
-            for name in try words.list(of: option) {
+            for name in try arguments.list(of: option) {
                 guard let checker = ExploreChecker(rawValue: name) else {
-                    let known = names(ExploreChecker.allCases.map(\.rawValue))
-                    throw UsageError("--without \(name): there are \(known)")
+                    let known = joinedNames(ExploreChecker.allCases.map(\.rawValue))
+                    throw UsageError("--without \(name): give some of \(known)")
                 }
-                configuration.without.append(checker)
+                configuration.disabledCheckers.append(checker)
             }
-        case "--plant": plant = try Plant.select(words.value(of: option))
+        case "--plant": plant = try Plant.select(arguments.value(of: option))
         case "--trapped":
-            let text = try words.value(of: option)
+            let text = try arguments.value(of: option)
             let parts = text.split(separator: ":").compactMap { UInt32($0) }
-            guard parts.count == 2 else { throw UsageError("--trapped \(text): not a place") }
+            guard parts.count == 2 else {
+                throw UsageError("--trapped \(text): expected STATE:ACTION")
+            }
             trapped = (parts[0], parts[1])
         default: throw .unknown(option)
         }

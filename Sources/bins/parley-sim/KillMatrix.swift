@@ -12,18 +12,18 @@ struct KillMatrixArguments {
     var starts: UInt64 = 7
     static let stride: UInt64 = 10_000
     var ablates = false
-    var setting = Setting()
-    var jobs = cores
+    var settings = RunSettings()
+    var jobs = coreCount
 
-    init(_ words: inout Arguments) throws(UsageError) {
-        while let option = words.next() {
+    init(_ arguments: inout Arguments) throws(UsageError) {
+        while let option = arguments.next() {
             switch option {
-            case "--bugs": bugs += try words.numbers(of: option, in: 1...9_999)
-            case "--limit": limit = UInt64(try words.number(of: option, in: 1...10_000))
+            case "--bugs": bugs += try arguments.numbers(of: option, in: 1...9_999)
+            case "--limit": limit = UInt64(try arguments.number(of: option, in: 1...10_000))
             case "--ablate": ablates = true
-            case "--starts": starts = UInt64(try words.number(of: option, in: 1...101))
-            case "--jobs": jobs = try words.jobs()
-            default: try setting.take(option, &words)
+            case "--starts": starts = UInt64(try arguments.number(of: option, in: 1...101))
+            case "--jobs": jobs = try arguments.jobs()
+            default: try settings.parseOption(option, &arguments)
             }
         }
     }
@@ -36,13 +36,13 @@ struct KillMatrix {
 
     init(_ arguments: KillMatrixArguments) throws(UsageError) {
         self.arguments = arguments
-        let chosen = try Plant.chosen(arguments.bugs)
+        let chosen = try Plant.find(arguments.bugs)
         bugs = arguments.bugs.isEmpty ? Plant.bugs : chosen
     }
 
     /// Prints one table, or three with `--ablate`. Returns 0 if every bug was caught.
     func run() throws(UsageError) -> Int32 {
-        let begun = seconds()
+        let start = seconds()
         let survivors: [Int]
         if arguments.ablates {
             survivors = try KillAblation(arguments, bugs).run()
@@ -50,25 +50,25 @@ struct KillMatrix {
             survivors = try table()
         }
         print(
-            "\n\(bugs.count - survivors.count) of \(bugs.count) bugs caught in \(duration(seconds() - begun))"
+            "\n\(bugs.count - survivors.count) of \(bugs.count) bugs caught in \(duration(seconds() - start))"
         )
         guard survivors.isEmpty else {
-            print("nobody caught: \(survivors.map { "\($0)" }.joined(separator: ", "))")
+            print("not caught: \(survivors.map { "\($0)" }.joined(separator: ", "))")
             return 1
         }
         return 0
     }
 
     private func table() throws(UsageError) -> [Int] {
-        let hunter = try Hunter(jobs: arguments.jobs)
+        let searcher = try SeedSearcher(jobs: arguments.jobs)
         var survivors: [Int] = []
         print("<!-- table: bugs -->")
         print("| No. | Bug | Caught by | Median seeds | Worst |")
         print("|---|---|---|---|---|")
         for bug in bugs {
-            let hunt = Hunt(bug, arguments, hunter)
-            if hunt.kills.isEmpty { survivors.append(bug.number) }
-            print("| \(bug.number) | \(bug.title) | \(hunt.cells(arguments)) |")
+            let search = BugSearch(bug, arguments, searcher)
+            if search.kills.isEmpty { survivors.append(bug.number) }
+            print("| \(bug.number) | \(bug.title) | \(search.cells(arguments)) |")
         }
         print("<!-- end of table -->")
         return survivors
@@ -76,39 +76,39 @@ struct KillMatrix {
 }
 
 /// The searches for one bug, one from each start.
-struct Hunt: Sendable {
+struct BugSearch: Sendable {
     /// The settings with the bug enabled and the mix that it needs.
-    let setting: Setting
+    let settings: RunSettings
     /// The result from each start; nil if that search found nothing.
-    private(set) var catches: [Hunter.Kill?] = []
+    private(set) var results: [SeedSearcher.Kill?] = []
 
     /// Searches from each start, and gives up if the first three searches find nothing.
-    init(_ bug: PlantedBug, _ arguments: KillMatrixArguments, _ hunter: Hunter) {
-        var setting = arguments.setting
-        if setting.mix == .swarm { setting.mix = Mix(rawValue: bug.mix) ?? .swarm }
-        setting.plant = bug.number
-        self.setting = setting
+    init(_ bug: PlantedBug, _ arguments: KillMatrixArguments, _ searcher: SeedSearcher) {
+        var settings = arguments.settings
+        if settings.mix == .swarm { settings.mix = Mix(rawValue: bug.mix) ?? .swarm }
+        settings.plant = bug.number
+        self.settings = settings
         for start in 0..<arguments.starts {
-            catches.append(
-                hunter.search(
-                    setting, from: start * KillMatrixArguments.stride, limit: arguments.limit))
-            if catches.count == 3, kills.isEmpty { break }
+            results.append(
+                searcher.search(
+                    settings, from: start * KillMatrixArguments.stride, limit: arguments.limit))
+            if results.count == 3, kills.isEmpty { break }
         }
     }
 
-    var kills: [Hunter.Kill] { catches.compactMap { $0 } }
+    var kills: [SeedSearcher.Kill] { results.compactMap { $0 } }
 
     /// The checkers that caught the bug, with their counts, most frequent first.
-    var checkers: [(name: String, count: Int)] { Hunt.updateCounts(kills.map(\.checker)) }
+    var checkers: [(name: String, count: Int)] { BugSearch.countOccurrences(kills.map(\.checker)) }
 
     /// Most frequent first; ties keep the order of first occurrence.
-    static func updateCounts(_ words: [String]) -> [(name: String, count: Int)] {
+    static func countOccurrences(_ values: [String]) -> [(name: String, count: Int)] {
         var counts: [(name: String, count: Int)] = []
-        for word in words {
-            if let place = counts.firstIndex(where: { $0.name == word }) {
-                counts[place].count += 1
+        for value in values {
+            if let index = counts.firstIndex(where: { $0.name == value }) {
+                counts[index].count += 1
             } else {
-                counts.append((word, 1))
+                counts.append((value, 1))
             }
         }
         return counts.enumerated().sorted {
@@ -119,12 +119,12 @@ struct Hunt: Sendable {
     /// Table cells: the checkers, the median number of seeds, and the maximum.
     func cells(_ arguments: KillMatrixArguments) -> String {
         let names = checkers.map { "\($0.name) \($0.count)" }.joined(separator: ", ")
-        let seeds = catches.map { $0?.seeds ?? .max }.sorted()
+        let seeds = results.map { $0?.seeds ?? .max }.sorted()
         func number(_ value: UInt64) -> String {
             value == .max ? "over \(arguments.limit)" : "\(value)"
         }
         return "\(names.isEmpty ? "**nobody**" : names) | \(number(seeds[seeds.count / 2])) | "
             + "\(number(seeds[seeds.count - 1]))"
-            + (setting.mix == .swarm ? "" : " (--mix \(setting.mix.rawValue))")
+            + (settings.mix == .swarm ? "" : " (--mix \(settings.mix.rawValue))")
     }
 }

@@ -10,22 +10,22 @@ struct Recording {
     static func all(at path: String) -> [Recording] {
         var path = path
         while path.count > 1, path.hasSuffix("/") { path.removeLast() }
-        var only: Substring?
+        var wantedStem: Substring?
         if path.hasSuffix(".rec") {
             let slash = path.lastIndex(of: "/")
-            only = stem(slash.map { path[path.index(after: $0)...] } ?? path[...])
+            wantedStem = stem(slash.map { path[path.index(after: $0)...] } ?? path[...])
             path = slash.map { String(path[..<$0]) } ?? "."
         }
-        var found: [Recording] = []
+        var recordings: [Recording] = []
         for name in Files.names(in: path) where name.hasSuffix(".rec") {
             let stem = stem(name[...])
-            if let only, stem != only { continue }
-            if found.last?.name != String(stem) {
-                found.append(Recording(name: String(stem), paths: []))
+            if let wantedStem, stem != wantedStem { continue }
+            if recordings.last?.name != String(stem) {
+                recordings.append(Recording(name: String(stem), paths: []))
             }
-            found[found.count - 1].paths.append("\(path)/\(name)")
+            recordings[recordings.count - 1].paths.append("\(path)/\(name)")
         }
-        return found
+        return recordings
     }
 
     /// The file name without the part number.

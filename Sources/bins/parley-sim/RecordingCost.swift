@@ -6,35 +6,36 @@ import Protocols
 /// The work of the recorder's thread, checksumming and writing blocks, is not included.
 struct RecordingCost {
     private var replay = Replay()
-    private var start: Node?
-    private var began = Instant.zero
+    private var initialNode: Node?
+    private var startedAt = Instant.zero
     private var events: [(event: NodeEvent, at: Instant)] = []
 
-    mutating func take(_ item: RecordedItem) throws(ReplayError) {
+    mutating func add(_ item: RecordedItem) throws(ReplayError) {
         switch item {
         case .event(let event, let time, _): events.append((event, time))
         case .check, .fullCheck, .end: break
         case .configuration, .durable, .snapshotChunk, .entry, .started:
-            try replay.take(item)
-            start = replay.node
-            began = replay.began
+            try replay.apply(item)
+            initialNode = replay.node
+            startedAt = replay.startedAt
         }
     }
 
     /// Runs the measurement and formats the result. Returns nil if there are no events.
-    func line(rounds: Int = 7) -> String? {
-        guard let start, !events.isEmpty else { return nil }
+    func measure(rounds: Int = 7) -> String? {
+        guard let initialNode, !events.isEmpty else { return nil }
         var plain = Double.infinity
         var recorded = Double.infinity
         var bytes = 0
         for _ in 0..<rounds {
-            plain = min(plain, time { step(start) })
-            recorded = min(recorded, time { bytes = record(start) })
+            plain = min(plain, time { step(initialNode) })
+            recorded = min(recorded, time { bytes = record(initialNode) })
         }
         let count = Double(events.count)
-        let (least, most) = (Int(plain * 1e9 / count), Int(recorded * 1e9 / count))
-        return "  cost:     \(least) ns a step without the recorder, \(most) ns with it, "
-            + "\(bytes / events.count) bytes a step; the best of \(rounds) rounds of "
+        let (plainCost, recordedCost) = (Int(plain * 1e9 / count), Int(recorded * 1e9 / count))
+        return
+            "  cost:     \(plainCost) ns per step without the recorder, \(recordedCost) ns with it, "
+            + "\(bytes / events.count) bytes per step; best of \(rounds) rounds of "
             + "\(events.count) events"
     }
 
@@ -44,8 +45,8 @@ struct RecordingCost {
         return seconds() - start
     }
 
-    private func step(_ start: Node) {
-        var node = start
+    private func step(_ initialNode: Node) {
+        var node = initialNode
         var out = Outbox<NodeEffect>()
         for (event, time) in events {
             node.step(event, at: time, into: &out)
@@ -54,15 +55,15 @@ struct RecordingCost {
     }
 
     /// Does what `Recorder` does on the loop's thread, and returns the number of bytes produced.
-    private func record(_ start: Node) -> Int {
-        var node = start
+    private func record(_ initialNode: Node) -> Int {
+        var node = initialNode
         var out = Outbox<NodeEffect>()
-        var writer = RecordingWriter(startingAt: began)
+        var writer = RecordingWriter(startingAt: startedAt)
         var bytes = 0
         for (event, time) in events {
             writer.write(event, at: time)
             node.step(event, at: time, into: &out)
-            writer.take(out.effects)
+            writer.addEffects(out.effects)
             if writer.isCheckDue { writer.check(node) }
             if writer.isBlockFull {
                 writer.check(node)

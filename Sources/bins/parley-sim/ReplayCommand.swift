@@ -4,51 +4,53 @@ import SimNet
 
 /// `replay SEED`: reruns one seed and prints the result.
 struct ReplayCommand {
-    private var setting = Setting()
+    private var settings = RunSettings()
     private let seed: UInt64
     /// The path of the trace; `-` is standard output.
     private var trace: String?
     /// The path of the HTML report.
     private var report: String?
 
-    init(_ words: inout Arguments) throws(UsageError) {
+    init(_ arguments: inout Arguments) throws(UsageError) {
         var seed: UInt64?
-        while let option = words.next() {
+        while let option = arguments.next() {
             switch option {
-            case "--trace": trace = try words.value(of: option)
-            case "--report": report = try words.value(of: option)
+            case "--trace": trace = try arguments.value(of: option)
+            case "--report": report = try arguments.value(of: option)
             case _ where !option.hasPrefix("-"):
                 guard seed == nil, let number = UInt64(option) else {
-                    throw UsageError("'\(option)': give one seed, a number")
+                    throw UsageError("'\(option)': expected one seed number")
                 }
                 seed = number
-            default: try setting.take(option, &words)
+            default: try settings.parseOption(option, &arguments)
             }
         }
-        guard let seed else { throw UsageError("say which seed to replay") }
-        if report != nil { try setting.requireOneCluster() }
+        guard let seed else { throw UsageError("give the seed to replay") }
+        if report != nil { try settings.requireOneCluster() }
         self.seed = seed
     }
 
     /// Returns the exit code.
     func run() -> Int32 {
-        CrashGuard.arm(command: "\(program) replay", options: setting.options)
-        CrashGuard.enter(seed)
-        if setting.mix == .clusters {
-            var clusters = setting.clusters(seed)
-            guard writeTrace(of: &clusters, to: trace) else { return cannotWrite(trace ?? "") }
-            return tell(of: clusters.run())
+        CrashGuard.install(command: "\(program) replay", options: settings.options)
+        CrashGuard.setCurrentSeed(seed)
+        if settings.mix == .clusters {
+            var clusters = settings.clusters(seed)
+            guard writeTrace(of: &clusters, to: trace) else {
+                return reportWriteFailure(trace ?? "")
+            }
+            return printResult(of: clusters.run())
         }
-        var world = setting.world(seed)
+        var world = settings.world(seed)
         if report != nil { world.beginRecording() }
-        guard writeTrace(of: &world, to: trace) else { return cannotWrite(trace ?? "") }
-        let code = tell(of: world.run())
+        guard writeTrace(of: &world, to: trace) else { return reportWriteFailure(trace ?? "") }
+        let code = printResult(of: world.run())
         guard let report else { return code }
-        return writeReport(of: world, replayCommand(seed, setting), to: report) ? code : 2
+        return writeReport(of: world, replayCommand(seed, settings), to: report) ? code : 2
     }
 
     /// Returns the exit code for the result.
-    private func tell(of result: RunResult) -> Int32 {
+    private func printResult(of result: RunResult) -> Int32 {
         if result.verdict == .held {
             print("seed \(seed) held for \(decimal(result.simulated)) simulated seconds")
             print("  options: \(result.options)")
@@ -57,9 +59,9 @@ struct ReplayCommand {
             printFailure(result)
         }
         print("  digest:  \(hex(result.digest))")
-        if result.verdict != .held, setting.isShrinkable {
-            print("To make it the smallest run that still fails:")
-            print("  \(program) shrink \(seed)\(setting.options)")
+        if result.verdict != .held, settings.isShrinkable {
+            print("To reduce it to a minimal failing run:")
+            print("  \(program) shrink \(seed)\(settings.options)")
         }
         return exitCode([result])
     }

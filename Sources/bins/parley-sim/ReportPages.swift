@@ -8,9 +8,9 @@ import SimNet
 func writeReport(of world: World, _ command: String, to path: String) -> Bool {
     let template = UnsafeBufferPointer(start: report_page(), count: report_page_size())
     let page = world.reportPage(
-        command: command, commit: builtFrom, template: Array(template))
+        command: command, commit: buildCommit, template: Array(template))
     guard let file = fopen(path, "w") else {
-        _ = cannotWrite(path)
+        _ = reportWriteFailure(path)
         return false
     }
     let count = fwrite(page, 1, page.count, file)
@@ -22,14 +22,14 @@ func writeReport(of world: World, _ command: String, to path: String) -> Bool {
 }
 
 /// Reruns each failed seed with recording enabled, and writes its report into `directory`.
-func writeReports(of runs: [RunResult], _ setting: Setting, into directory: String) -> Bool {
+func writeReports(of runs: [RunResult], _ settings: RunSettings, into directory: String) -> Bool {
     mkdir(directory, 0o777)
     for run in runs {
-        var world = setting.world(run.seed)
+        var world = settings.world(run.seed)
         world.beginRecording()
         _ = world.run()
         let path = "\(directory)/seed-\(run.seed).html"
-        guard writeReport(of: world, replayCommand(run.seed, setting), to: path) else {
+        guard writeReport(of: world, replayCommand(run.seed, settings), to: path) else {
             return false
         }
         fputs("\(path)\n", stderr)

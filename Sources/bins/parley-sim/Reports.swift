@@ -5,7 +5,7 @@ import SimNet
 /// The path that this program was invoked with, quoted for the shell, for use in printed commands.
 let program: String = {
     let name = CommandLine.arguments[0]
-    let isPlain = name.utf8.allSatisfy { byte in
+    let isShellSafe = name.utf8.allSatisfy { byte in
         switch byte {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
             UInt8(ascii: "0")...UInt8(ascii: "9"):
@@ -13,33 +13,33 @@ let program: String = {
         default: "/._-+".utf8.contains(byte)
         }
     }
-    return isPlain ? name : "'\(name)'"
+    return isShellSafe ? name : "'\(name)'"
 }()
 
 /// The command that replays a seed with a full trace.
-func replayCommand(_ seed: UInt64, _ setting: Setting) -> String {
-    "\(program) replay \(seed)\(setting.options) --trace -"
+func replayCommand(_ seed: UInt64, _ settings: RunSettings) -> String {
+    "\(program) replay \(seed)\(settings.options) --trace -"
 }
 
 func printFailure(_ run: RunResult) {
     print("seed \(run.seed) failed after \(decimal(run.simulated)) simulated seconds")
     print("  options: \(run.options)")
-    print("  commit:  \(builtFrom)")
+    print("  commit:  \(buildCommit)")
     print("  checker: \(run.verdict.checker)")
-    print("  saw:     \(run.verdict.saw)")
+    print("  saw:     \(run.verdict.failureMessage)")
 }
 
 /// Prints how many seeds passed or failed. After a failure, the last line is the replay command.
-func printOutcome(_ batch: BatchResult, wall: Double, _ setting: Setting) {
+func printOutcome(_ batch: BatchResult, wall: Double, _ settings: RunSettings) {
     let seeds = "\(batch.seeds) seed\(batch.seeds == 1 ? "" : "s")"
     guard let first = batch.failures.first else {
         print("\(seeds) passed in \(duration(wall))")
         return
     }
     print(
-        "\n\(batch.failures.count) of \(seeds) failed in \(duration(wall)). To see seed \(first.seed) again:"
+        "\n\(batch.failures.count) of \(seeds) failed in \(duration(wall)). To replay seed \(first.seed):"
     )
-    print("  \(replayCommand(first.seed, setting))")
+    print("  \(replayCommand(first.seed, settings))")
 }
 
 /// Formats wall-clock time, such as "0.4 s", "75 s" or "12 minutes".
@@ -61,7 +61,7 @@ extension Verdict {
         }
     }
 
-    var saw: String {
+    var failureMessage: String {
         switch self {
         case .held: ""
         case .violated(let violation): violation.message
@@ -94,7 +94,7 @@ private func counts(_ statistics: Statistics) -> [(kind: String, counts: [(Strin
 }
 
 /// The output of `--json`.
-func jsonLine(_ batch: BatchResult, wall: Double, setting: Setting) -> String {
+func jsonLine(_ batch: BatchResult, wall: Double, settings: RunSettings) -> String {
     let statistics = batch.statistics
     let simulated = Interval(nanoseconds: batch.simulatedNanoseconds)
     var fields: JSONFields = [
@@ -102,19 +102,19 @@ func jsonLine(_ batch: BatchResult, wall: Double, setting: Setting) -> String {
         "simulated_seconds": JSONLiteral(decimal(simulated)),
         "wall_seconds": JSONLiteral(decimal(wall)),
         "events_per_second": rate(statistics.events, wall), "digest": hex(batch.digest.value),
-        "mix": setting.mix.rawValue,
+        "mix": settings.mix.rawValue,
     ]
     if let first = batch.failures.first {
         fields += ["first_failed_seed": first.seed, "checker": first.verdict.checker]
     }
     for (kind, counts) in counts(statistics) { fields += [kind: JSONFields(counts)] }
-    fields += ["unhit": JSONFields(unhit(batch, setting))]
+    fields += ["unhit": JSONFields(unhit(batch, settings))]
     return fields.line
 }
 
 /// The output of `--stats`.
 func printStatistics(_ batch: BatchResult, wall: Double) {
-    print("events: \(batch.statistics.events), \(rate(batch.statistics.events, wall)) a second")
+    print("events: \(batch.statistics.events), \(rate(batch.statistics.events, wall)) per second")
     print("digest: \(hex(batch.digest.value))")
     for (kind, counts) in counts(batch.statistics) {
         print("\(kind):")
@@ -127,17 +127,17 @@ func printStatistics(_ batch: BatchResult, wall: Double) {
 
 /// The faults, checkers and marks that no seed hit. Federation marks count only with `--mix
 /// clusters`, since a single cluster cannot reach them.
-func unhit(_ batch: BatchResult, _ setting: Setting) -> [(name: String, missing: [String])] {
+func unhit(_ batch: BatchResult, _ settings: RunSettings) -> [(name: String, missing: [String])] {
     let federation = Mark.clusterFailed.rawValue...Mark.federationRejoined.rawValue
     let names = Mark.allCases.filter { federation.contains($0.rawValue) }.map { "\($0)" }
     return batch.statistics.unhit.map { kind in
-        guard kind.name == "marks", setting.mix != .clusters else { return kind }
+        guard kind.name == "marks", settings.mix != .clusters else { return kind }
         return (kind.name, kind.missing.filter { !names.contains($0) })
     }
 }
 
-func printUnhit(_ batch: BatchResult, _ setting: Setting) {
-    for kind in unhit(batch, setting) where !kind.missing.isEmpty {
+func printUnhit(_ batch: BatchResult, _ settings: RunSettings) {
+    for kind in unhit(batch, settings) where !kind.missing.isEmpty {
         print("\(kind.name) that no seed hit: \(kind.missing.joined(separator: ", "))")
     }
 }
@@ -153,8 +153,8 @@ func decimal(_ seconds: Double) -> String {
 /// Formats an interval as seconds with three decimals.
 func decimal(_ interval: Interval) -> String {
     let milliseconds = interval.milliseconds
-    let rest = String(milliseconds % 1_000)
-    return "\(milliseconds / 1_000)." + String(repeating: "0", count: 3 - rest.count) + rest
+    let fraction = String(milliseconds % 1_000)
+    return "\(milliseconds / 1_000)." + String(repeating: "0", count: 3 - fraction.count) + fraction
 }
 
 /// Formats a value as 16 hexadecimal digits.

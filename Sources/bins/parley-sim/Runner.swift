@@ -13,39 +13,39 @@ final class Runner {
     private var next: UInt64
     private var isStopped = false
     /// Results that finished before those of earlier seeds.
-    private var waiting: [UInt64: RunResult] = [:]
+    private var pendingResults: [UInt64: RunResult] = [:]
     private let start = seconds()
     /// No seed is started after this time. Nil without `--wall`.
-    private let end: Double?
-    private let line: StatusLine
+    private let deadline: Double?
+    private let statusLine: StatusLine
 
     init(_ arguments: RunArguments) {
         self.arguments = arguments
         next = arguments.seeds.lowerBound
-        end = arguments.wall.map { [start] in start + Double($0.milliseconds) / 1_000 }
-        line = StatusLine(isLogged: end != nil)
+        deadline = arguments.timeLimit.map { [start] in start + Double($0.milliseconds) / 1_000 }
+        statusLine = StatusLine(isLogged: deadline != nil)
     }
 
     /// Blocks until every thread is done.
     func run() {
-        CrashGuard.arm(command: "\(program) replay", options: arguments.setting.options)
-        Interrupt.expect()
-        onThreads(arguments.jobs) { self.work() }
-        line.clear()
+        CrashGuard.install(command: "\(program) replay", options: arguments.settings.options)
+        Interrupt.installHandler()
+        runOnThreads(arguments.jobs) { self.work() }
+        statusLine.clear()
     }
 
     private func work() {
-        while let seed = lock.held({ takeSeed() }) {
-            CrashGuard.enter(seed)
-            let result = arguments.setting.run(seed)
-            lock.held { add(seed, result) }
+        while let seed = lock.withLock({ takeSeed() }) {
+            CrashGuard.setCurrentSeed(seed)
+            let result = arguments.settings.run(seed)
+            lock.withLock { add(seed, result) }
         }
-        CrashGuard.enter(nil)
+        CrashGuard.setCurrentSeed(nil)
     }
 
     private func takeSeed() -> UInt64? {
-        guard !isStopped, !Interrupt.hasCome, next < arguments.seeds.upperBound,
-            seconds() < end ?? .infinity
+        guard !isStopped, !Interrupt.wasReceived, next < arguments.seeds.upperBound,
+            seconds() < deadline ?? .infinity
         else {
             return nil
         }
@@ -54,29 +54,31 @@ final class Runner {
     }
 
     private func add(_ seed: UInt64, _ result: RunResult) {
-        waiting[seed] = result
+        pendingResults[seed] = result
         if result.verdict != .held, !arguments.keepGoing { isStopped = true }
-        while let ready = waiting.removeValue(
+        while let ready = pendingResults.removeValue(
             forKey: arguments.seeds.lowerBound + UInt64(total.seeds))
         {
             guard arguments.keepGoing || total.failures.isEmpty else { break }
             total.add(ready)
             if ready.verdict != .held, arguments.keepGoing, !arguments.json {
-                line.clear()
+                statusLine.clear()
                 printFailure(ready)
             }
         }
-        if total.seeds > 0 { line.show(progress()) }
+        if total.seeds > 0 { statusLine.show(progress()) }
     }
 
     private func progress() -> String {
         let now = seconds()
-        let (done, all, failed) = (total.seeds, arguments.seeds.count, total.failures.count)
+        let (done, seedCount, failed) = (total.seeds, arguments.seeds.count, total.failures.count)
         let rate = Double(done) / max(now - start, 0.001)
-        let left = min(
-            Double(all - done) / max(rate, 0.001), end.map { max(0, $0 - now) } ?? .infinity)
-        return "\(done)\(end == nil ? " of \(all)" : "") seeds, \(Int(rate)) a second, "
-            + "\(Int(left)) s left" + (failed > 0 ? ", \(failed) failed" : "")
+        let remaining = min(
+            Double(seedCount - done) / max(rate, 0.001),
+            deadline.map { max(0, $0 - now) } ?? .infinity)
+        return
+            "\(done)\(deadline == nil ? " of \(seedCount)" : "") seeds, \(Int(rate)) per second, "
+            + "\(Int(remaining)) s left" + (failed > 0 ? ", \(failed) failed" : "")
     }
 }
 
@@ -84,13 +86,13 @@ final class Runner {
 /// The second exits at once and lists the running seeds, since one of them may be stuck in a step.
 enum Interrupt {
     private nonisolated(unsafe) static var flag: sig_atomic_t = 0
-    static var hasCome: Bool { flag != 0 }
+    static var wasReceived: Bool { flag != 0 }
 
-    static func expect() {
+    static func installHandler() {
         signal(SIGINT) { _ in
             Interrupt.flag = 1
             signal(SIGINT) { _ in
-                CrashGuard.tellRunning()
+                CrashGuard.printRunningSeeds()
                 _exit(130)
             }
         }

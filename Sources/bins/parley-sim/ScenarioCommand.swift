@@ -6,25 +6,25 @@ import SimNet
 /// `run-scenario`: runs scenario files and reports whether their expectations were met.
 struct ScenarioCommand {
     private var paths: [String] = []
-    private var setting = Setting()
+    private var settings = RunSettings()
     private var trace: String?
     private var report: String?
     private var from = Interval.zero
     private var until = Interval.seconds(1_000_000)
 
-    init(_ words: inout Arguments) throws(UsageError) {
-        while let word = words.next() {
-            switch word {
-            case "--trace": trace = try words.value(of: word)
-            case "--report": report = try words.value(of: word)
-            case "--from": from = try words.time(of: word)
-            case "--until": until = try words.time(of: word)
-            case "--plant": try setting.take(word, &words)
-            case _ where word.hasPrefix("--"): throw .unknown(word)
-            default: paths.append(word)
+    init(_ arguments: inout Arguments) throws(UsageError) {
+        while let argument = arguments.next() {
+            switch argument {
+            case "--trace": trace = try arguments.value(of: argument)
+            case "--report": report = try arguments.value(of: argument)
+            case "--from": from = try arguments.duration(of: argument)
+            case "--until": until = try arguments.duration(of: argument)
+            case "--plant": try settings.parseOption(argument, &arguments)
+            case _ where argument.hasPrefix("--"): throw .unknown(argument)
+            default: paths.append(argument)
             }
         }
-        guard !paths.isEmpty else { throw UsageError("say which scenario files to run") }
+        guard !paths.isEmpty else { throw UsageError("give at least one scenario file") }
     }
 
     /// Runs every file and returns the highest exit code.
@@ -35,50 +35,52 @@ struct ScenarioCommand {
     }
 
     private func run(_ path: String) throws(UsageError) -> Int32 {
-        let text = try content(of: path)
-        if Steps.isSteps(text) { return run(try parsed(text, path, Steps.parse), path) }
-        let command = "\(program) run-scenario \(path)\(setting.options)"
-        let scenario = try parsed(text, path, Scenario.parse)
+        let text = try readText(of: path)
+        if Steps.isSteps(text) { return run(try parseFile(text, path, Steps.parse), path) }
+        let command = "\(program) run-scenario \(path)\(settings.options)"
+        let scenario = try parseFile(text, path, Scenario.parse)
         var run = ScenarioRun(scenario, codecs: chatCodecs)
-        CrashGuard.arm(command: command)
-        CrashGuard.enter(scenario.seed)
+        CrashGuard.install(command: command)
+        CrashGuard.setCurrentSeed(scenario.seed)
         if report != nil { run.beginRecording() }
-        let wanted = from.nanoseconds...until.nanoseconds
-        guard writeTrace(of: &run, to: trace, where: { wanted.contains($0.world.now) }) else {
+        let traceWindow = from.nanoseconds...until.nanoseconds
+        guard writeTrace(of: &run, to: trace, where: { traceWindow.contains($0.world.now) }) else {
             throw UsageError("\(trace ?? "") cannot be written")
         }
         let result = run.run()
-        CrashGuard.enter(nil)
+        CrashGuard.setCurrentSeed(nil)
         if let report, !writeReport(of: run.world, "\(command) --trace -", to: report) { return 2 }
         for line in run.story { print(line) }
-        for line in run.disappointments { print("NOT AS EXPECTED: \(line)") }
+        for line in run.unmetExpectations { print("NOT AS EXPECTED: \(line)") }
         print(
-            "\(path): \(run.disappointments.isEmpty ? "as expected" : "not as expected"),"
+            "\(path): \(run.unmetExpectations.isEmpty ? "as expected" : "not as expected"),"
                 + " digest \(hex(result.digest))")
-        if run.disappointments.isEmpty { return 0 }
+        if run.unmetExpectations.isEmpty { return 0 }
         return result.verdict == .held ? 1 : max(1, exitCode([result]))
     }
 
     /// Runs a step-by-step scenario. Returns 0 if it went as expected, 3 on a liveness failure, and
     /// 1 otherwise.
     private func run(_ steps: Steps, _ path: String) -> Int32 {
-        CrashGuard.arm(command: "\(program) run-scenario \(path)")
-        CrashGuard.enter(0)
+        CrashGuard.install(command: "\(program) run-scenario \(path)")
+        CrashGuard.setCurrentSeed(0)
         let run = StepsRun(steps)
-        CrashGuard.enter(nil)
+        CrashGuard.setCurrentSeed(nil)
         for line in run.story { print(line) }
-        if let disappointment = run.disappointment { print("NOT AS EXPECTED: \(disappointment)") }
-        let isAsExpected = run.disappointment == nil
+        if let unmetExpectation = run.unmetExpectation {
+            print("NOT AS EXPECTED: \(unmetExpectation)")
+        }
+        let isAsExpected = run.unmetExpectation == nil
         print(
             "\(path): \(isAsExpected ? "as expected" : "not as expected"), \(steps.count) steps, "
-                + "\(run.passedOver) passed over, digest \(hex(run.digest))")
+                + "\(run.skippedCount) skipped, digest \(hex(run.digest))")
         if isAsExpected { return 0 }
         return run.violation?.checker == ExploreChecker.liveness.rawValue ? 3 : 1
     }
 }
 
 /// Parses a file's content, and reports a syntax error as a usage error that names the file.
-func parsed<Result>(
+func parseFile<Result>(
     _ text: String, _ path: String, _ parse: (String) throws(ScenarioError) -> Result
 ) throws(UsageError) -> Result {
     do throws(ScenarioError) {
@@ -89,7 +91,7 @@ func parsed<Result>(
 }
 
 /// Throws if the file is unreadable or blank.
-func content(of path: String) throws(UsageError) -> String {
+func readText(of path: String) throws(UsageError) -> String {
     let text = try Files.text(of: path)
     guard text.contains(where: { !$0.isWhitespace }) else { throw UsageError("\(path) is empty") }
     return text

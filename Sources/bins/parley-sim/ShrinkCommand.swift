@@ -11,103 +11,104 @@ struct ShrinkCommand {
     private let scenario: Scenario
     /// The output file.
     private let path: String
-    private var setting = Setting()
+    private var settings = RunSettings()
     private var limit = 5_000
-    private var tries = 4
-    private var jobs = cores
+    private var seedsPerStep = 4
+    private var jobs = coreCount
     private var json = false
 
-    init(_ words: inout Arguments) throws(UsageError) {
-        var given: [String] = []
+    init(_ arguments: inout Arguments) throws(UsageError) {
+        var operands: [String] = []
         var path: String?
-        var kept: [Scenario.Expectation] = []
-        while let word = words.next() {
-            switch word {
-            case "--out": path = try words.value(of: word)
+        var expectations: [Scenario.Expectation] = []
+        while let argument = arguments.next() {
+            switch argument {
+            case "--out": path = try arguments.value(of: argument)
             case "--keep":
-                let text = try words.value(of: word)
+                let text = try arguments.value(of: argument)
                 do throws(ScenarioError) {
-                    kept += try Scenario.parse("expect \(text)").expectations
+                    expectations += try Scenario.parse("expect \(text)").expectations
                 } catch {
                     throw UsageError("--keep \(text): \(error.message)")
                 }
-            case "--limit": limit = try words.number(of: word, in: 1...Int.max)
-            case "--tries": tries = try words.number(of: word, in: 1...Int.max)
-            case "--jobs": jobs = try words.jobs()
+            case "--limit": limit = try arguments.number(of: argument, in: 1...Int.max)
+            case "--tries": seedsPerStep = try arguments.number(of: argument, in: 1...Int.max)
+            case "--jobs": jobs = try arguments.jobs()
             case "--json": json = true
-            case "--for", "--mix", "--plant": try setting.take(word, &words)
-            case _ where word.hasPrefix("--"): throw .unknown(word)
-            default: given.append(word)
+            case "--for", "--mix", "--plant": try settings.parseOption(argument, &arguments)
+            case _ where argument.hasPrefix("--"): throw .unknown(argument)
+            default: operands.append(argument)
             }
         }
-        guard given.count == 1 else {
-            throw UsageError("say which seed, or which scenario file, to shrink")
+        guard operands.count == 1 else {
+            throw UsageError("give one seed or one scenario file to shrink")
         }
         var scenario: Scenario
-        if let seed = UInt64(given[0]) {
-            try setting.requireOneCluster()
-            scenario = Scenario(seed: seed, mix: setting.mix, duration: setting.duration)
-            scenario.comments = ["shrunk from seed \(seed)\(setting.options)"]
+        if let seed = UInt64(operands[0]) {
+            try settings.requireOneCluster()
+            scenario = Scenario(seed: seed, mix: settings.mix, duration: settings.duration)
+            scenario.comments = ["shrunk from seed \(seed)\(settings.options)"]
             self.path = path ?? "seed-\(seed).scenario"
         } else {
-            scenario = try parsed(content(of: given[0]), given[0], Scenario.parse)
-            let file = given[0].split(separator: "/").last ?? ""
+            scenario = try parseFile(readText(of: operands[0]), operands[0], Scenario.parse)
+            let file = operands[0].split(separator: "/").last ?? ""
             self.path = path ?? "\(file.prefix { $0 != "." })-small.scenario"
         }
-        scenario.expectations += kept
+        scenario.expectations += expectations
         self.scenario = scenario
     }
 
     /// Returns the exit code.
     func run() throws(UsageError) -> Int32 {
-        let begun = seconds()
+        let start = seconds()
         // After Ctrl-C, the result is the smallest run so far. The workers inherit the handler, so
         // the signal does not kill them.
-        Interrupt.expect()
+        Interrupt.installHandler()
         let pool = WorkerPool(jobs: jobs) { text, _ in
             // An invalid candidate does not reproduce the failure.
             guard let scenario = try? Scenario.parse(text) else { return "0 0 0 held" }
             return Trial(of: scenario, codecs: chatCodecs).line
         }
         defer { pool.close() }
-        let line = StatusLine()
+        let statusLine = StatusLine()
         let shrinker = Shrinker(
-            scenario, limit: limit, tries: tries,
+            scenario, limit: limit, tries: seedsPerStep,
             trying: {
-                Interrupt.hasCome ? [] : ShrinkCommand.trials(of: $0, until: $1, in: pool)
+                Interrupt.wasReceived ? [] : ShrinkCommand.trials(of: $0, until: $1, in: pool)
             },
             report: { progress in
-                line.show(
+                statusLine.show(
                     "\(progress.pass): \(progress.runs) runs, \(progress.strikes) faults,"
                         + " \(progress.lines) lines")
             })
         guard var shrinker else {
-            throw UsageError("that run holds and expects nothing else: there is nothing to shrink")
+            throw UsageError(
+                "that run passes and has no other expectation: there is nothing to shrink")
         }
-        var small = shrinker.run()
-        line.clear()
-        if shrinker.property == "trap" { small.comments.append("a machine traps") }
-        let wall = seconds() - begun
-        print(json ? jsonLine(shrinker, small, wall: wall) : small.text)
-        guard Files.write(small.text, to: path) else {
+        var shrunk = shrinker.run()
+        statusLine.clear()
+        if shrinker.property == "trap" { shrunk.comments.append("a machine traps") }
+        let wall = seconds() - start
+        print(json ? jsonLine(shrinker, shrunk, wall: wall) : shrunk.text)
+        guard Files.write(shrunk.text, to: path) else {
             throw UsageError("\(path) cannot be written")
         }
         if json { return 0 }
         print(
-            "\(scenario.length) lines became \(small.length), in \(shrinker.runs) runs "
-                + "(\(duration(wall))). To run them:")
-        print("  \(program) run-scenario \(path)\(setting.plantOption)")
+            "\(scenario.length) lines became \(shrunk.length), in \(shrinker.runs) runs "
+                + "(\(duration(wall))). To run the result:")
+        print("  \(program) run-scenario \(path)\(settings.plantOption)")
         return 0
     }
 
-    private func jsonLine(_ shrinker: Shrinker, _ small: Scenario, wall: Double) -> String {
-        let drawn = max(Workload.mostClients, small.options.load.crowd)
-        let clients = small.options.load.only?.count ?? drawn
+    private func jsonLine(_ shrinker: Shrinker, _ shrunk: Scenario, wall: Double) -> String {
+        let drawn = max(Workload.maxClients, shrunk.options.load.crowd)
+        let clients = shrunk.options.load.only?.count ?? drawn
         let fields: JSONFields = [
-            "kept": shrinker.property, "lines_before": scenario.length, "lines": small.length,
-            "strikes_before": scenario.plan.strikes.count, "strikes": small.plan.strikes.count,
-            "nodes": small.options.nodes, "clients": clients + small.options.load.scripted,
-            "for": small.options.duration.text, "runs": shrinker.runs, "events": shrinker.events,
+            "kept": shrinker.property, "lines_before": scenario.length, "lines": shrunk.length,
+            "strikes_before": scenario.plan.faults.count, "strikes": shrunk.plan.faults.count,
+            "nodes": shrunk.options.nodes, "clients": clients + shrunk.options.load.scripted,
+            "for": shrunk.options.duration.text, "runs": shrinker.runs, "events": shrinker.events,
             "wall_seconds": JSONLiteral(decimal(wall)), "file": path,
         ]
         return fields.line
@@ -120,7 +121,7 @@ struct ShrinkCommand {
         var trials: [Trial] = []
         pool.work { number in
             number < candidates.count ? candidates[number].text : nil
-        } take: { _, reply in
+        } onReply: { _, reply in
             let trial = reply.answer.map(Trial.init(line:)) ?? .trap
             trials.append(trial)
             return !isWanted(trial)
@@ -143,19 +144,19 @@ extension Trial {
     }
 
     fileprivate init(line: String) {
-        let words = line.split(separator: " ").map(String.init)
-        guard words.count >= 4, let at = Int64(words[1]), let events = UInt64(words[2]) else {
-            preconditionFailure("a worker answers '\(line)'")
+        let fields = line.split(separator: " ").map(String.init)
+        guard fields.count >= 4, let at = Int64(fields[1]), let events = UInt64(fields[2]) else {
+            preconditionFailure("malformed reply from a worker: '\(line)'")
         }
         let ending: Ending =
-            switch words[3] {
+            switch fields[3] {
             case "held": .held
-            case "violated": .violated(words[4])
+            case "violated": .violated(fields[4])
             case "stuck": .stuck
             default: .trapped
             }
         self.init(
-            ending: ending, isAsExpected: words[0] == "1", at: Interval(nanoseconds: at),
+            ending: ending, isAsExpected: fields[0] == "1", at: Interval(nanoseconds: at),
             events: events)
     }
 }

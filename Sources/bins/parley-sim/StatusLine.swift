@@ -4,19 +4,19 @@ import Console
 /// A progress line on standard error, redrawn in place on a terminal.
 final class StatusLine {
     private let isTerminal = isatty(2) == 1
-    private let pause: Double
-    private var last = seconds()
+    private let interval: Double
+    private var lastShownAt = seconds()
     private var isShown = false
 
     /// With `isLogged`, progress is also printed once a minute when there is no terminal.
-    init(isLogged: Bool = false) { pause = isTerminal ? 0.2 : isLogged ? 60 : .infinity }
+    init(isLogged: Bool = false) { interval = isTerminal ? 0.2 : isLogged ? 60 : .infinity }
 
     /// Rate-limited: `text` is evaluated only if an update is due.
     func show(_ text: @autoclosure () -> String) {
-        guard pause < .infinity else { return }
+        guard interval < .infinity else { return }
         let now = seconds()
-        guard now - last > pause else { return }
-        last = now
+        guard now - lastShownAt > interval else { return }
+        lastShownAt = now
         isShown = isTerminal
         fputs(isTerminal ? "\r\u{1B}[K\(text())" : text() + "\n", stderr)
     }

@@ -1,7 +1,7 @@
 @preconcurrency import Glibc
 
 /// Runs `body` on `count` threads, including the calling one, and waits for all of them.
-func onThreads(_ count: Int, _ body: @escaping () -> Void) {
+func runOnThreads(_ count: Int, _ body: @escaping () -> Void) {
     var threads: [pthread_t] = []
     for _ in 1..<max(1, count) {
         var thread = pthread_t()
@@ -23,29 +23,29 @@ func onThreads(_ count: Int, _ body: @escaping () -> Void) {
 }
 
 /// Maps `0..<count` through `body` on up to `jobs` threads, preserving the order.
-func inParallel<Result>(
+func parallelMap<Result>(
     _ count: Int, jobs: Int, _ body: @escaping (Int) -> Result
 ) -> [Result] {
     let lock = Lock()
     var results = [Result?](repeating: nil, count: count)
-    var numbers = results.indices.makeIterator()
-    onThreads(min(jobs, count)) {
-        while let number = lock.held({ numbers.next() }) {
-            let result = body(number)
-            lock.held { results[number] = result }
+    var indices = results.indices.makeIterator()
+    runOnThreads(min(jobs, count)) {
+        while let index = lock.withLock({ indices.next() }) {
+            let result = body(index)
+            lock.withLock { results[index] = result }
         }
     }
     return results.map { $0! }
 }
 
-let cores = max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
+let coreCount = max(1, Int(sysconf(Int32(_SC_NPROCESSORS_ONLN))))
 
 final class Lock {
     private var mutex = pthread_mutex_t()
 
     init() { pthread_mutex_init(&mutex, nil) }
 
-    func held<Result>(_ body: () -> Result) -> Result {
+    func withLock<Result>(_ body: () -> Result) -> Result {
         pthread_mutex_lock(&mutex)
         defer { pthread_mutex_unlock(&mutex) }
         return body()

@@ -20,9 +20,9 @@ func writeTrace<Run: Traceable>(
     guard let path else { return true }
     guard let file = openTrace(path) else { return false }
     run.beginTrace()
-    var goesOn = true
-    while goesOn {
-        goesOn = run.advance()
+    var isRunning = true
+    while isRunning {
+        isRunning = run.advance()
         for line in run.takeTrace() where isWanted(run) { fputs(line + "\n", file) }
     }
     fflush(file)
@@ -40,7 +40,7 @@ func openTrace(_ path: String) -> UnsafeMutablePointer<FILE>? {
 }
 
 /// Prints an error and returns the exit code.
-func cannotWrite(_ path: String) -> Int32 {
+func reportWriteFailure(_ path: String) -> Int32 {
     fputs("parley-sim: \(path) cannot be written\n", stderr)
     return 2
 }

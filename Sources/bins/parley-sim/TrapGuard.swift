@@ -8,53 +8,52 @@
 enum TrapGuard {
     private nonisolated(unsafe) static var state: UInt32 = .max
     private nonisolated(unsafe) static var action: UInt32 = .max
-    private nonisolated(unsafe) static var place: UnsafeMutablePointer<CChar>?
-    private nonisolated(unsafe) static var words:
-        UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?
+    private nonisolated(unsafe) static var cursor: UnsafeMutablePointer<CChar>?
+    private nonisolated(unsafe) static var argv: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>?
 
-    static func note(_ newState: UInt32, _ newAction: UInt32) {
+    static func recordStep(_ newState: UInt32, _ newAction: UInt32) {
         state = newState
         action = newAction
     }
 
-    static func arm() {
+    static func install() {
         var arguments = CommandLine.arguments
-        if let place = arguments.firstIndex(of: "--trapped"), place + 1 < arguments.count {
+        if let index = arguments.firstIndex(of: "--trapped"), index + 1 < arguments.count {
             // This process is already a restart. If it traps too, the first trap was in a liveness
             // check and this is a different one, so the next restart skips liveness checks.
-            arguments.replaceSubrange(place...place + 1, with: ["--liveness", "0"])
+            arguments.replaceSubrange(index...index + 1, with: ["--liveness", "0"])
         }
-        let fresh = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(
+        let newArgv = UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>.allocate(
             capacity: arguments.count + 3)
-        for (number, argument) in arguments.enumerated() { fresh[number] = strdup(argument) }
-        let text = UnsafeMutablePointer<CChar>.allocate(capacity: 32)
-        fresh[arguments.count] = strdup("--trapped")
-        fresh[arguments.count + 1] = text
-        fresh[arguments.count + 2] = nil
-        (words, place) = (fresh, text)
+        for (offset, argument) in arguments.enumerated() { newArgv[offset] = strdup(argument) }
+        let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: 32)
+        newArgv[arguments.count] = strdup("--trapped")
+        newArgv[arguments.count + 1] = buffer
+        newArgv[arguments.count + 2] = nil
+        (argv, cursor) = (newArgv, buffer)
         // A process that was started from a signal handler inherits its blocked signals.
-        var none = sigset_t()
-        sigemptyset(&none)
-        sigprocmask(SIG_SETMASK, &none, nil)
+        var emptySet = sigset_t()
+        sigemptyset(&emptySet)
+        sigprocmask(SIG_SETMASK, &emptySet, nil)
         onTrap { _ in TrapGuard.restart() }
     }
 
     private static func restart() {
         if state == .max {
-            let text: StaticString = "a machine traps in how the search begins\n"
+            let text: StaticString = "a state machine trapped while building the initial state\n"
             _ = write(2, text.utf8Start, text.utf8CodeUnitCount)
-        } else if let words {
+        } else if let argv {
             forEachDigit(of: UInt64(state)) { append($0) }
             append(UInt8(ascii: ":"))
             forEachDigit(of: UInt64(action)) { append($0) }
             append(0)
-            execv("/proc/self/exe", words)
+            execv("/proc/self/exe", argv)
         }
         _exit(4)
     }
 
     private static func append(_ byte: UInt8) {
-        place?.pointee = CChar(byte)
-        place? += 1
+        cursor?.pointee = CChar(byte)
+        cursor? += 1
     }
 }

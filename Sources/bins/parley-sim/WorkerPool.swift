@@ -15,7 +15,7 @@ final class WorkerPool {
 
     /// Runs one job in a worker. `note` sends a string to the parent at once, so that it survives a
     /// later trap.
-    typealias Serve = (_ work: String, _ note: @escaping (String) -> Void) -> String
+    typealias Handler = (_ work: String, _ note: @escaping (String) -> Void) -> String
 
     private struct Worker {
         var process: pid_t
@@ -26,52 +26,52 @@ final class WorkerPool {
     }
 
     private struct Job {
-        var piece: Int
+        var index: Int
         var notes: [String] = []
         var isWanted = true
     }
 
     private var workers: [Worker] = []
-    private let serve: Serve
+    private let handler: Handler
     /// The maximum number of workers.
     private let jobs: Int
 
-    init(jobs: Int, serve: @escaping Serve) {
+    init(jobs: Int, handler: @escaping Handler) {
         self.jobs = jobs
-        self.serve = serve
+        self.handler = handler
         signal(SIGPIPE, SIG_IGN)
     }
 
     func close() {
-        while !workers.isEmpty { end(workers.count - 1) }
+        while !workers.isEmpty { stopWorker(workers.count - 1) }
     }
 
     /// Dispatches the jobs that `next` returns, and passes their replies to `onReply` in the same
     /// order. Stops when `next` returns nil and all replies are delivered, or when `onReply`
     /// returns false.
-    func work(next: (Int) -> String?, take: (Int, Reply) -> Bool) {
-        var handedOut = 0
-        var taken = 0
+    func work(next: (Int) -> String?, onReply: (Int, Reply) -> Bool) {
+        var dispatched = 0
+        var delivered = 0
         var isExhausted = false
-        var waiting: [Int: Reply] = [:]
+        var pendingReplies: [Int: Reply] = [:]
         while true {
             while !isExhausted, let free = freeWorker() {
-                guard let piece = next(handedOut) else {
+                guard let item = next(dispatched) else {
                     isExhausted = true
                     break
                 }
-                workers[free].job = Job(piece: handedOut)
-                handedOut += 1
-                WorkerPool.send(piece, kind: WorkerPool.request, to: workers[free].socket)
+                workers[free].job = Job(index: dispatched)
+                dispatched += 1
+                WorkerPool.send(item, kind: WorkerPool.request, to: workers[free].socket)
             }
-            if isExhausted, taken == handedOut { return }
-            for (piece, reply) in receive() { waiting[piece] = reply }
-            while let reply = waiting.removeValue(forKey: taken) {
-                guard take(taken, reply) else {
+            if isExhausted, delivered == dispatched { return }
+            for (item, reply) in receive() { pendingReplies[item] = reply }
+            while let reply = pendingReplies.removeValue(forKey: delivered) {
+                guard onReply(delivered, reply) else {
                     for worker in workers.indices { workers[worker].job?.isWanted = false }
                     return
                 }
-                taken += 1
+                delivered += 1
             }
         }
     }
@@ -79,40 +79,40 @@ final class WorkerPool {
     private func freeWorker() -> Int? {
         if let free = workers.firstIndex(where: { $0.job == nil }) { return free }
         guard workers.count < jobs else { return nil }
-        start()
+        startWorker()
         return workers.count - 1
     }
 
     // MARK: Processes
 
-    private func start() {
-        var ends: [Int32] = [0, 0]
-        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0, &ends) == 0 else {
-            fatal("no socket for a worker")
+    private func startWorker() {
+        var sockets: [Int32] = [0, 0]
+        guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue), 0, &sockets) == 0 else {
+            fatal("cannot create a socket for a worker")
         }
         fflush(nil)
         let process = fork()
-        guard process >= 0 else { fatal("no process for a worker") }
+        guard process >= 0 else { fatal("cannot fork a worker") }
         if process == 0 {
             for worker in workers { Glibc.close(worker.socket) }
-            Glibc.close(ends[0])
-            becomeWorker(ends[1])
+            Glibc.close(sockets[0])
+            becomeWorker(sockets[1])
         }
-        Glibc.close(ends[1])
-        workers.append(Worker(process: process, socket: ends[0]))
+        Glibc.close(sockets[1])
+        workers.append(Worker(process: process, socket: sockets[0]))
     }
 
     /// The main loop of a worker. It exits when the pool closes the socket.
     private func becomeWorker(_ socket: Int32) -> Never {
-        let silence = open("/dev/null", O_WRONLY)
-        if silence >= 0 { dup2(silence, 2) }
-        var none = rlimit(rlim_cur: 0, rlim_max: 0)
-        setrlimit(__rlimit_resource_t(RLIMIT_CORE.rawValue), &none)
+        let devNull = open("/dev/null", O_WRONLY)
+        if devNull >= 0 { dup2(devNull, 2) }
+        var noCoreDump = rlimit(rlim_cur: 0, rlim_max: 0)
+        setrlimit(__rlimit_resource_t(RLIMIT_CORE.rawValue), &noCoreDump)
         onTrap { _ in _exit(4) }
         var bytes: [UInt8] = []
         while true {
-            while let (_, work) = WorkerPool.frame(in: &bytes) {
-                let answer = serve(work) { note in
+            while let (_, work) = WorkerPool.takeFrame(in: &bytes) {
+                let answer = handler(work) { note in
                     WorkerPool.send(note, kind: WorkerPool.note, to: socket)
                 }
                 WorkerPool.send(answer, kind: WorkerPool.answer, to: socket)
@@ -121,8 +121,8 @@ final class WorkerPool {
         }
     }
 
-    private func end(_ number: Int) {
-        let worker = workers.remove(at: number)
+    private func stopWorker(_ index: Int) {
+        let worker = workers.remove(at: index)
         Glibc.close(worker.socket)
         // The result of a job that is still running is no longer needed.
         if worker.job != nil { kill(worker.process, SIGKILL) }
@@ -135,28 +135,28 @@ final class WorkerPool {
         var polls = workers.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
         guard poll(&polls, nfds_t(polls.count), -1) >= 0 else { return [] }
         var replies: [(Int, Reply)] = []
-        for number in polls.indices.reversed() where polls[number].revents != 0 {
-            let isOpen = WorkerPool.read(workers[number].socket, into: &workers[number].bytes)
-            while let (kind, text) = WorkerPool.frame(in: &workers[number].bytes) {
+        for index in polls.indices.reversed() where polls[index].revents != 0 {
+            let isOpen = WorkerPool.read(workers[index].socket, into: &workers[index].bytes)
+            while let (kind, text) = WorkerPool.takeFrame(in: &workers[index].bytes) {
                 if kind == WorkerPool.answer {
-                    finish(number, text, &replies)
+                    finish(index, text, &replies)
                 } else {
-                    workers[number].job?.notes.append(text)
+                    workers[index].job?.notes.append(text)
                 }
             }
             guard !isOpen else { continue }
-            finish(number, nil, &replies)
-            end(number)
+            finish(index, nil, &replies)
+            stopWorker(index)
         }
         return replies
     }
 
     /// Completes a worker's job. `answer` is nil if the worker died.
-    private func finish(_ number: Int, _ answer: String?, _ replies: inout [(Int, Reply)]) {
-        if let job = workers[number].job, job.isWanted {
-            replies.append((job.piece, Reply(answer: answer, notes: job.notes)))
+    private func finish(_ index: Int, _ answer: String?, _ replies: inout [(Int, Reply)]) {
+        if let job = workers[index].job, job.isWanted {
+            replies.append((job.index, Reply(answer: answer, notes: job.notes)))
         }
-        workers[number].job = nil
+        workers[index].job = nil
     }
 
     // MARK: Frames
@@ -169,21 +169,21 @@ final class WorkerPool {
     private static func send(_ text: String, kind: UInt8, to file: Int32) {
         let content = Array(text.utf8)
         var frame = [kind]
-        for place in 0..<4 { frame.append(UInt8(truncatingIfNeeded: content.count >> (8 * place))) }
+        for index in 0..<4 { frame.append(UInt8(truncatingIfNeeded: content.count >> (8 * index))) }
         frame += content
-        var done = 0
-        while done < frame.count {
+        var written = 0
+        while written < frame.count {
             let count = frame.withUnsafeBytes {
-                write(file, $0.baseAddress! + done, frame.count - done)
+                write(file, $0.baseAddress! + written, frame.count - written)
             }
             if count < 0, errno == EINTR { continue }
             // The other end has closed. The next read from this socket detects that.
             guard count > 0 else { return }
-            done += count
+            written += count
         }
     }
 
-    private static func frame(in bytes: inout [UInt8]) -> (kind: UInt8, text: String)? {
+    private static func takeFrame(in bytes: inout [UInt8]) -> (kind: UInt8, text: String)? {
         guard bytes.count >= 5 else { return nil }
         let length = (0..<4).reduce(0) { $0 | Int(bytes[1 + $1]) << (8 * $1) }
         guard bytes.count >= 5 + length else { return nil }

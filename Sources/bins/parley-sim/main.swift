@@ -7,13 +7,14 @@ let parleySim = Program(
     [
         .init("run", Usage.run) { run(try RunArguments(&$0)) },
         .init("replay", Usage.replay) {
-            RecordingCommand.isMeant($0)
-                ? try RecordingCommand(&$0).run() : try ReplayCommand(&$0).run()
+            ReplayRecordingCommand.matches($0)
+                ? try ReplayRecordingCommand(&$0).run() : try ReplayCommand(&$0).run()
         },
         .init("shrink", Usage.shrink) { try ShrinkCommand(&$0).run() },
         .init("run-scenario", Usage.runScenario) { try ScenarioCommand(&$0).run() },
         .init("branch", Usage.branch) {
-            FlightCommand.isMeant($0) ? try FlightCommand(&$0).run() : try BranchCommand(&$0).run()
+            BranchRecordingCommand.matches($0)
+                ? try BranchRecordingCommand(&$0).run() : try BranchCommand(&$0).run()
         },
         .init("explore", exploreUsage) { try explore(&$0) },
         .init("kill-matrix", Usage.killMatrix) { try KillMatrix(KillMatrixArguments(&$0)).run() },

@@ -15,7 +15,7 @@ final class NodeLink: WebSocketClientHandler {
     private var usedAddresses: [String: [String]] = [:]
     private var hasOpened = false
     /// False once the session has closed or abandoned the connection.
-    private var isWanted = false
+    private var isActive = false
     /// The token that was last sent on this connection.
     private var sentToken: String?
     /// True once the node has accepted a token that expires.
@@ -24,30 +24,30 @@ final class NodeLink: WebSocketClientHandler {
     private var isRetryingToken = false
     private let onInput: (ChatSession.Input) -> Void
     /// Sends a new token before the last one expires.
-    private let renewal: Timer
+    private let renewalTimer: Timer
     /// True while the node's response to the token is outstanding.
     private var isAuthenticating = false
     /// The message to show if the node demands authentication; nil once it has accepted a token.
     private var refusal: String?
     /// The close code for a connection without a valid token.
-    private static let unauthenticated: UInt16 = 4401
-    private static let connectLimit: Int64 = 3000
+    private static let unauthenticatedCloseCode: UInt16 = 4401
+    private static let connectTimeoutMilliseconds: Int64 = 3000
     /// Seconds to wait before retrying a failed token renewal.
-    private static let renewalRetry = 10.0
+    private static let renewalRetrySeconds = 10.0
     private static let maxUsedAddresses = 256
 
     /// Does not connect yet. `onInput` is called on the loop, possibly from within `perform`.
     init(loop: Loop, onInput: @escaping (ChatSession.Input) -> Void) {
         self.loop = loop
         self.onInput = onInput
-        renewal = Timer(loop: loop)
+        renewalTimer = Timer(loop: loop)
     }
 
     /// When data last arrived from the node; nil without a connection.
-    var lastHeard: Instant? { client?.lastHeard }
+    var lastReceivedAt: Instant? { client?.lastReceivedAt }
 
     /// True if no connection is open, opening or closing.
-    var isOver: Bool { client == nil }
+    var isClosed: Bool { client == nil }
 
     /// Performs an effect of the session. Notifications for the user are left to the caller.
     func perform(_ effect: ChatSession.Effect) {
@@ -58,35 +58,37 @@ final class NodeLink: WebSocketClientHandler {
             ChatJSON.encode(request, into: &text)
             client?.send(text: text)
         case .close:
-            isWanted = false
+            isActive = false
             client?.close()
-        case .abandon(let why):
-            isWanted = false
-            client?.abandon(why)
-        case .tell: break
+        case .abandon(let reason):
+            isActive = false
+            client?.abandon(reason)
+        case .notify: break
         }
     }
 
     private func connect(to url: WebSocketURL) {
         host = url.host
-        let former = exchange(&client, with: nil)
-        former?.abandon("another node is connected to")
-        (hasOpened, isWanted, needsRenewal, sentToken) = (false, true, false, nil)
+        let previous = exchange(&client, with: nil)
+        previous?.abandon("connecting to another node")
+        (hasOpened, isActive, needsRenewal, sentToken) = (false, true, false, nil)
         do {
-            let trust = try Trust.context(host: url.host, port: url.port, isAsked: url.isEncrypted)
+            let trust = try TLSTrust.context(
+                host: url.host, port: url.port, isRequested: url.isEncrypted)
             client = WebSocketClient(
-                loop: loop, url: url, limitMilliseconds: Self.connectLimit, trust: trust,
+                loop: loop, url: url, timeoutMilliseconds: Self.connectTimeoutMilliseconds,
+                trust: trust,
                 avoiding: usedAddresses[url.authority] ?? [], handler: self)
         } catch {
             // Never fall back to plaintext.
-            onInput(.ended(why: error.text))
+            onInput(.ended(reason: error.message))
         }
     }
 
     func webSocketOpened(_ client: WebSocketClient) {
         guard client === self.client else { return }
         hasOpened = true
-        client.watchForSilence()
+        client.startKeepAlive()
         isAuthenticating = false
         refusal = AccessRefusal.noToken
         authenticate()
@@ -98,7 +100,7 @@ final class NodeLink: WebSocketClientHandler {
     /// Sends the token, if there is one. The node processes it before any later request.
     private func authenticate() {
         do {
-            guard let token = try OwnToken.find(for: host) else { return }
+            guard let token = try ClientToken.find(for: host) else { return }
             let message = JSONWriter.object {
                 $0.field("type", "authenticate")
                 $0.key("data")
@@ -110,44 +112,44 @@ final class NodeLink: WebSocketClientHandler {
             sentToken = token.text
             client?.send(text: message)
         } catch {
-            onInput(.unreadable(error.text))
-            if needsRenewal { renew(after: Self.renewalRetry) }
+            onInput(.unreadable(error.message))
+            if needsRenewal { renew(after: Self.renewalRetrySeconds) }
         }
     }
 
     private func renew(after seconds: Double) {
-        renewal.start(milliseconds: Int64(seconds * 1000)) { [unowned self] in authenticate() }
+        renewalTimer.start(milliseconds: Int64(seconds * 1000)) { [unowned self] in authenticate() }
     }
 
     /// The node requires a different token. If the token has changed since it was sent, reconnects
     /// once with the new one.
-    private func onUnauthenticated(_ why: String) {
-        guard !isRetryingToken, let sentToken, let token = try? OwnToken.find(for: host),
+    private func onUnauthenticated(_ reason: String) {
+        guard !isRetryingToken, let sentToken, let token = try? ClientToken.find(for: host),
             token.text != sentToken
-        else { return onInput(.noAccess(why: why)) }
+        else { return onInput(.noAccess(reason: reason)) }
         isRetryingToken = true
-        let why = "the token has changed"
-        if let client { client.abandon(why) } else { onInput(.ended(why: why)) }
+        let reason = "the token has changed"
+        if let client { client.abandon(reason) } else { onInput(.ended(reason: reason)) }
     }
 
     /// Handles the node's response to the token. Returns false for any other message.
-    private func takesAnswer(_ text: [UInt8]) -> Bool {
+    private func handleAuthenticationResponse(_ text: [UInt8]) -> Bool {
         guard (try? reader.parse(text)) != nil else { return false }
         switch reader.string("type") {
         case "authenticated":
             refusal = nil
             isRetryingToken = false
             // A node with open access reports no expiry.
-            if let left = reader.double("data", "expires_in") {
+            if let secondsLeft = reader.double("data", "expires_in") {
                 needsRenewal = true
                 // The token file may be updated late, so renew early enough to try more than once.
-                renew(after: min(max(Self.renewalRetry, left * 0.75), 86_400))
+                renew(after: min(max(Self.renewalRetrySeconds, secondsLeft * 0.75), 86_400))
             }
         case "authenticate_error":
-            let why = reader.string("data", "error") ?? ""
-            if needsRenewal { renew(after: Self.renewalRetry) }
+            let reason = reader.string("data", "error") ?? ""
+            if needsRenewal { renew(after: Self.renewalRetrySeconds) }
             // A node with open access also sends this error, but keeps serving.
-            refusal = "the node refuses the token: \(why)"
+            refusal = "the node refuses the token: \(reason)"
         // An older node does not know this message and needs no token.
         case "error": break
         default: return false
@@ -159,7 +161,8 @@ final class NodeLink: WebSocketClientHandler {
     // MARK: - Messages
 
     func webSocket(_ client: WebSocketClient, received text: [UInt8]) {
-        guard client === self.client, !isAuthenticating || !takesAnswer(text) else { return }
+        guard client === self.client, !isAuthenticating || !handleAuthenticationResponse(text)
+        else { return }
         do {
             let message = try ChatJSON.message(parsing: text, with: reader)
             if reader.string("data", "error_code") == "UNAUTHENTICATED" {
@@ -170,9 +173,9 @@ final class NodeLink: WebSocketClientHandler {
         } catch {
             switch error {
             case .unknownType: break
-            case .notJSON: onInput(.unreadable("the node says something that is not JSON"))
+            case .notJSON: onInput(.unreadable("the node sent a message that is not JSON"))
             case .malformed(let type):
-                onInput(.unreadable("the node's \(type) has not the expected form"))
+                onInput(.unreadable("the node sent a malformed \(type) message"))
             }
         }
     }
@@ -180,18 +183,20 @@ final class NodeLink: WebSocketClientHandler {
     func webSocket(_ client: WebSocketClient, ended end: WebSocketEnd) {
         guard client === self.client else { return }
         self.client = nil
-        renewal.stop()
+        renewalTimer.stop()
         let tried = client.triedAddresses
         let earlier = usedAddresses[client.url.authority, default: []].filter {
             !tried.contains($0)
         }
         usedAddresses[client.url.authority] = Array((earlier + tried).suffix(Self.maxUsedAddresses))
-        if case .closed(let code, _) = end, code.rawValue == Self.unauthenticated, let refusal {
+        if case .closed(let code, _) = end, code.rawValue == Self.unauthenticatedCloseCode,
+            let refusal
+        {
             onUnauthenticated(refusal)
-        } else if !hasOpened, isWanted, client.hasFreshAddress {
+        } else if !hasOpened, isActive, client.hasUntriedAddress {
             connect(to: client.url)
         } else {
-            onInput(.ended(why: "\(end)"))
+            onInput(.ended(reason: "\(end)"))
         }
     }
 }

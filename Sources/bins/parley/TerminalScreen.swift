@@ -8,7 +8,7 @@ final class TerminalScreen {
     /// standard input shares its file status flags with the shell and they must not change.
     let descriptor: Int32
     /// True once the terminal has hung up.
-    private(set) var isGone = false
+    private(set) var isHungUp = false
     private var isClosed = false
 
     /// Takes over the terminal on standard input and output. On failure, returns nil and leaves the
@@ -28,8 +28,8 @@ final class TerminalScreen {
     /// Forces a UTF-8 locale. Without one, ncurses would show question marks.
     private static func useUTF8() {
         setlocale(LC_ALL, "")
-        let codes = nl_langinfo(nl_item(CODESET)).map { String(cString: $0) }
-        if codes != "UTF-8" { setlocale(LC_CTYPE, "C.UTF-8") }
+        let encoding = nl_langinfo(nl_item(CODESET)).map { String(cString: $0) }
+        if encoding != "UTF-8" { setlocale(LC_CTYPE, "C.UTF-8") }
     }
 
     /// Restores the terminal. Idempotent.
@@ -41,11 +41,11 @@ final class TerminalScreen {
 
     /// The size that the kernel reports, or 24 by 80.
     var size: ScreenSize {
-        var found = winsize()
-        guard ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &found) == 0, found.ws_row > 0,
-            found.ws_col > 0
+        var windowSize = winsize()
+        guard ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &windowSize) == 0, windowSize.ws_row > 0,
+            windowSize.ws_col > 0
         else { return ScreenSize(rows: 24, columns: 80) }
-        return ScreenSize(rows: Int(found.ws_row), columns: Int(found.ws_col))
+        return ScreenSize(rows: Int(windowSize.ws_row), columns: Int(windowSize.ws_col))
     }
 
     /// Resizes the ncurses screen to match the terminal.
@@ -65,24 +65,24 @@ final class TerminalScreen {
             if code >= 0 {
                 if let scalar = Unicode.Scalar(UInt32(code)) { raw.append(.scalar(scalar)) }
             } else {
-                raw.append(Self.known[-code].map { .known($0) } ?? .other)
+                raw.append(Self.specialKeys[-code].map { .known($0) } ?? .other)
             }
         }
-        checkTerminal()
+        checkForHangup()
         return Key.keys(of: raw)
     }
 
-    private static let known: [Int32: Key] = [
+    private static let specialKeys: [Int32: Key] = [
         KEY_ENTER: .enter, KEY_BACKSPACE: .backspace, KEY_DC: .delete, KEY_BTAB: .backTab,
         KEY_LEFT: .left, KEY_RIGHT: .right, KEY_UP: .up, KEY_DOWN: .down, KEY_HOME: .home,
         KEY_END: .end, KEY_PPAGE: .pageUp, KEY_NPAGE: .pageDown,
     ]
 
     /// Needed after keys, too: libuv reports a hangup only once, and ncurses may still hold a key such as KEY_RESIZE.
-    private func checkTerminal() {
+    private func checkForHangup() {
         var entry = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         guard poll(&entry, 1, 0) > 0 else { return }
-        isGone = entry.revents & Int16(POLLHUP | POLLERR | POLLNVAL) != 0
+        isHungUp = entry.revents & Int16(POLLHUP | POLLERR | POLLNVAL) != 0
     }
 
     // MARK: - Frames

@@ -19,7 +19,7 @@ extension Live {
         // MARK: Killed processes
 
         /// Opens the directory, closes it again, and returns what was recovered.
-        private func look() throws -> (Boot, DurableState) {
+        private func recover() throws -> (Boot, DurableState) {
             let loop = Loop()
             let opened = try LiveNet.Storage.open(
                 loop: loop, path: path, node: NodeID(1), segmentLimit: Self.segment,
@@ -30,22 +30,22 @@ extension Live {
         }
 
         /// Runs a script in a child process until it exits, and replays its reports into `player`.
-        private func live(
+        private func runInChild(
             _ script: DiskScript, dieAfter: Int?, as player: inout DiskPlayer
         ) throws -> ProcessEnd {
-            var words = ["disk", "--path", path, "--segment", "\(Self.segment)"]
-            if let dieAfter { words += ["--die-after", "\(dieAfter)"] }
+            var arguments = ["disk", "--path", path, "--segment", "\(Self.segment)"]
+            if let dieAfter { arguments += ["--die-after", "\(dieAfter)"] }
             let (end, text) = try runToEnd(
-                try program("parley-bench"), words + [script.description])
+                try program("parley-bench"), arguments + [script.description])
             for line in text.split(separator: "\n") {
                 let parts = line.split(separator: " ")
                 let number = UInt64(parts.last ?? "") ?? 0
                 switch parts[0] {
-                case "did": _ = player.perform(script.acts[Int(number)])
+                case "did": _ = player.perform(script.actions[Int(number)])
                 case "write":
-                    _ = player.hear(.persisted(PersistToken(boot: player.boot, sequence: number)))
+                    _ = player.handle(.persisted(PersistToken(boot: player.boot, sequence: number)))
                 case "snapshot":
-                    _ = player.hear(
+                    _ = player.handle(
                         .snapshotSaved(PersistToken(boot: player.boot, sequence: number)))
                 default: break
                 }
@@ -54,20 +54,20 @@ extension Live {
             return end
         }
 
-        private func check(_ trace: [DiskSight], seed: UInt64) throws {
+        private func check(_ trace: [DiskTraceEvent], seed: UInt64) throws {
             try DiskContract.check(trace)
-            if let position = SimulatedDisk.firstUnshown(
+            if let index = SimulatedDisk.firstDivergence(
                 in: trace, seed: seed, segmentBytes: Self.segment)
             {
-                let past = trace[...position].suffix(4).map { "\($0)" }.joined(separator: "\n")
-                Issue.record("the simulated disk cannot show this: \(past)")
+                let past = trace[...index].suffix(4).map { "\($0)" }.joined(separator: "\n")
+                Issue.record("the simulated disk cannot reproduce this: \(past)")
             }
         }
 
         /// A short script that does not end the process.
-        private func life(_ prng: inout Prng) -> DiskScript {
+        private func randomScript(_ prng: inout Prng) -> DiskScript {
             let drawn = DiskScript.draw(prng.int(in: 4..<16), power: false, from: &prng)
-            return DiskScript(drawn.acts.filter { if case .end = $0 { false } else { true } })
+            return DiskScript(drawn.actions.filter { if case .end = $0 { false } else { true } })
         }
 
         @Test("the simulated disk can reproduce what a process killed at any moment leaves")
@@ -77,20 +77,20 @@ extension Live {
             for round in 0..<8 as Range<UInt64> {
                 unlinkAll()
                 var player = DiskPlayer()
-                var (boot, durable) = try look()
+                var (boot, durable) = try recover()
                 player.began(boot, durable)
                 player.ended(.stop)
                 for _ in 0..<4 {
                     player.began(Boot(boot.rawValue + 1), durable)
                     // Most scripts take only a few milliseconds.
                     let death = prng.chance(1, in: 5) ? nil : prng.int(in: 1..<6_000)
-                    let end = try live(life(&prng), dieAfter: death, as: &player)
+                    let end = try runInChild(randomScript(&prng), dieAfter: death, as: &player)
                     if end == .killed(SIGALRM) {
                         deaths += 1
                     } else {
                         #expect(end == .exited(0))
                     }
-                    (boot, durable) = try look()
+                    (boot, durable) = try recover()
                     player.began(boot, durable)
                     player.ended(.stop)
                 }
@@ -106,28 +106,28 @@ extension Live {
         // MARK: Power cuts
 
         /// A file operation or a trace event.
-        private enum Moment {
+        private enum Step {
             case performed(FileOperation)
-            case saw(DiskSight)
+            case observed(DiskTraceEvent)
         }
 
         /// Runs a script in this process, and records file operations and trace events in order.
-        private func record(_ script: DiskScript) throws -> [Moment] {
-            let moments = Moments()
+        private func record(_ script: DiskScript) throws -> [Step] {
+            let steps = StepLog()
             let loop = Loop()
             let opened = try LiveNet.Storage.open(
                 loop: loop, path: path, node: NodeID(1), segmentLimit: Self.segment,
                 lostTail: .refuse
-            ) { moments.add(.performed($0)) }
+            ) { steps.add(.performed($0)) }
             let storage = opened.storage
             var player = DiskPlayer()
             var seen = 0
-            func note() {
-                for sight in player.trace[seen...] { moments.add(.saw(sight)) }
+            func recordTrace() {
+                for traceEvent in player.trace[seen...] { steps.add(.observed(traceEvent)) }
                 seen = player.trace.count
             }
-            func ask(_ effects: [NodeEffect]) {
-                note()
+            func execute(_ effects: [NodeEffect]) {
+                recordTrace()
                 for effect in effects {
                     switch effect {
                     case .persist(let write, let token): storage.persist(write, token)
@@ -139,25 +139,25 @@ extension Live {
                 }
             }
             player.began(opened.identity.boot, opened.durable)
-            storage.onPersisted = { ask(player.hear(.persisted($0))) }
-            storage.onSnapshotSaved = { ask(player.hear(.snapshotSaved($0))) }
-            for act in script.acts {
+            storage.onPersisted = { execute(player.handle(.persisted($0))) }
+            storage.onSnapshotSaved = { execute(player.handle(.snapshotSaved($0))) }
+            for action in script.actions {
                 #expect(run(loop) { !player.mustWait })
-                ask(player.perform(act))
-                if act == .turn { loop.runOnce(waiting: false) }
-                if act == .settle { #expect(run(loop) { player.isSettled }) }
+                execute(player.perform(action))
+                if action == .turn { loop.runOnce(waiting: false) }
+                if action == .settle { #expect(run(loop) { player.isSettled }) }
             }
             #expect(run(loop) { player.isSettled })
             #expect(storage.close() == nil)
             loop.shutDown()
-            return moments.taken
+            return steps.taken
         }
 
         /// Shared by the storage thread and the event loop.
-        private final class Moments: Sendable {
-            private let all = Mutex<[Moment]>([])
-            func add(_ moment: Moment) { all.withLock { $0.append(moment) } }
-            var taken: [Moment] { all.withLock { $0 } }
+        private final class StepLog: Sendable {
+            private let all = Mutex<[Step]>([])
+            func add(_ step: Step) { all.withLock { $0.append(step) } }
+            var taken: [Step] { all.withLock { $0 } }
         }
 
         @Test(
@@ -165,25 +165,25 @@ extension Live {
             arguments: 0..<6 as Range<UInt64>)
         func powerCuts(seed: UInt64) throws {
             var prng = Prng(seed: seed)
-            let moments = try record(life(&prng))
+            let steps = try record(randomScript(&prng))
             var disk = Disk()
             var contract = DiskContract()
             var cuts = 0
-            for moment in moments {
-                switch moment {
+            for step in steps {
+                switch step {
                 case .performed(let operation): disk.perform(operation)
-                case .saw(let sight): try contract.see(sight)
+                case .observed(let traceEvent): try contract.observe(traceEvent)
                 }
                 guard contract.isRunning else { continue }
                 for loss in [Loss.power, .power, .unsynced, .nothing] {
-                    var (copy, heir) = (disk, contract)
+                    var (copy, restarted) = (disk, contract)
                     _ = copy.crash(loss, from: &prng)
                     let found = try #require(
                         try DataDirectory.recover(
                             names: copy.listing, segmentLimit: Self.segment, lostTail: .refuse,
                             read: { copy.read($0) }))
-                    try heir.see(.ended(loss == .nothing ? .kill : .power))
-                    try heir.see(.began(found.boot, found.durable))
+                    try restarted.observe(.ended(loss == .nothing ? .kill : .power))
+                    try restarted.observe(.began(found.boot, found.durable))
                     cuts += 1
                 }
             }

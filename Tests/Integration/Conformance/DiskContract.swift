@@ -23,7 +23,7 @@ struct DiskContract: Sendable {
     private var boot = Boot(0)
     /// Whether a process is running and can receive completions.
     private(set) var isRunning = false
-    private var ending: DiskEnding?
+    private var ending: DiskShutdown?
     private var base = DurableLog()
     private var baseSnapshot: Snapshot?
     private var writes: [(write: LogWrite, token: PersistToken)] = []
@@ -31,65 +31,67 @@ struct DiskContract: Sendable {
     private var snapshots: [(snapshot: Snapshot, token: PersistToken)] = []
     private var snapshotsDone = 0
 
-    static func check(_ trace: [DiskSight]) throws(Violation) {
+    static func check(_ trace: [DiskTraceEvent]) throws(Violation) {
         var contract = DiskContract()
-        for sight in trace { try contract.see(sight) }
+        for traceEvent in trace { try contract.observe(traceEvent) }
     }
 
     /// Checks the next event of a trace.
-    mutating func see(_ sight: DiskSight) throws(Violation) {
-        switch sight {
+    mutating func observe(_ traceEvent: DiskTraceEvent) throws(Violation) {
+        switch traceEvent {
         case .did: break
-        case .began(let boot, let durable): try began(boot, durable)
-        case .asked(.persist(let write, let token)): writes.append((write, token))
-        case .asked(.saveSnapshot(let snapshot, let token)): snapshots.append((snapshot, token))
-        case .asked(.compactLog(let index)): try removes(index)
-        case .asked(let effect): throw refusal("\(effect) is nothing for a disk")
-        case .told(let event):
-            guard isRunning else { throw refusal("nobody runs who could be told") }
-            try told(event)
+        case .began(let boot, let durable): try checkStart(boot, durable)
+        case .requested(.persist(let write, let token)): writes.append((write, token))
+        case .requested(.saveSnapshot(let snapshot, let token)): snapshots.append((snapshot, token))
+        case .requested(.compactLog(let index)): try checkCompaction(index)
+        case .requested(let effect): throw violation("\(effect) is not a disk operation")
+        case .completed(let event):
+            guard isRunning else {
+                throw violation("a completion arrives while no process is running")
+            }
+            try checkCompletion(event)
         case .ended(let ending):
             isRunning = false
             self.ending = ending
         }
     }
 
-    private func refusal(_ text: String) -> Violation { Violation(Self.name, text) }
+    private func violation(_ text: String) -> Violation { Violation(Self.name, text) }
 
-    private mutating func told(_ event: NodeEvent) throws(Violation) {
+    private mutating func checkCompletion(_ event: NodeEvent) throws(Violation) {
         switch event {
         case .persisted(let token):
-            guard let place = writes.firstIndex(where: { $0.token == token }) else {
-                throw refusal("write \(token.sequence) is done, which nobody asked for")
+            guard let index = writes.firstIndex(where: { $0.token == token }) else {
+                throw violation("write \(token.sequence) completed but was never requested")
             }
-            guard place >= writesDone else {
-                throw refusal("write \(token.sequence) is done once more, or after a later one")
+            guard index >= writesDone else {
+                throw violation("write \(token.sequence) completed twice or after a later one")
             }
-            writesDone = place + 1
+            writesDone = index + 1
         case .snapshotSaved(let token):
             guard snapshotsDone < snapshots.count, snapshots[snapshotsDone].token == token else {
-                throw refusal("snapshot \(token.sequence) is done, and its turn was not")
+                throw violation("snapshot \(token.sequence) completed out of order")
             }
             snapshotsDone += 1
-        default: throw refusal("\(event) is nothing that a disk says")
+        default: throw violation("\(event) is not a disk event")
         }
     }
 
-    private func removes(_ index: LogIndex) throws(Violation) {
+    private func checkCompaction(_ index: LogIndex) throws(Violation) {
         let durable = snapshots[..<snapshotsDone].last?.snapshot ?? baseSnapshot
         guard let durable, durable.point.index >= index else {
-            throw refusal("entries up to \(index.rawValue) are removed, and no snapshot has them")
+            throw violation("entries up to \(index.rawValue) are removed, and no snapshot has them")
         }
     }
 
-    private mutating func began(_ boot: Boot, _ durable: DurableState) throws(Violation) {
+    private mutating func checkStart(_ boot: Boot, _ durable: DurableState) throws(Violation) {
         guard !isRunning, boot > self.boot else {
-            throw refusal("boot \(boot.rawValue) begins after \(self.boot.rawValue)")
+            throw violation("boot \(boot.rawValue) begins after \(self.boot.rawValue)")
         }
         // After a power cut, recovery may flag the log's tail as suspect even if it is intact.
         var found = durable
         found.mayLackTail = false
-        guard explains(found) else { throw refusal(mismatch(durable)) }
+        guard explains(found) else { throw violation(mismatch(durable)) }
         self.boot = boot
         isRunning = true
         base = DurableLog(durable)
@@ -102,7 +104,7 @@ struct DiskContract: Sendable {
         let fewest = ending == .stop ? (writes.count, snapshots.count) : (writesDone, snapshotsDone)
         var log = base
         for count in 0...writes.count {
-            if count > 0 { log.take(writes[count - 1].write) }
+            if count > 0 { log.apply(writes[count - 1].write) }
             guard count >= fewest.0 else { continue }
             for saved in fewest.1...snapshots.count {
                 let snapshot = saved > 0 ? snapshots[saved - 1].snapshot : baseSnapshot

@@ -6,7 +6,7 @@ extension Live {
     /// do.
     @Suite("conformance of real links")
     struct LinkConformance {
-        private func run(_ script: LinkScript, seed: UInt64) throws -> [LinkSight] {
+        private func run(_ script: LinkScript, seed: UInt64) throws -> [LinkTraceEvent] {
             let pair = try LinkPair(seed: seed)
             defer { pair.close() }
             return try pair.run(script)
@@ -14,15 +14,15 @@ extension Live {
 
         @Test("real links behave as streams through cuts, stalls, kills and restarts")
         func holds() throws {
-            var heard = 0
+            var received = 0
             for seed in 0..<12 as Range<UInt64> {
                 var prng = Prng(seed: seed)
-                let script = LinkScript.draw(30, longest: 400_000, from: &prng)
+                let script = LinkScript.draw(30, maxLength: 400_000, from: &prng)
                 let trace = try run(script, seed: seed)
                 try LinkContract.check(trace, isStream: true)
-                heard += trace.count { if case .heard = $0 { true } else { false } }
+                received += trace.count { if case .received = $0 { true } else { false } }
             }
-            #expect(heard > 40)
+            #expect(received > 40)
         }
 
         @Test("a link reconnects although the log has a wrong address for the peer")
@@ -33,7 +33,7 @@ extension Live {
                 _ = try pair.run(try #require(LinkScript(script)))
             }
             try run("settle")
-            pair.mislead()
+            pair.giveWrongAddress()
             try run("cut; say 0 1; settle; kill 1")
             // Long enough for the node to try both addresses.
             _ = LiveLoop.run(pair.loop, seconds: 1) { false }
@@ -53,14 +53,14 @@ extension Live {
                 "settle; clog 1 30; say 1 1; kill 1; say 0 2; start 1; settle; say 1 3; settle",
                 "settle; cut; cut; settle; say 1 1 2; cut; settle",
             ])
-        func shown(text: String) throws {
+        func reproduced(text: String) throws {
             let script = try #require(LinkScript(text))
             for seed in 0..<3 as Range<UInt64> {
                 let trace = try run(script, seed: seed)
                 try LinkContract.check(trace, isStream: true)
-                if let position = SimulatedLink.firstUnshown(in: trace, seed: seed, .calm) {
-                    let past = trace[...position].map { "\($0)" }.joined(separator: "\n")
-                    Issue.record("the simulated link cannot show this:\n\(past)")
+                if let index = SimulatedLink.firstDivergence(in: trace, seed: seed, .calm) {
+                    let past = trace[...index].map { "\($0)" }.joined(separator: "\n")
+                    Issue.record("the simulated link cannot reproduce this:\n\(past)")
                 }
             }
         }

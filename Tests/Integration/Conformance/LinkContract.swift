@@ -20,16 +20,16 @@ struct LinkContract: Sendable {
     private struct End: Sendable {
         var isRunning = true
         /// How many `up` events it has received.
-        var openings = 0
+        var connectionCount = 0
         var isUp = false
         /// The numbers of the messages sent on each connection. Connections count from 1.
-        var said: [[UInt64]] = [[]]
+        var sent: [[UInt64]] = [[]]
         /// The other end's connection that corresponds to the current one; 0 if not known yet.
-        var pair = 0
+        var peerConnection = 0
         /// The latest connection of the other end that has been matched.
         var newest = 0
         /// How many messages it has received on the current connection.
-        var heard = 0
+        var receivedCount = 0
     }
 
     private let isStream: Bool
@@ -38,79 +38,80 @@ struct LinkContract: Sendable {
     /// Initially both nodes are running and not connected.
     init(isStream: Bool) { self.isStream = isStream }
 
-    static func check(_ trace: [LinkSight], isStream: Bool) throws(Violation) {
+    static func check(_ trace: [LinkTraceEvent], isStream: Bool) throws(Violation) {
         var contract = LinkContract(isStream: isStream)
-        for sight in trace { try contract.see(sight) }
+        for traceEvent in trace { try contract.observe(traceEvent) }
     }
 
     /// Checks the next event of a trace.
-    mutating func see(_ sight: LinkSight) throws(Violation) {
-        switch sight {
+    mutating func observe(_ traceEvent: LinkTraceEvent) throws(Violation) {
+        switch traceEvent {
         case .did(.kill(let end)):
             ends[end].isRunning = false
             ends[end].isUp = false
         case .did(.start(let end)): ends[end].isRunning = true
         case .did: break
-        case .said(let end, let number):
-            if ends[end].isUp { ends[end].said[ends[end].openings].append(number) }
+        case .sent(let end, let number):
+            if ends[end].isUp { ends[end].sent[ends[end].connectionCount].append(number) }
         case .up(let end):
             try expectRunning(end)
             guard !ends[end].isUp else {
-                throw refusal("member \(end) learns of an opening within an opening")
+                throw violation("member \(end) gets an up event while its link is already up")
             }
             ends[end].isUp = true
-            ends[end].openings += 1
-            ends[end].said.append([])
-            ends[end].pair = 0
-            ends[end].heard = 0
+            ends[end].connectionCount += 1
+            ends[end].sent.append([])
+            ends[end].peerConnection = 0
+            ends[end].receivedCount = 0
         case .down(let end):
             try expectRunning(end)
             guard ends[end].isUp else {
-                throw refusal("member \(end) learns of the end of a link that was not open")
+                throw violation("member \(end) gets a down event for a link that was not open")
             }
             ends[end].isUp = false
-        case .heard(let end, let number):
+        case .received(let end, let number):
             try expectRunning(end)
-            try heard(end, number)
+            try checkReceived(end, number)
         }
     }
 
-    private func refusal(_ text: String) -> Violation { Violation(Self.name, text) }
+    private func violation(_ text: String) -> Violation { Violation(Self.name, text) }
 
     private func expectRunning(_ end: Int) throws(Violation) {
         guard ends[end].isRunning else {
-            throw refusal("member \(end) is dead and learns of its link")
+            throw violation("member \(end) is dead but gets a link event")
         }
     }
 
-    private mutating func heard(_ end: Int, _ number: UInt64) throws(Violation) {
+    private mutating func checkReceived(_ end: Int, _ number: UInt64) throws(Violation) {
         guard ends[end].isUp else {
-            throw refusal("member \(end) hears message \(number) while its link is closed")
+            throw violation("member \(end) receives message \(number) while its link is closed")
         }
         let other = ends[1 - end]
-        guard let opening = other.said.firstIndex(where: { $0.contains(number) }) else {
-            throw refusal("member \(end) hears message \(number), which was said to nobody")
+        guard let connection = other.sent.firstIndex(where: { $0.contains(number) }) else {
+            throw violation(
+                "member \(end) receives message \(number), which was never sent on an open link")
         }
-        if ends[end].pair == 0 {
-            guard opening > ends[end].newest else {
-                throw refusal("member \(end) hears message \(number) of an earlier opening")
+        if ends[end].peerConnection == 0 {
+            guard connection > ends[end].newest else {
+                throw violation("member \(end) receives message \(number) of an earlier connection")
             }
-            ends[end].pair = opening
-            ends[end].newest = opening
+            ends[end].peerConnection = connection
+            ends[end].newest = connection
         }
-        guard ends[end].pair == opening else {
-            throw refusal("member \(end) hears message \(number) of another opening")
+        guard ends[end].peerConnection == connection else {
+            throw violation("member \(end) receives message \(number) of another connection")
         }
         if isStream {
             let next =
-                ends[end].heard < other.said[opening].count
-                ? other.said[opening][ends[end].heard] : nil
+                ends[end].receivedCount < other.sent[connection].count
+                ? other.sent[connection][ends[end].receivedCount] : nil
             guard next == number else {
-                throw refusal(
-                    "member \(end) hears message \(number) in the place of "
+                throw violation(
+                    "member \(end) receives message \(number) instead of "
                         + (next.map { "message \($0)" } ?? "none"))
             }
         }
-        ends[end].heard += 1
+        ends[end].receivedCount += 1
     }
 }

@@ -7,7 +7,7 @@ import Testing
 /// Two nodes on one loop, with real links through a relay that can stall and cut them.
 final class LinkPair {
     let loop = Loop()
-    private(set) var trace: [LinkSight] = []
+    private(set) var trace: [LinkTraceEvent] = []
     private var members: [LinkMember?] = [nil, nil]
     /// Stopped nodes are kept until the end, because their streams close one loop iteration later.
     private var dead: [LinkMember] = []
@@ -15,20 +15,20 @@ final class LinkPair {
     private var relay: Listener!
     private var pipes: [Pipe] = []
     private let port: UInt16
-    private let own: UInt16
+    private let firstNodePort: UInt16
     private let log: Log
-    private var said: UInt64 = 0
+    private var sentCount: UInt64 = 0
     private var isUp = [false, false]
     /// Per node, the last message sent on the current connection, and the last one received.
-    private var lastSaid: [UInt64] = [0, 0]
-    private var lastHeard: [UInt64] = [0, 0]
+    private var lastSent: [UInt64] = [0, 0]
+    private var lastReceived: [UInt64] = [0, 0]
     fileprivate var clogged: [Instant] = [.zero, .zero]
     private var prng: Prng
 
     init(seed: UInt64) throws {
         prng = Prng(seed: seed)
         let ports = FreePorts.take(2)
-        (own, port) = (ports[0], ports[1])
+        (firstNodePort, port) = (ports[0], ports[1])
         log = try Log(level: .error, format: .text, file: "/dev/null")
         relay = try Listener.listen(loop: loop, host: "127.0.0.1", port: 0) { [unowned self] in
             pipes.append(Pipe(self, $0, to: port))
@@ -41,16 +41,16 @@ final class LinkPair {
     }
 
     /// Runs a script and returns the trace.
-    func run(_ script: LinkScript) throws -> [LinkSight] {
-        for act in script.acts {
+    func run(_ script: LinkScript) throws -> [LinkTraceEvent] {
+        for action in script.actions {
             switch prng.int(in: 0..<4) {
             case 0: loop.runOnce(waiting: false)
-            case 1: pass(.microseconds(Int64(prng.below(5_000))))
+            case 1: advance(.microseconds(Int64(prng.below(5_000))))
             default: break
             }
-            trace.append(.did(act))
-            switch act {
-            case .say(let end, let lengths): for length in lengths { say(end, length) }
+            trace.append(.did(action))
+            switch action {
+            case .say(let end, let lengths): for length in lengths { send(end, length) }
             case .cut: for pipe in pipes { pipe.cut() }
             case .kill(let end): kill(end)
             case .start(let end): try start(end)
@@ -71,9 +71,9 @@ final class LinkPair {
     }
 
     /// Gives the first node a wrong address for the second, as if it came from the log.
-    func mislead() {
-        let nowhere = Endpoint(host: "127.0.0.1", port: own)
-        members[0]?.links.know([
+    func giveWrongAddress() {
+        let nowhere = Endpoint(host: "127.0.0.1", port: firstNodePort)
+        members[0]?.links.updateAddresses([
             PeerAddress(id: NodeID(2), endpoint: nowhere, transport: .plain)
         ])
     }
@@ -85,7 +85,7 @@ final class LinkPair {
             arguments: [],
             environment: [
                 "NODE_ID": "\(number + 1)", "ENCRYPTION_KEY": Cluster.key,
-                "PEERS": "1=127.0.0.1:\(own),2=127.0.0.1:\(relay.port)",
+                "PEERS": "1=127.0.0.1:\(firstNodePort),2=127.0.0.1:\(relay.port)",
             ])
         let member = LinkMember(self, number, settings, log)
         members[number] = member
@@ -107,13 +107,13 @@ final class LinkPair {
         member.links.close()
     }
 
-    private func say(_ number: Int, _ length: Int) {
+    private func send(_ number: Int, _ length: Int) {
         guard let member = members[number] else { return }
-        said += 1
-        trace.append(.said(number, said))
-        if isUp[number] { lastSaid[number] = said }
+        sentCount += 1
+        trace.append(.sent(number, sentCount))
+        if isUp[number] { lastSent[number] = sentCount }
         member.links.send(
-            LinkSight.message(said, bytes: length), to: NodeID(UInt32(2 - number)))
+            LinkTraceEvent.message(sentCount, bytes: length), to: NodeID(UInt32(2 - number)))
     }
 
     private func clog(_ number: Int, _ time: Interval) {
@@ -123,29 +123,31 @@ final class LinkPair {
 
     private func settle() throws {
         let isDone = LiveLoop.run(loop, seconds: 20) {
-            isUp == [true, true] && lastSaid[0] <= lastHeard[1] && lastSaid[1] <= lastHeard[0]
+            isUp == [true, true] && lastSent[0] <= lastReceived[1] && lastSent[1] <= lastReceived[0]
         }
         guard isDone else { throw LiveFailure("the link does not settle: \(trace.suffix(20))") }
     }
 
-    private func pass(_ time: Interval) {
+    private func advance(_ time: Interval) {
         let end = loop.now + time
         _ = LiveLoop.run(loop, seconds: 1, every: 1) { loop.now >= end }
     }
 
     // MARK: Link events
 
-    fileprivate func saw(_ member: LinkMember, _ event: NodeEvent) {
+    fileprivate func record(_ member: LinkMember, _ event: NodeEvent) {
         let number = member.number
-        guard members[number] === member, let sight = LinkSight(number, event) else { return }
-        trace.append(sight)
-        switch sight {
+        guard members[number] === member, let traceEvent = LinkTraceEvent(number, event) else {
+            return
+        }
+        trace.append(traceEvent)
+        switch traceEvent {
         case .up:
             isUp[number] = true
-            lastSaid[number] = 0
+            lastSent[number] = 0
         case .down: isUp[number] = false
-        case .heard(_, let message): lastHeard[number] = message
-        case .did, .said: break
+        case .received(_, let message): lastReceived[number] = message
+        case .did, .sent: break
         }
     }
 
@@ -172,7 +174,7 @@ final class LinkMember: PeerLinkOwner {
         links = PeerLinks(self)
     }
 
-    func step(_ event: NodeEvent) { pair.saw(self, event) }
+    func step(_ event: NodeEvent) { pair.record(self, event) }
     func updateDeadline() { pair.updateDeadline() }
 }
 
@@ -241,7 +243,7 @@ private final class Pipe: StreamHandler {
 
     func stream(_ stream: Stream, closed end: StreamEnd) {
         let other = other(than: stream)
-        if let place = streams.firstIndex(where: { $0 === stream }) { streams[place] = nil }
+        if let index = streams.firstIndex(where: { $0 === stream }) { streams[index] = nil }
         other?.closeAfterFlush()
     }
 }

@@ -1,7 +1,7 @@
 import Protocols
 
 /// One step of a `LinkScript`.
-enum LinkAct: Equatable, Sendable {
+enum LinkAction: Equatable, Sendable {
     /// A node sends the other one message for each of these lengths in bytes.
     case say(Int, [Int])
     /// The network cuts the connection.
@@ -18,25 +18,25 @@ enum LinkAct: Equatable, Sendable {
 
 /// Actions on two nodes, numbered 0 and 1: `settle; say 0 10 70000; cut; settle; kill 1`.
 struct LinkScript: Equatable, Sendable, CustomStringConvertible {
-    var acts: [LinkAct]
+    var actions: [LinkAction]
 
-    init(_ acts: [LinkAct]) { self.acts = acts }
+    init(_ actions: [LinkAction]) { self.actions = actions }
 
     /// Parses a script; nil if it is malformed. Lengths range from 0 to 1,000,000.
     init?(_ text: String) {
-        acts = []
+        actions = []
         for part in text.split(separator: ";") {
             let words = part.split(separator: " ")
             let numbers = words.dropFirst().compactMap { Int($0) }
             guard let verb = words.first, numbers.count == words.count - 1,
                 numbers.allSatisfy({ (0...1_000_000).contains($0) }),
-                let act = LinkScript.act(verb, numbers)
+                let action = LinkScript.action(verb, numbers)
             else { return nil }
-            acts.append(act)
+            actions.append(action)
         }
     }
 
-    private static func act(_ verb: Substring, _ numbers: [Int]) -> LinkAct? {
+    private static func action(_ verb: Substring, _ numbers: [Int]) -> LinkAction? {
         switch (verb, numbers.count) {
         case ("cut", 0): return .cut
         case ("settle", 0): return .settle
@@ -50,8 +50,8 @@ struct LinkScript: Equatable, Sendable, CustomStringConvertible {
 
     /// The text form, which `init?(_:)` parses.
     var description: String {
-        acts.map { act in
-            switch act {
+        actions.map { action in
+            switch action {
             case .say(let end, let lengths):
                 "say \(end) " + lengths.map(String.init).joined(separator: " ")
             case .cut: "cut"
@@ -64,49 +64,49 @@ struct LinkScript: Equatable, Sendable, CustomStringConvertible {
     }
 
     /// A random script of about `count` actions that ends with both nodes running.
-    static func draw(_ count: Int, longest: Int, from prng: inout Prng) -> LinkScript {
-        var acts: [LinkAct] = [.settle]
+    static func draw(_ count: Int, maxLength: Int, from prng: inout Prng) -> LinkScript {
+        var actions: [LinkAction] = [.settle]
         var isUp = [true, true]
-        while acts.count < count {
+        while actions.count < count {
             let end = prng.int(in: 0..<2)
             switch prng.int(in: 0..<12) {
             case 0...5:
                 let lengths = (0..<prng.int(in: 1..<4)).map { _ in
-                    prng.chance(1, in: 5) ? prng.int(in: 0..<longest) : prng.int(in: 0..<300)
+                    prng.chance(1, in: 5) ? prng.int(in: 0..<maxLength) : prng.int(in: 0..<300)
                 }
-                if isUp[end] { acts.append(.say(end, lengths)) }
-            case 6: acts.append(.cut)
+                if isUp[end] { actions.append(.say(end, lengths)) }
+            case 6: actions.append(.cut)
             case 7, 8:
-                acts.append(isUp[end] ? .kill(end) : .start(end))
+                actions.append(isUp[end] ? .kill(end) : .start(end))
                 isUp[end].toggle()
-            case 9: acts.append(.clog(end, prng.int(in: 1..<40)))
-            default: if isUp == [true, true] { acts.append(.settle) }
+            case 9: actions.append(.clog(end, prng.int(in: 1..<40)))
+            default: if isUp == [true, true] { actions.append(.settle) }
             }
         }
-        for end in 0..<2 where !isUp[end] { acts.append(.start(end)) }
-        return LinkScript(acts + [.settle])
+        for end in 0..<2 where !isUp[end] { actions.append(.start(end)) }
+        return LinkScript(actions + [.settle])
     }
 }
 
 /// One event of a link trace. The first value, where it is an `Int`, is the node.
-enum LinkSight: Equatable, Sendable {
+enum LinkTraceEvent: Equatable, Sendable {
     /// The script performed an action.
-    case did(LinkAct)
+    case did(LinkAction)
     /// A node sent the message with this number.
-    case said(Int, UInt64)
+    case sent(Int, UInt64)
     case up(Int)
     case down(Int)
     /// A node received the message with this number.
-    case heard(Int, UInt64)
+    case received(Int, UInt64)
 }
 
-extension LinkSight {
+extension LinkTraceEvent {
     /// Nil if the node event does not concern the link.
     init?(_ member: Int, _ event: NodeEvent) {
         switch event {
         case .peerUp: self = .up(member)
         case .peerDown: self = .down(member)
-        case .peer(_, .raft(let message)): self = .heard(member, message.term.rawValue)
+        case .peer(_, .raft(let message)): self = .received(member, message.term.rawValue)
         default: return nil
         }
     }

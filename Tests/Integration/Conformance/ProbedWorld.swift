@@ -19,18 +19,18 @@ extension World {
 
     /// Advances to `time`, but stops right after an event that gives the probe an input.
     mutating func wait(until time: Int64) {
-        while verdict == nil, probe?.sights.isEmpty != false, let next = schedule.nextTime,
+        while verdict == nil, probe?.inputs.isEmpty != false, let next = schedule.nextTime,
             next <= time
         {
             _ = advance()
         }
-        if verdict == nil, probe?.sights.isEmpty != false { now = max(now, time) }
+        if verdict == nil, probe?.inputs.isEmpty != false { now = max(now, time) }
     }
 
     /// Removes and returns the inputs that the probe has recorded.
-    mutating func takeSights() -> [Probe.Sight] {
-        let sights = probe?.sights ?? []
-        probe?.sights.removeAll(keepingCapacity: true)
-        return sights
+    mutating func takeInputs() -> [Probe.Input] {
+        let inputs = probe?.inputs ?? []
+        probe?.inputs.removeAll(keepingCapacity: true)
+        return inputs
     }
 }

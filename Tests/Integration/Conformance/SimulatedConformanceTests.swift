@@ -17,27 +17,29 @@ struct DiskConformanceTests {
             let trace = try disk.run(script)
             try DiskContract.check(trace)
             for case .ended(let ending) in trace {
-                kinds[DiskEnding.allCases.firstIndex(of: ending)!] += 1
+                kinds[DiskShutdown.allCases.firstIndex(of: ending)!] += 1
             }
             partial += lost(trace)
         }
         #expect(kinds.allSatisfy { $0 > 500 }, "\(kinds)")
-        #expect(partial > 200, "\(partial) starts found less than was asked for")
+        #expect(partial > 200, "\(partial) restarts recovered less than was written")
     }
 
     /// How many restarts recovered fewer entries than were written.
-    private func lost(_ trace: [DiskSight]) -> Int {
-        var asked = LogIndex.zero
+    private func lost(_ trace: [DiskTraceEvent]) -> Int {
+        var lastWritten = LogIndex.zero
         var count = 0
-        for sight in trace {
-            switch sight {
-            case .asked(.persist(let write, _)):
-                asked = max(asked, write.entries.last?.index ?? .zero)
+        for traceEvent in trace {
+            switch traceEvent {
+            case .requested(.persist(let write, _)):
+                lastWritten = max(lastWritten, write.entries.last?.index ?? .zero)
             case .began(_, let durable):
-                if durable.entries.last?.index ?? durable.snapshot?.point.index ?? .zero < asked {
+                if durable.entries.last?.index ?? durable.snapshot?.point.index ?? .zero
+                    < lastWritten
+                {
                     count += 1
                 }
-                asked = .zero
+                lastWritten = .zero
             default: break
             }
         }
@@ -50,7 +52,7 @@ struct DiskConformanceTests {
             var prng = Prng(seed: seed)
             let script = DiskScript.draw(20, power: true, from: &prng)
             #expect(DiskScript(script.description) == script)
-            let link = LinkScript.draw(20, longest: 100_000, from: &prng)
+            let link = LinkScript.draw(20, maxLength: 100_000, from: &prng)
             #expect(LinkScript(link.description) == link)
         }
         #expect(DiskScript("append 1 2; end kill") == DiskScript([.append([1, 2]), .end(.kill)]))
@@ -65,28 +67,28 @@ struct DiskConformanceTests {
     }
 
     @Test("a simulated disk can reproduce another's trace", arguments: 0..<40 as Range<UInt64>)
-    func showsItself(seed: UInt64) throws {
+    func reproducesItself(seed: UInt64) throws {
         var prng = Prng(seed: seed)
         let script = DiskScript.draw(12, power: false, from: &prng)
         var disk = SimulatedDisk(seed: seed, segmentBytes: 1_024)
         let trace = try disk.run(script)
-        let position = SimulatedDisk.firstUnshown(in: trace, seed: seed + 1, segmentBytes: 1_024)
-        #expect(position == nil, "\(script): \(trace[position ?? 0])")
+        let index = SimulatedDisk.firstDivergence(in: trace, seed: seed + 1, segmentBytes: 1_024)
+        #expect(index == nil, "\(script): \(trace[index ?? 0])")
     }
 
     @Test("an impossible disk trace is reported at its first divergence")
-    func unshown() throws {
+    func divergence() throws {
         let script = try #require(DiskScript("append 1; settle; append 2; settle"))
         var disk = SimulatedDisk(seed: 1, segmentBytes: 1_024)
         var trace = try disk.run(script)
-        let first = try #require(trace.firstIndex(of: .told(.persisted(token(1)))))
-        trace[first] = .told(.persisted(token(2)))
-        #expect(SimulatedDisk.firstUnshown(in: trace, seed: 1, segmentBytes: 1_024) == first)
+        let first = try #require(trace.firstIndex(of: .completed(.persisted(token(1)))))
+        trace[first] = .completed(.persisted(token(2)))
+        #expect(SimulatedDisk.firstDivergence(in: trace, seed: 1, segmentBytes: 1_024) == first)
     }
 
     @Test("writes of one loop iteration can complete together, even on an idle disk")
     func oneBatch() throws {
-        let trace = try shown("append 1; append 2; settle") {
+        let trace = try isReachable("append 1; append 2; settle") {
             $0 == [.persisted(token(2))]
         }
         #expect(trace)
@@ -94,7 +96,7 @@ struct DiskConformanceTests {
 
     @Test("a directory can be closed before any write is reported complete")
     func closes() throws {
-        #expect(try shown("append 1; turn; append 2; end stop; settle") { $0.isEmpty })
+        #expect(try isReachable("append 1; turn; append 2; end stop; settle") { $0.isEmpty })
     }
 
     private func token(_ sequence: UInt64) -> PersistToken {
@@ -102,13 +104,13 @@ struct DiskConformanceTests {
     }
 
     /// Whether any of 100 seeds yields completions that satisfy the predicate.
-    private func shown(_ text: String, _ told: ([NodeEvent]) -> Bool) throws -> Bool {
+    private func isReachable(_ text: String, _ predicate: ([NodeEvent]) -> Bool) throws -> Bool {
         let script = try #require(DiskScript(text))
         return try (0..<100 as Range<UInt64>).contains { seed in
             var disk = SimulatedDisk(seed: seed, segmentBytes: 1 << 20)
-            return told(
+            return predicate(
                 try disk.run(script).compactMap {
-                    if case .told(let event) = $0 { event } else { nil }
+                    if case .completed(let event) = $0 { event } else { nil }
                 })
         }
     }
@@ -118,33 +120,33 @@ struct DiskConformanceTests {
 struct LinkConformanceTests {
     @Test(
         "random scripts satisfy the contract, as streams unless the link is lossy",
-        arguments: SimulatedLink.Manner.allCases)
-    func holds(manner: SimulatedLink.Manner) throws {
-        var heard = 0
+        arguments: SimulatedLink.Behavior.allCases)
+    func holds(behavior: SimulatedLink.Behavior) throws {
+        var received = 0
         var late = 0
         for seed in 0..<400 as Range<UInt64> {
             var prng = Prng(seed: seed)
-            let script = LinkScript.draw(prng.int(in: 5..<40), longest: 2_000, from: &prng)
-            var link = SimulatedLink(seed: seed, manner)
+            let script = LinkScript.draw(prng.int(in: 5..<40), maxLength: 2_000, from: &prng)
+            var link = SimulatedLink(seed: seed, behavior)
             let trace = try link.run(script)
-            try LinkContract.check(trace, isStream: manner.isStream)
-            heard += trace.count { if case .heard = $0 { true } else { false } }
+            try LinkContract.check(trace, isStream: behavior.isStream)
+            received += trace.count { if case .received = $0 { true } else { false } }
             late += survivingEffects(trace)
         }
-        #expect(heard > 1_000, "\(heard) messages")
-        #expect(late > 20, "\(late) last words of the dead")
+        #expect(received > 1_000, "\(received) messages")
+        #expect(late > 20, "\(late) messages from dead processes")
     }
 
     /// How many messages arrived from a process that was already dead.
-    private func survivingEffects(_ trace: [LinkSight]) -> Int {
+    private func survivingEffects(_ trace: [LinkTraceEvent]) -> Int {
         var isDead = [false, false]
         var count = 0
-        for sight in trace {
-            switch sight {
+        for traceEvent in trace {
+            switch traceEvent {
             case .did(.kill(let end)): isDead[end] = true
             case .did(.start(let end)): isDead[end] = false
-            case .heard(let end, _): if isDead[1 - end] { count += 1 }
-            case .did, .said, .up, .down: break
+            case .received(let end, _): if isDead[1 - end] { count += 1 }
+            case .did, .sent, .up, .down: break
             }
         }
         return count
@@ -154,7 +156,7 @@ struct LinkConformanceTests {
     func hostile() {
         let broken = (0..<50 as Range<UInt64>).contains { seed in
             var prng = Prng(seed: seed)
-            let script = LinkScript.draw(30, longest: 100, from: &prng)
+            let script = LinkScript.draw(30, maxLength: 100, from: &prng)
             var link = SimulatedLink(seed: seed, .hostile)
             guard let trace = try? link.run(script) else { return false }
             return (try? LinkContract.check(trace, isStream: true)) == nil
@@ -163,34 +165,34 @@ struct LinkConformanceTests {
     }
 
     @Test("a simulated link can reproduce another's trace", arguments: 0..<20 as Range<UInt64>)
-    func showsItself(seed: UInt64) throws {
+    func reproducesItself(seed: UInt64) throws {
         var prng = Prng(seed: seed)
-        let script = LinkScript.draw(8, longest: 100, from: &prng)
+        let script = LinkScript.draw(8, maxLength: 100, from: &prng)
         var link = SimulatedLink(seed: seed, .calm)
         let trace = try link.run(script)
-        let position = SimulatedLink.firstUnshown(in: trace, seed: seed + 1, .calm)
-        #expect(position == nil, "\(script): \(trace[position ?? 0])")
+        let index = SimulatedLink.firstDivergence(in: trace, seed: seed + 1, .calm)
+        #expect(index == nil, "\(script): \(trace[index ?? 0])")
     }
 
     @Test("an impossible link trace is reported at its first divergence")
-    func unshown() {
-        let trace: [LinkSight] = [
-            .did(.settle), .up(0), .up(1), .did(.say(0, [1, 1])), .said(0, 1), .said(0, 2),
-            .heard(1, 2),
+    func divergence() {
+        let trace: [LinkTraceEvent] = [
+            .did(.settle), .up(0), .up(1), .did(.say(0, [1, 1])), .sent(0, 1), .sent(0, 2),
+            .received(1, 2),
         ]
-        #expect(SimulatedLink.firstUnshown(in: trace, seed: 1, .calm) == 6)
+        #expect(SimulatedLink.firstDivergence(in: trace, seed: 1, .calm) == 6)
     }
 
     @Test("one end can reconnect before the other notices the disconnection")
     func reopens() throws {
         let script = try #require(LinkScript("settle; cut; settle"))
-        let shown = try (0..<200 as Range<UInt64>).contains { seed in
+        let isReachable = try (0..<200 as Range<UInt64>).contains { seed in
             var link = SimulatedLink(seed: seed, .calm)
             let trace = try link.run(script)
             guard let up = trace.lastIndex(of: .up(0)), let down = trace.lastIndex(of: .down(1))
             else { return false }
             return up < down
         }
-        #expect(shown)
+        #expect(isReachable)
     }
 }

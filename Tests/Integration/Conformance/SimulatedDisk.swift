@@ -5,7 +5,7 @@ import SimNet
 @testable import parley_bench
 
 /// Runs disk scripts on the simulated disk of one host.
-struct SimulatedDisk: Follower {
+struct SimulatedDisk: TraceFollower {
     /// Plays the node's part and records the trace.
     private(set) var player = DiskPlayer()
     private var world: World
@@ -24,18 +24,18 @@ struct SimulatedDisk: Follower {
 
     /// Runs a script on an empty directory and returns the trace. Throws if recovery rejects the
     /// directory.
-    mutating func run(_ script: DiskScript) throws(Violation) -> [DiskSight] {
+    mutating func run(_ script: DiskScript) throws(Violation) -> [DiskTraceEvent] {
         try begin()
-        for act in script.acts {
-            if player.mustWait, !act.isEnding { try wait { !$0.mustWait } }
-            pass(pause())
-            perform(act)
-            switch act {
+        for action in script.actions {
+            if player.mustWait, !action.isEnding { try wait { !$0.mustWait } }
+            advance(pause())
+            perform(action)
+            switch action {
             case .settle: try wait { $0.isSettled }
             case .end(let ending):
                 end(ending)
                 try begin()
-            case .turn: pass(.microseconds(Int64(prng.below(400))))
+            case .turn: advance(.microseconds(Int64(prng.below(400))))
             case .append, .vote, .rewrite, .snapshot, .install: break
             }
         }
@@ -55,17 +55,17 @@ struct SimulatedDisk: Follower {
 
     private mutating func begin() throws(Violation) {
         world.start(0)
-        for case .started(_, let boot, let durable) in world.takeSights() {
+        for case .started(_, let boot, let durable) in world.takeInputs() {
             player.began(boot, durable)
         }
-        try look()
+        try checkVerdict()
     }
 
-    private func look() throws(Violation) {
+    private func checkVerdict() throws(Violation) {
         if case .violated(let violation) = world.verdict { throw violation }
     }
 
-    private mutating func end(_ ending: DiskEnding) {
+    private mutating func end(_ ending: DiskShutdown) {
         switch ending {
         case .kill:
             // A process may also die while closing its directory.
@@ -79,30 +79,30 @@ struct SimulatedDisk: Follower {
         player.ended(ending)
     }
 
-    private mutating func perform(_ act: DiskAct) { ask(player.perform(act)) }
+    private mutating func perform(_ action: DiskAction) { execute(player.perform(action)) }
 
-    private mutating func ask(_ effects: [NodeEffect]) {
+    private mutating func execute(_ effects: [NodeEffect]) {
         for effect in effects { _ = world.perform(effect, 0) }
     }
 
     /// Advances time, delivering completions to the player.
-    private mutating func pass(_ time: Interval) {
+    private mutating func advance(_ time: Interval) {
         let end = world.now + time.nanoseconds
-        repeat { world.wait(until: end) } while hear()
+        repeat { world.wait(until: end) } while deliverInputs()
     }
 
-    private mutating func hear() -> Bool {
-        let sights = world.takeSights()
-        for case .told(_, let event) in sights { ask(player.hear(event)) }
-        return !sights.isEmpty
+    private mutating func deliverInputs() -> Bool {
+        let inputs = world.takeInputs()
+        for case .event(_, let event) in inputs { execute(player.handle(event)) }
+        return !inputs.isEmpty
     }
 
     private mutating func wait(until condition: (DiskPlayer) -> Bool) throws(Violation) {
         let end = world.now + 3_600_000_000_000
         while !condition(player) {
             world.wait(until: end)
-            guard hear() else {
-                throw Violation(DiskContract.name, "what was asked for is never done")
+            guard deliverInputs() else {
+                throw Violation(DiskContract.name, "a requested operation never completes")
             }
         }
     }
@@ -110,27 +110,28 @@ struct SimulatedDisk: Follower {
     // MARK: Reproducing a trace
 
     /// The index of the first event that no simulated disk reproduces; nil if there is none.
-    static func firstUnshown(in trace: [DiskSight], seed: UInt64, segmentBytes: Int) -> Int? {
-        firstUnshown(in: trace, seed: seed) {
+    static func firstDivergence(in trace: [DiskTraceEvent], seed: UInt64, segmentBytes: Int) -> Int?
+    {
+        firstDivergence(in: trace, seed: seed) {
             SimulatedDisk(seed: $0, segmentBytes: segmentBytes)
         }
     }
 
-    static func isOwn(_ sight: DiskSight) -> Bool {
-        if case .asked = sight { true } else { false }
+    static func isNodeOutput(_ traceEvent: DiskTraceEvent) -> Bool {
+        if case .requested = traceEvent { true } else { false }
     }
 
-    mutating func follow(_ sight: DiskSight) -> Bool {
-        switch sight {
-        case .asked: return true
-        case .did(let act):
+    mutating func follow(_ traceEvent: DiskTraceEvent) -> Bool {
+        switch traceEvent {
+        case .requested: return true
+        case .did(let action):
             guard isSilent(for: pause()) else { return false }
-            perform(act)
+            perform(action)
             return true
-        case .told(let event):
+        case .completed(let event):
             world.wait(until: world.now + 60_000_000_000)
-            guard world.takeSights() == [.told(0, event)] else { return false }
-            ask(player.hear(event))
+            guard world.takeInputs() == [.event(0, event)] else { return false }
+            execute(player.handle(event))
             return true
         case .ended(let ending):
             guard isSilent(for: pause()) else { return false }
@@ -138,7 +139,7 @@ struct SimulatedDisk: Follower {
             return true
         case .began(let boot, let durable):
             world.start(0)
-            guard world.verdict == nil, world.takeSights() == [.started(0, boot, durable)] else {
+            guard world.verdict == nil, world.takeInputs() == [.started(0, boot, durable)] else {
                 return false
             }
             player.began(boot, durable)
@@ -148,7 +149,7 @@ struct SimulatedDisk: Follower {
 
     private mutating func isSilent(for time: Interval) -> Bool {
         world.wait(until: world.now + time.nanoseconds)
-        return world.takeSights().isEmpty
+        return world.takeInputs().isEmpty
     }
 
     mutating func reseed(_ number: UInt64) {
@@ -157,6 +158,6 @@ struct SimulatedDisk: Follower {
     }
 }
 
-extension DiskAct {
+extension DiskAction {
     fileprivate var isEnding: Bool { if case .end = self { true } else { false } }
 }

@@ -4,8 +4,8 @@ import Testing
 @Suite("Cache")
 struct CacheTests {
     private func put(
-        _ text: String, ifVersion version: UInt64? = nil, life: Interval? = nil
-    ) -> CacheCommand { .put(Array(text.utf8), ifVersion: version, life: life) }
+        _ text: String, ifVersion version: UInt64? = nil, lifetime: Interval? = nil
+    ) -> CacheCommand { .put(Array(text.utf8), ifVersion: version, life: lifetime) }
 
     private func apply(
         _ command: CacheCommand, to cache: inout Cache, _ index: UInt64, seconds: Int64 = 0
@@ -50,9 +50,9 @@ struct CacheTests {
     }
 
     @Test("a value expires after its lifetime unless it is overwritten")
-    func lives() throws {
+    func expiry() throws {
         var cache = Cache()
-        _ = apply(put("x", life: .seconds(5)), to: &cache, 1, seconds: 1)
+        _ = apply(put("x", lifetime: .seconds(5)), to: &cache, 1, seconds: 1)
         #expect(cache.nextExpiry == .zero + .seconds(6))
         let restored = try cache.restored()
         #expect(restored == cache && restored.byteCount == cache.byteCount)
@@ -65,20 +65,20 @@ struct CacheTests {
         other.expire(&entry)
         #expect(cache["a"] == nil && cache.byteCount == 0)
         #expect(other["a"]?.bytes == [121])
-        #expect(apply(put("z", life: .zero), to: &other, 4) == nil)
+        #expect(apply(put("z", lifetime: .zero), to: &other, 4) == nil)
     }
 
     @Test("an isolated node serves local reads until its lease expires")
-    func alone() {
+    func localReads() {
         var net = NodeNet.newest {
             $0.raft.readLease = .milliseconds(200)
         }
         let id = net.followers[0]
         let client = net.connectClient(id)
-        let question = ClientRequest.service(.cached("a"), request: nil)
-        _ = net.ask(id, client, .service(.cache("a", put("7")), request: nil))
-        let first = net.ask(id, client, question)
-        guard case .told(.answered(let answer))? = first.first,
+        let query = ClientRequest.service(.cached("a"), request: nil)
+        _ = net.send(id, client, .service(.cache("a", put("7")), request: nil))
+        let first = net.send(id, client, query)
+        guard case .reply(.answered(let answer))? = first.first,
             case .value(let value)? = answer.answer(of: Cache.self)
         else {
             Issue.record("no value: \(first)")
@@ -86,9 +86,9 @@ struct CacheTests {
         }
         #expect(value.bytes == [0x37])
         net.isolate(id)
-        #expect(net.ask(id, client, question, for: 5) == first)
+        #expect(net.send(id, client, query, for: 5) == first)
         #expect(net.marks.contains(.readAlone) && net.marks.contains(.readAsked))
         net.run(200)
-        #expect(net.ask(id, client, question, for: 100) == [])
+        #expect(net.send(id, client, query, for: 100) == [])
     }
 }

@@ -66,7 +66,7 @@ struct IdempotencyKeysTests {
     @Test("slot keys are plain keys before version 11, and replace each other from then on")
     func slotsDuringUpdate() {
         var services = Services.empty
-        var old = Applied(
+        var old = AppliedEntry(
             index: LogIndex(1), stamp: .zero, epoch: 0, version: 10, ticket: .noCommand,
             limits: StateLimits(), effects: [], firstEffect: 0)
         for number in [10, 9] {
@@ -83,18 +83,18 @@ struct IdempotencyKeysTests {
         var state = ReplicatedState()
         let greedy = "https://id/50%:x"
         state.services.change(IdempotencyKeys.self) { keys in
-            let answer = RememberedAnswer(request: 0, until: .zero + .seconds(9), answer: [])
+            let answer = StoredAnswer(commandsHash: 0, expiresAt: .zero + .seconds(9), answer: [])
             for number in 100_000..<190_000 {
                 keys.table.set(TextKey(IdempotencyKeys.scope("\(number)", to: greedy)), answer)
             }
         }
-        func ask(_ caller: String) -> BatchAnswer {
+        func submit(_ caller: String) -> BatchAnswer {
             var entry = applied(1)
             entry.caller = caller
             return state.services.apply(batch("x", IdempotencyKeys.scope("k", to: caller)), &entry)
         }
-        #expect(ask(greedy) == .tooManyKeys)
-        #expect(version(ask("https://id/50%")) == 1)
+        #expect(submit(greedy) == .tooManyKeys)
+        #expect(version(submit("https://id/50%")) == 1)
         #expect(state.idempotencyKeyUsage(hasOwners: true).caller == greedy)
     }
 }

@@ -69,7 +69,7 @@ struct ChatJSONTests {
                 .chat(
                     .joinRoom(
                         room: room, user: "u",
-                        since: History.sequence(of: 7, in: History.presentEpoch)))
+                        since: History.sequence(of: 7, in: History.currentEpoch)))
             ),
             (
                 #"{"type":"join_room","data":{"room_id":"\#(r)","username":"u","since":7,"epoch":2}}"#,
@@ -203,18 +203,19 @@ struct ChatJSONTests {
 
     @Test("a room_id that is not a UUID is treated as an unknown room")
     func unknownRooms() {
-        let words =
+        let expected =
             #""Room not found; list the rooms and choose another","error_code":"ROOM_NOT_FOUND""#
         #expect(
             refusal(#"{"type":"join_room","data":{"room_id":"nope","username":"u"}}"#)
-                == #"{"type":"join_room_error","data":{"room_id":"nope","error":"# + words + "}}")
+                == #"{"type":"join_room_error","data":{"room_id":"nope","error":"# + expected + "}}"
+        )
         #expect(
             refusal(#"{"type":"leave_room","data":{"room_id":"nope","username":"u"}}"#)
                 == #"{"type":"leave_room_success","data":{"room_id":"nope","username":"u"}}"#)
         #expect(
             refusal(
                 #"{"type":"send_message","data":{"room_id":"nope","username":"u","content":"c"}}"#)
-                == #"{"type":"message_error","data":{"room_id":"nope","error":"# + words + "}}")
+                == #"{"type":"message_error","data":{"room_id":"nope","error":"# + expected + "}}")
     }
 
     // MARK: Answers
@@ -302,7 +303,7 @@ struct ChatJSONTests {
         #expect(
             text(.chat(.memberJoined(room: room, user: "u", memberCount: 3, at: at)))
                 == #"{"type":"member_joined","# + event + "}}")
-        for (reason, words) in [
+        for (reason, expected) in [
             (LeaveReason.requested, ""), (.disconnected, #","reason":"User disconnected""#),
             (.nodeUnreachable, #","reason":"Node unreachable""#),
             (.inactive, #","reason":"Inactivity""#),
@@ -310,7 +311,7 @@ struct ChatJSONTests {
             let left = ServerMessage.chat(
                 .memberLeft(
                     room: room, user: "u", memberCount: 3, reason: reason, at: at))
-            #expect(text(left) == #"{"type":"member_left","# + event + words + "}}")
+            #expect(text(left) == #"{"type":"member_left","# + event + expected + "}}")
         }
         #expect(
             text(.chat(.leaveFailed(room: room, .notMember)))
@@ -423,16 +424,17 @@ struct ChatJSONTests {
         let message = ChatMessage(id: id, sequence: raised, user: "u", content: "c", at: at)
         let reply = JoinReply(
             room: summary(1), members: ["u"], historyFrom: raised, historyComplete: true)
-        for (said, name) in [
+        for (chatReply, name) in [
             (ChatReply.newMessage(room: room, message), "sequence_number"),
             (
                 .messageSent(room: room, id: id, sequence: raised, at: at, clientMessageID: nil),
                 "sequence_number"
             ), (.joined(reply), "history_from"),
         ] {
-            let json = text(.chat(said))
+            let json = text(.chat(chatReply))
             #expect(json.contains(#""\#(name)":12,"epoch":3,"#), "\(json)")
-            #expect(try ChatJSON.message(parsing: Array(json.utf8), with: reader) == .chat(said))
+            #expect(
+                try ChatJSON.message(parsing: Array(json.utf8), with: reader) == .chat(chatReply))
         }
     }
 
@@ -449,7 +451,7 @@ struct ChatJSONTests {
             .chat(
                 .joinRoom(
                     room: room, user: "u",
-                    since: History.sequence(of: 12, in: History.presentEpoch))),
+                    since: History.sequence(of: 12, in: History.currentEpoch))),
             .chat(.leaveRoom(room: room, user: "u")), .readRegister(key: "k"),
             .chat(
                 .sendMessage(room: room, user: "u", content: "\u{7F}\u{1F}é", clientMessageID: nil)),
@@ -468,7 +470,7 @@ struct ChatJSONTests {
 
     @Test("a client distinguishes unknown types from malformed messages")
     func unreadable() {
-        func error(_ text: String) -> ChatJSON.Unreadable? {
+        func error(_ text: String) -> ChatJSON.DecodeError? {
             do {
                 _ = try ChatJSON.message(parsing: Array(text.utf8), with: reader)
                 return nil
@@ -491,7 +493,7 @@ struct ChatJSONTests {
 
     @Test("timestamps are exact on leap days, before 1970 and at the ends of the range")
     func times() throws {
-        for (milliseconds, words) in [
+        for (milliseconds, timestamp) in [
             (0, "1970-01-01T00:00:00.000"), (-1, "1969-12-31T23:59:59.999"),
             (951_782_400_000, "2000-02-29T00:00:00.000"),
             (1_709_251_199_999, "2024-02-29T23:59:59.999"),
@@ -504,7 +506,7 @@ struct ChatJSONTests {
                 .memberJoined(
                     room: room, user: "u", memberCount: 1, at: WallTime(milliseconds: milliseconds))
             )
-            #expect(text(event).contains(#""timestamp":"\#(words)+00:00""#))
+            #expect(text(event).contains(#""timestamp":"\#(timestamp)+00:00""#))
         }
         var prng = Prng(seed: 1)
         for _ in 0..<2000 {
@@ -516,12 +518,12 @@ struct ChatJSONTests {
             #expect(try ChatJSON.message(parsing: bytes, with: reader) == event)
         }
         // Formats that other servers use.
-        for words in [
+        for timestamp in [
             "2026-01-02T03:04:05.678901+00:00", "2026-01-02T03:04:05.678Z",
             "2026-01-02T05:34:05.678+02:30", "2026-01-02T03:04:05.678",
         ] {
             let other = text(.chat(.memberJoined(room: room, user: "u", memberCount: 1, at: at)))
-                .replacing("2026-01-02T03:04:05.678+00:00", with: words)
+                .replacing("2026-01-02T03:04:05.678+00:00", with: timestamp)
             #expect(
                 try ChatJSON.message(parsing: Array(other.utf8), with: reader)
                     == .chat(.memberJoined(room: room, user: "u", memberCount: 1, at: at)))

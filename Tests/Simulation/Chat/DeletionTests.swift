@@ -8,16 +8,16 @@ import Testing
 @Suite("Rooms are deleted in all clusters or in none")
 struct DeletionTests {
     private func room(_ net: inout FederationNet, _ client: ConnectionID) -> UniqueID {
-        let answers = net.ask(
+        let answers = net.send(
             0, client, .createRoom(name: "tea", creator: "ann", description: ""))
-        guard case .message(.roomCreated(let room, _, _))? = answers.first else {
+        guard case .chat(.roomCreated(let room, _, _))? = answers.first else {
             preconditionFailure("\(answers)")
         }
         return room.id
     }
 
-    private func begun(_ answers: [NodeNet.Heard]) -> UniqueID? {
-        for case .message(.deletionBegun(_, let transaction?, _)) in answers { return transaction }
+    private func begun(_ answers: [NodeNet.Received]) -> UniqueID? {
+        for case .chat(.deletionBegun(_, let transaction?, _)) in answers { return transaction }
         return nil
     }
 
@@ -27,28 +27,28 @@ struct DeletionTests {
         let ann = net.connectClient(1)
         let tea = net.createRoom(1, ann, "tea")
         let bob = net.connectClient(2)
-        _ = net.ask(2, bob, .joinRoom(room: tea, user: "bob", since: nil))
-        _ = net.ask(2, bob, say(tea, "bob", "hi"))
-        func refused(_ error: RequestError) -> [NodeNet.Heard] {
-            [.message(.deletionFailed(room: tea, transaction: nil, error, reason: nil))]
+        _ = net.send(2, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        _ = net.send(2, bob, sendMessage(tea, "bob", "hi"))
+        func refused(_ error: RequestError) -> [NodeNet.Received] {
+            [.chat(.deletionFailed(room: tea, transaction: nil, error, reason: nil))]
         }
-        #expect(net.ask(2, bob, .deleteRoom(room: tea, user: "bob")) == refused(.unauthorized))
-        let answers = net.ask(1, ann, .deleteRoom(room: tea, user: "ann"))
+        #expect(net.send(2, bob, .deleteRoom(room: tea, user: "bob")) == refused(.unauthorized))
+        let answers = net.send(1, ann, .deleteRoom(room: tea, user: "ann"))
         let transaction = try #require(begun(answers))
         #expect(
             answers == [
-                .message(.deletionBegun(room: tea, transaction: transaction, initiator: nil)),
-                .message(.deletionDone(room: tea, transaction: transaction)),
+                .chat(.deletionBegun(room: tea, transaction: transaction, initiator: nil)),
+                .chat(.deletionDone(room: tea, transaction: transaction)),
             ])
         #expect(
-            Array(net.heard(2, bob).suffix(2)) == [
-                .message(.deletionBegun(room: tea, transaction: nil, initiator: "ann")),
-                .message(.roomDeleted(room: tea, name: "tea")),
+            Array(net.received(2, bob).suffix(2)) == [
+                .chat(.deletionBegun(room: tea, transaction: nil, initiator: "ann")),
+                .chat(.roomDeleted(room: tea, name: "tea")),
             ])
-        #expect(net.ask(1, ann, .deleteRoom(room: tea, user: "ann")) == refused(.roomNotFound))
+        #expect(net.send(1, ann, .deleteRoom(room: tea, user: "ann")) == refused(.roomNotFound))
         #expect(
-            net.ask(2, bob, say(tea, "bob", "x"))
-                == [.message(.messageFailed(room: tea, clientMessageID: nil, .roomNotFound))])
+            net.send(2, bob, sendMessage(tea, "bob", "x"))
+                == [.chat(.messageFailed(room: tea, clientMessageID: nil, .roomNotFound))])
         // The name is free again, and the state's size is as before.
         let empty = NodeNet.ready(3)[1].state.rooms.byteCount
         #expect(net[1].state.rooms.byteCount == empty)
@@ -57,7 +57,7 @@ struct DeletionTests {
     }
 
     @Test("a deletion that outlasts its timeout is reported in progress, and completes once")
-    func outlivesItsTime() throws {
+    func outlastsTimeout() throws {
         var net = NodeNet.ready(3)
         // The node knows the leader, but its messages to the leader are lost.
         let node = net.followers[0]
@@ -65,20 +65,20 @@ struct DeletionTests {
         let tea = net.createRoom(node, ann, "tea")
         net.cuts = [(node, net.leader)]
         net.step(node, .request(ann, .chat(.deleteRoom(room: tea, user: "ann"))))
-        let answers = net.ask(node, ann, say(tea, "ann", "x"), for: 5_500)
+        let answers = net.send(node, ann, sendMessage(tea, "ann", "x"), for: 5_500)
         let transaction = try #require(begun(answers))
         #expect(
             answers == [
-                .message(.deletionBegun(room: tea, transaction: transaction, initiator: nil)),
+                .chat(.deletionBegun(room: tea, transaction: transaction, initiator: nil)),
                 // Other requests still time out.
-                .message(.messageFailed(room: tea, clientMessageID: nil, .outcomeUnknown)),
+                .chat(.messageFailed(room: tea, clientMessageID: nil, .outcomeUnknown)),
             ])
-        let before = net.heard(node, ann).count
+        let before = net.received(node, ann).count
         net.heal()
         net.run(3_000)
         #expect(
-            Array(net.heard(node, ann)[before...])
-                == [.message(.deletionDone(room: tea, transaction: transaction))])
+            Array(net.received(node, ann)[before...])
+                == [.chat(.deletionDone(room: tea, transaction: transaction))])
         #expect(net[node].state.room(tea) == nil)
     }
 
@@ -91,9 +91,9 @@ struct DeletionTests {
         net.isolate(node)
         net.run(3_000)
         #expect(
-            net.ask(node, ann, .deleteRoom(room: tea, user: "ann"), for: 6_000)
+            net.send(node, ann, .deleteRoom(room: tea, user: "ann"), for: 6_000)
                 == [
-                    .message(
+                    .chat(
                         .deletionFailed(room: tea, transaction: nil, .unavailable, reason: nil))
                 ])
         net.heal()
@@ -107,22 +107,24 @@ struct DeletionTests {
         let ann = net.client(0)
         let tea = room(&net, ann)
         let bob = net.client(1)
-        _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
         #expect(
-            net.ask(1, bob, .deleteRoom(room: tea, user: "ann"))
+            net.send(1, bob, .deleteRoom(room: tea, user: "ann"))
                 == [
-                    .message(
+                    .chat(
                         .deletionFailed(room: tea, transaction: nil, .invalidState, reason: nil))
                 ])
-        _ = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 300)
-        guard case .deletionDone? = net.heard(0, ann).last else {
-            Issue.record("\(net.heard(0, ann))")
+        _ = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 300)
+        guard case .deletionDone? = net.received(0, ann).last else {
+            Issue.record("\(net.received(0, ann))")
             return
         }
-        #expect(net.heard(1, bob).last == .roomDeleted(room: tea, name: "tea"))
+        #expect(net.received(1, bob).last == .roomDeleted(room: tea, name: "tea"))
         for cluster in 0..<3 { #expect(net.state(cluster).room(tea) == nil) }
-        let asked = net.calls.filter { if case .prepareDeletion = $0.call { true } else { false } }
-        #expect(asked.map(\.to).sorted() == [1, 2])
+        let prepares = net.calls.filter {
+            if case .prepareDeletion = $0.call { true } else { false }
+        }
+        #expect(prepares.map(\.to).sorted() == [1, 2])
         #expect(net.marks.contains(.deletionPrepared))
         // All outboxes drain.
         net.run(2_000)
@@ -139,17 +141,17 @@ struct DeletionTests {
         // Make cluster b the host of a room with the same ID, so that it votes to abort.
         net.nets[1].step(1, .wallClock(net.nets[1].wall))
         let bob = net.client(1)
-        _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
         var state = net.nets[1].nodes[0].state
         state.rooms.table.update(tea) { room in
             room = Room(
                 RoomCreation(
                     id: tea, name: "tea", creator: "", description: "", admin: NodeID(1),
-                    at: WallTime(milliseconds: 0)), madeAt: .zero)
+                    at: WallTime(milliseconds: 0)), creationIndex: .zero)
         }
         net.nets[1].nodes[0].core.state = state
-        let answers = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 300)
-        guard case .message(.deletionFailed(tea, _?, .deletionFailed, let reason?))? = answers.last
+        let answers = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 300)
+        guard case .chat(.deletionFailed(tea, _?, .deletionFailed, let reason?))? = answers.last
         else {
             Issue.record("\(answers)")
             return
@@ -166,14 +168,14 @@ struct DeletionTests {
         let ann = net.client(0)
         let tea = room(&net, ann)
         let bob = net.client(1)
-        _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
-        net.silent = [(0, 1), (1, 0)]
-        _ = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 4_500)
+        _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        net.lostCalls = [(0, 1), (1, 0)]
+        _ = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 4_500)
         #expect(net.state(0).room(tea) != nil)
         #expect(
-            net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 20)
+            net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 20)
                 == [
-                    .message(
+                    .chat(
                         .deletionFailed(room: tea, transaction: nil, .invalidState, reason: nil))
                 ])
         net.run(700)
@@ -187,7 +189,7 @@ struct DeletionTests {
         net.heal()
         net.run(10_000)
         #expect(net.state(1).room(tea) == nil)
-        #expect(net.heard(1, bob).last == .roomDeleted(room: tea, name: "tea"))
+        #expect(net.received(1, bob).last == .roomDeleted(room: tea, name: "tea"))
     }
 
     @Test("a cluster already marked as away does not delay a deletion")
@@ -195,11 +197,11 @@ struct DeletionTests {
         var net = FederationNet.ready([1, 1])
         let ann = net.client(0)
         let tea = room(&net, ann)
-        net.silent = [(0, 1), (1, 0)]
+        net.lostCalls = [(0, 1), (1, 0)]
         net.run(70_000)
         #expect(net.state(0).clusters.table[net.names[1]]?.isAway == true)
-        let answers = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 50)
-        guard case .message(.deletionDone(tea, _))? = answers.last else {
+        let answers = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 50)
+        guard case .chat(.deletionDone(tea, _))? = answers.last else {
             Issue.record("\(answers)")
             return
         }
@@ -212,9 +214,9 @@ struct DeletionTests {
             let ann = net.client(0)
             let tea = room(&net, ann)
             let bob = net.client(1)
-            _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
-            net.deaf = [(0, 1)]
-            _ = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 200)
+            _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
+            net.lostAnswers = [(0, 1)]
+            _ = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 200)
             #expect(net.state(1).room(tea)?.prepared != nil)
             #expect(net.state(0).rooms.deletions.count == 1)
             net.nets[crashed].restart(1)

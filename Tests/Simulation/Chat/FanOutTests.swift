@@ -5,7 +5,7 @@ import Testing
 
 extension FanOut {
     /// The history cursors of the connections that are behind.
-    fileprivate var places: [Behind] { behind.map(\.value) }
+    fileprivate var cursors: [HistoryCursor] { behind.map(\.value) }
 }
 
 @Suite("Fan-out of room events")
@@ -20,7 +20,7 @@ struct FanOutTests {
         var fanOut = FanOut()
         for connection in [b, a] {
             fanOut.subscribe(connection, to: room, from: 4, .zero)
-            fanOut.advance(fanOut.places[0], to: 4, last: 3, .zero)
+            fanOut.advance(fanOut.cursors[0], to: 4, last: 3, .zero)
         }
         return fanOut
     }
@@ -29,14 +29,14 @@ struct FanOutTests {
     func catchUp() {
         var fanOut = FanOut()
         fanOut.subscribe(a, to: room, from: 1, .zero)
-        #expect(fanOut.places == [.init(connection: a, room: room, next: 1)])
+        #expect(fanOut.cursors == [.init(connection: a, room: room, next: 1)])
         #expect(fanOut.receivers(of: 4, in: room) == [])
-        fanOut.advance(fanOut.places[0], to: 4, last: 4, .zero)
+        fanOut.advance(fanOut.cursors[0], to: 4, last: 4, .zero)
         let later = Instant.zero + FanOut.batchPause
         #expect(
-            fanOut.places == [.init(connection: a, room: room, next: 4, notBefore: later)])
-        fanOut.advance(fanOut.places[0], to: 5, last: 4, .zero)
-        #expect(fanOut.places == [])
+            fanOut.cursors == [.init(connection: a, room: room, next: 4, notBefore: later)])
+        fanOut.advance(fanOut.cursors[0], to: 5, last: 4, .zero)
+        #expect(fanOut.cursors == [])
         #expect(fanOut.receivers(of: 5, in: room) == [a])
     }
 
@@ -55,7 +55,7 @@ struct FanOutTests {
         fanOut.fallBehind()
         #expect(fanOut.receivers(of: 9, in: room) == [])
         #expect(
-            fanOut.places == [
+            fanOut.cursors == [
                 .init(connection: a, room: room, next: 5),
                 .init(connection: b, room: room, next: 5),
             ])
@@ -76,7 +76,7 @@ struct FanOutTests {
         fanOut.subscribe(a, to: room, from: 2, .zero)
         #expect(fanOut.receivers(of: 4, in: room) == [b])
         fanOut.subscribe(a, to: room, from: 3, .zero)
-        #expect(fanOut.places == [.init(connection: a, room: room, next: 3)])
+        #expect(fanOut.cursors == [.init(connection: a, room: room, next: 3)])
     }
 
     @Test("closing a connection unsubscribes it and reports whether it may have memberships")
@@ -86,7 +86,7 @@ struct FanOutTests {
         fanOut.expectMembership(of: a)
         let answers = [fanOut.close(a), fanOut.close(a), fanOut.close(b)]
         #expect(answers == [true, false, false])
-        #expect(fanOut.places == [] && fanOut.rooms.count == 0 && fanOut.members.count == 0)
+        #expect(fanOut.cursors == [] && fanOut.rooms.count == 0 && fanOut.members.count == 0)
     }
 
     @Test("when many clients join at once, their histories are spread over several steps")
@@ -94,8 +94,10 @@ struct FanOutTests {
         var net = NodeNet.ready(1)
         let ann = net.connectClient(1)
         let tea = net.createRoom(1, ann, "tea")
-        _ = net.ask(1, ann, .joinRoom(room: tea, user: "ann", since: nil))
-        for number in 1...128 { net.step(1, .request(ann, .chat(say(tea, "ann", "\(number)")))) }
+        _ = net.send(1, ann, .joinRoom(room: tea, user: "ann", since: nil))
+        for number in 1...128 {
+            net.step(1, .request(ann, .chat(sendMessage(tea, "ann", "\(number)"))))
+        }
         net.run(50)
         let clients = (0..<40).map { _ in net.connectClient(1) }
         for (number, client) in clients.enumerated() {
@@ -104,7 +106,7 @@ struct FanOutTests {
         }
         net.run(100)
         // Besides the history, each client is notified of the users who join.
-        #expect(net.mostEffects <= FanOut.tickCount + 2 * FanOut.batchCount)
+        #expect(net.maxEffectsPerStep <= FanOut.messagesPerTick + 2 * FanOut.messagesPerBatch)
         #expect(clients.allSatisfy { net.sequences(1, $0) == Array(1...128) })
         #expect(!net.hasSpun)
     }
@@ -129,10 +131,10 @@ struct FanOutTests {
     func gone() {
         var fanOut = FanOut()
         fanOut.subscribe(a, to: room, from: 1, .zero)
-        let place = fanOut.places[0]
+        let cursor = fanOut.cursors[0]
         _ = fanOut.close(a)
         let before = fanOut
-        fanOut.advance(place, to: 5, last: 4, .zero)
+        fanOut.advance(cursor, to: 5, last: 4, .zero)
         #expect(fanOut == before)
     }
 }

@@ -11,7 +11,9 @@ struct HistoryLimitTests {
         ClusterTime.zero + .seconds(seconds)
     }
 
-    private static func said(_ history: inout History, at seconds: Int64, _ limits: StateLimits) {
+    private static func appendMessage(
+        _ history: inout History, at seconds: Int64, _ limits: StateLimits
+    ) {
         let message = ChatMessage(
             id: UniqueID(high: 1, low: UInt64(seconds)), sequence: 0, user: "ann", content: "x",
             at: WallTime(milliseconds: 0))
@@ -26,7 +28,7 @@ struct HistoryLimitTests {
         limits.historyAge = .seconds(80)
         var history = History()
         for second in Int64(1)...100 {
-            Self.said(&history, at: second, limits)
+            Self.appendMessage(&history, at: second, limits)
             _ = history.expire(at: Self.stamp(second), age: limits.historyAge)
             guard second > 90 else { continue }
             // A message is kept for 80 to 90 seconds.
@@ -38,15 +40,15 @@ struct HistoryLimitTests {
         #expect(!again && rest)
         #expect(history.count == 0 && history.byteCount == 0)
         #expect(history.firstSequence == 101 && history.lastSequence == 100)
-        Self.said(&history, at: 200, limits)
+        Self.appendMessage(&history, at: 200, limits)
         #expect(history.messages(from: 1, limit: 9).map(\.sequence) == [101])
     }
 
     @Test("limits round-trip, and malformed encodings are rejected")
     func payload() throws {
-        let told = HistoryLimits(count: 5, bytes: 1 << 40, age: .milliseconds(3))
-        let bytes = told.encoded()
-        #expect(try HistoryLimits(decoding: bytes) == told)
+        let limits = HistoryLimits(count: 5, bytes: 1 << 40, age: .milliseconds(3))
+        let bytes = limits.encoded()
+        #expect(try HistoryLimits(decoding: bytes) == limits)
         for length in bytes.indices {
             #expect(throws: DecodeError.self) {
                 try HistoryLimits(decoding: Array(bytes[..<length]))
@@ -79,8 +81,10 @@ struct HistoryLimitTests {
         #expect(net.nodes.allSatisfy { $0.state.historyLimits.count == Int(first) * 10 })
         let client = net.connectClient(first)
         let room = net.createRoom(first, client, "tea")
-        _ = net.ask(first, client, .joinRoom(room: room, user: "ann", since: nil))
-        for number in 0..<60 { _ = net.ask(first, client, say(room, "ann", "\(number)"), for: 5) }
+        _ = net.send(first, client, .joinRoom(room: room, user: "ann", since: nil))
+        for number in 0..<60 {
+            _ = net.send(first, client, sendMessage(room, "ann", "\(number)"), for: 5)
+        }
         let kept = net[first].state.room(room)?.history.count ?? 0
         #expect(kept >= Int(first) * 10 && kept < 60)
         net.step(first, .transfer(nil))
@@ -99,8 +103,8 @@ struct HistoryLimitTests {
         var net = Self.net(.seconds(20))
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
-        _ = net.ask(1, client, .joinRoom(room: room, user: "ann", since: nil))
-        for number in 0..<5 { _ = net.ask(1, client, say(room, "ann", "\(number)")) }
+        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        for number in 0..<5 { _ = net.send(1, client, sendMessage(room, "ann", "\(number)")) }
         net.run(10_000)
         #expect(net[1].state.room(room)?.history.count == 5)
         net.run(20_000)
@@ -108,14 +112,14 @@ struct HistoryLimitTests {
         #expect(net.marks.contains(.historyAged))
         let late = net.connectClient(2)
         guard
-            case .message(.joined(let reply))? =
-                net.ask(2, late, .joinRoom(room: room, user: "bob", since: 2)).first
+            case .chat(.joined(let reply))? =
+                net.send(2, late, .joinRoom(room: room, user: "bob", since: 2)).first
         else {
             Issue.record("not joined")
             return
         }
         #expect(reply.historyFrom == 6 && !reply.historyComplete)
-        _ = net.ask(2, late, say(room, "bob", "hello"))
+        _ = net.send(2, late, sendMessage(room, "bob", "hello"))
         #expect(net.sequences(2, late) == [6])
     }
 
@@ -123,12 +127,12 @@ struct HistoryLimitTests {
     func snapshot() throws {
         var driver = StateDriver()
         let session = driver.openNode()
-        let told = HistoryLimits(count: 7, bytes: 9_999, age: .seconds(60))
+        let limits = HistoryLimits(count: 7, bytes: 9_999, age: .seconds(60))
         #expect(driver.state.historyLimits == StateLimits().history)
-        #expect(driver.outcome(session, 1, .chat(.setHistoryLimits(told))) == .chat(.done))
-        #expect(driver.state.historyLimits == told)
+        #expect(driver.outcome(session, 1, .chat(.setHistoryLimits(limits))) == .chat(.done))
+        #expect(driver.state.historyLimits == limits)
         let restored = try ReplicatedState(snapshotChunks: driver.state.snapshotChunks())
-        #expect(restored == driver.state && restored.historyLimits == told)
+        #expect(restored == driver.state && restored.historyLimits == limits)
     }
 
     @Test("seeds in which nodes have different limits pass")

@@ -6,8 +6,8 @@ struct HistoryTests {
     private func driver(_ limits: StateLimits) -> (StateDriver, SessionID) {
         var driver = StateDriver(limits: limits)
         let session = driver.openNode()
-        _ = driver.run(session, 1, creation(1))
-        _ = driver.run(session, 2, joining(1, "alice"))
+        _ = driver.run(session, 1, createOperation(1))
+        _ = driver.run(session, 2, joinOperation(1, "alice"))
         return (driver, session)
     }
 
@@ -19,8 +19,8 @@ struct HistoryTests {
         var prng = Prng(seed: 8)
         var all: [ChatMessage] = []
         for number: UInt64 in 1...200 {
-            let content = text(&prng, upTo: 50)
-            let effects = driver.run(session, number + 2, saying(content, id: number))
+            let content = randomText(&prng, upTo: 50)
+            let effects = driver.run(session, number + 2, sendOperation(content, id: number))
             let message = ChatMessage(
                 id: UniqueID(high: 77, low: number), sequence: number, user: "alice",
                 content: content, at: wall(4))
@@ -61,7 +61,8 @@ struct HistoryTests {
             var trimmed = 0
             for number: UInt64 in 1...600 {
                 _ = driver.run(
-                    session, number + 2, saying(text(&prng, upTo: 40), id: number), below: number)
+                    session, number + 2, sendOperation(randomText(&prng, upTo: 40), id: number),
+                    below: number)
                 if driver.report.marks.contains(.historyTrimmed) { trimmed += 1 }
                 guard let history = driver.state.room(roomID(1))?.history else { return }
                 let first = history.firstSequence
@@ -81,12 +82,13 @@ struct HistoryTests {
         limits.historyBlockBytes = 100
         var (driver, session) = driver(limits)
         let long = String(repeating: "x", count: History.messageLimit - 45)
-        _ = driver.run(session, 3, saying("a", id: 1))
-        _ = driver.run(session, 4, saying(long, id: 2))
-        _ = driver.run(session, 5, saying("b", id: 3))
+        _ = driver.run(session, 3, sendOperation("a", id: 1))
+        _ = driver.run(session, 4, sendOperation(long, id: 2))
+        _ = driver.run(session, 5, sendOperation("b", id: 3))
         #expect(
             driver.state.lastMessages(in: roomID(1), limit: 9).map(\.content) == ["a", long, "b"])
-        #expect(driver.outcome(session, 6, saying(long + "x", id: 4)) == .refused(.malformed))
+        #expect(
+            driver.outcome(session, 6, sendOperation(long + "x", id: 4)) == .refused(.malformed))
         #expect(driver.state.lastSequence(in: roomID(1)) == 3)
     }
 }

@@ -25,8 +25,8 @@ struct PresenceTests {
         }
     }
 
-    private static func news(_ heard: [NodeNet.Heard]) -> [ChatReply] {
-        heard.compactMap { if case .message(let message) = $0 { message } else { nil } }
+    private static func chatReplies(_ received: [NodeNet.Received]) -> [ChatReply] {
+        received.compactMap { if case .chat(let message) = $0 { message } else { nil } }
     }
 
     @Test("an idle user is removed from its rooms, is notified once, and stays connected")
@@ -35,25 +35,26 @@ struct PresenceTests {
         let (a, b) = (net.followers[0], net.followers[1])
         let (ann, bob) = (net.connectClient(a), net.connectClient(b))
         let tea = net.createRoom(a, ann, "tea")
-        _ = net.ask(a, ann, .joinRoom(room: tea, user: "ann", since: nil))
-        _ = net.ask(b, bob, .joinRoom(room: tea, user: "bob", since: nil))
-        let (before, heardByBob) = (net.heard(a, ann).count, net.heard(b, bob).count)
+        _ = net.send(a, ann, .joinRoom(room: tea, user: "ann", since: nil))
+        _ = net.send(b, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        let (before, bobBefore) = (net.received(a, ann).count, net.received(b, bob).count)
         // Bob sends messages, and Ann is silent.
-        for round in 0..<5 { _ = net.ask(b, bob, say(tea, "bob", "\(round)"), for: 1_000) }
-        let isGone = Self.left(tea, "ann", 1, .inactive)
-        let annHeard = Self.news(Array(net.heard(a, ann)[before...]))
-        let bobHeard = Self.news(Array(net.heard(b, bob)[heardByBob...]))
-        #expect(annHeard.filter(isGone).count == 1 && bobHeard.filter(isGone).count == 1)
-        #expect(annHeard.last.map(isGone) == true, "what comes after is not for her")
+        for round in 0..<5 { _ = net.send(b, bob, sendMessage(tea, "bob", "\(round)"), for: 1_000) }
+        let isRemoval = Self.left(tea, "ann", 1, .inactive)
+        let annReceived = Self.chatReplies(Array(net.received(a, ann)[before...]))
+        let bobReceived = Self.chatReplies(Array(net.received(b, bob)[bobBefore...]))
+        #expect(
+            annReceived.filter(isRemoval).count == 1 && bobReceived.filter(isRemoval).count == 1)
+        #expect(annReceived.last.map(isRemoval) == true, "nothing may follow the removal")
         #expect(net[a].state.members(of: tea) == ["bob"])
         #expect(net[a].core.clients.isOpen(ann) && net[a].agents.first.fanOut.subscribedRooms == [])
         #expect(net.marks.contains(.idleMemberRemoved))
         #expect(
-            net.ask(a, ann, say(tea, "ann", "hello?", key: "k")) == [
-                .message(.messageFailed(room: tea, clientMessageID: "k", .notMember))
+            net.send(a, ann, sendMessage(tea, "ann", "hello?", key: "k")) == [
+                .chat(.messageFailed(room: tea, clientMessageID: "k", .notMember))
             ])
         // She can rejoin, and misses nothing.
-        _ = net.ask(a, ann, .joinRoom(room: tea, user: "ann", since: 0))
+        _ = net.send(a, ann, .joinRoom(room: tea, user: "ann", since: 0))
         #expect(net[b].state.members(of: tea) == ["ann", "bob"])
         #expect(net.sequences(a, ann).suffix(5) == [1, 2, 3, 4, 5])
     }
@@ -64,11 +65,11 @@ struct PresenceTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         let room = net.createRoom(id, client, "tea")
-        _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
-        for _ in 0..<4 { _ = net.ask(id, client, .listRooms, for: 1_500) }
+        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        for _ in 0..<4 { _ = net.send(id, client, .listRooms, for: 1_500) }
         #expect(net[id].state.members(of: room) == ["ann"])
         // The isolated node waits for the message's outcome longer than the inactivity timeout.
-        net.step(id, .request(client, .chat(say(room, "ann", "still here"))))
+        net.step(id, .request(client, .chat(sendMessage(room, "ann", "still here"))))
         net.isolate(id)
         net.run(4_000)
         #expect(!net.marks.contains(.idleMemberRemoved))
@@ -79,32 +80,32 @@ struct PresenceTests {
         var net = NodeNet.ready { $0.limits.cleanupInterval = .milliseconds(250) }
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
-        _ = net.ask(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
         net.run(20_000)
         #expect(net[1].state.members(of: room) == ["ann"])
     }
 
     @Test("a pending removal blocks room requests, and takes effect once")
-    func requestsWhileEnding() {
+    func requestsDuringRemoval() {
         var net = Self.net()
         let id = net.followers[0]
         let client = net.connectClient(id)
         let room = net.createRoom(id, client, "tea")
-        _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
         net.cuts.append((id, net.leader))
         net.run(3_400)
         #expect(net.marks.contains(.idleMemberRemoved))
-        let before = net.heard(id, client).count
+        let before = net.received(id, client).count
         #expect(
-            net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil)).first
-                == .message(.joinFailed(room: room, .unavailable)))
+            net.send(id, client, .joinRoom(room: room, user: "ann", since: nil)).first
+                == .chat(.joinFailed(room: room, .unavailable)))
         #expect(
-            net.ask(id, client, .leaveRoom(room: room, user: "ann")).first
-                == .message(.leaveFailed(room: room, .unavailable)))
+            net.send(id, client, .leaveRoom(room: room, user: "ann")).first
+                == .chat(.leaveFailed(room: room, .unavailable)))
         net.heal()
         net.run(3_000)
-        let heard = Self.news(Array(net.heard(id, client)[before...]))
-        #expect(heard.filter(Self.left(room, "ann", 0, .inactive)).count == 1)
+        let received = Self.chatReplies(Array(net.received(id, client)[before...]))
+        #expect(received.filter(Self.left(room, "ann", 0, .inactive)).count == 1)
         #expect(net[id].state.members(of: room) == [])
     }
 
@@ -115,17 +116,17 @@ struct PresenceTests {
             net.connectClient(1), net.connectClient(2), net.connectClient(3)
         )
         let room = net.createRoom(1, idle, "tea")
-        _ = net.ask(1, idle, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(2, busy, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(3, witness, .joinRoom(room: room, user: "eve", since: nil))
+        _ = net.send(1, idle, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(2, busy, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(3, witness, .joinRoom(room: room, user: "eve", since: nil))
         for _ in 0..<5 {
-            _ = net.ask(2, busy, say(room, "ann", "."), for: 500)
-            _ = net.ask(3, witness, .listRooms, for: 500)
+            _ = net.send(2, busy, sendMessage(room, "ann", "."), for: 500)
+            _ = net.send(3, witness, .listRooms, for: 500)
         }
-        let isGone = Self.left(room, "ann", 2, .inactive)
-        #expect(Self.news(net.heard(1, idle)).filter(isGone).count == 1)
-        #expect(Self.news(net.heard(2, busy)).filter(isGone).isEmpty)
-        #expect(Self.news(net.heard(3, witness)).filter(isGone).isEmpty)
+        let isRemoval = Self.left(room, "ann", 2, .inactive)
+        #expect(Self.chatReplies(net.received(1, idle)).filter(isRemoval).count == 1)
+        #expect(Self.chatReplies(net.received(2, busy)).filter(isRemoval).isEmpty)
+        #expect(Self.chatReplies(net.received(3, witness)).filter(isRemoval).isEmpty)
         #expect(net[3].state.members(of: room) == ["ann", "eve"])
     }
 
@@ -137,18 +138,18 @@ struct PresenceTests {
         let id = net.followers[0]
         let (ann, bob) = (net.connectClient(id), net.connectClient(net.leader))
         let room = net.createRoom(id, ann, "tea")
-        _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(net.leader, bob, .joinRoom(room: room, user: "bob", since: nil))
+        _ = net.send(id, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(net.leader, bob, .joinRoom(room: room, user: "bob", since: nil))
         // The leave commits, but the request times out before her node learns of that.
         net.cuts.append((net.leader, id))
         #expect(
-            net.ask(id, ann, .leaveRoom(room: room, user: "ann"), for: 6_000)
-                == [.message(.leaveFailed(room: room, .outcomeUnknown))])
+            net.send(id, ann, .leaveRoom(room: room, user: "ann"), for: 6_000)
+                == [.chat(.leaveFailed(room: room, .outcomeUnknown))])
         // By then, the node is trying to remove her for inactivity.
         if isIdle { net.run(3_500) }
         net.heal()
         net.run(2_000)
-        #expect(net.heard(id, ann).last == .closed(.serviceRestart))
+        #expect(net.received(id, ann).last == .closed(.serviceRestart))
         #expect(net.marks.contains(.lateLeaveClosed))
     }
 
@@ -158,16 +159,16 @@ struct PresenceTests {
         let id = net.followers[0]
         let (ann, bob) = (net.connectClient(id), net.connectClient(net.leader))
         let room = net.createRoom(id, ann, "tea")
-        _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(id, ann, .joinRoom(room: room, user: "ann", since: nil))
         // The node proposes the removal, but the deletion commits first.
         net.cuts.append((id, net.leader))
         net.run(3_400)
-        _ = net.ask(net.leader, bob, .deleteRoom(room: room, user: "ann"))
-        let before = net.heard(id, ann).count
+        _ = net.send(net.leader, bob, .deleteRoom(room: room, user: "ann"))
+        let before = net.received(id, ann).count
         net.heal()
         net.run(3_000)
-        let heard = Self.news(Array(net.heard(id, ann)[before...]))
-        #expect(!heard.contains(where: Self.left(room, "ann", 0, .inactive)))
+        let received = Self.chatReplies(Array(net.received(id, ann)[before...]))
+        #expect(!received.contains(where: Self.left(room, "ann", 0, .inactive)))
     }
 
     @Test("proposals are held back so that the oldest pending one stays in the session's window")
@@ -176,15 +177,15 @@ struct PresenceTests {
         let id = net.followers[0]
         let (ann, bob) = (net.connectClient(id), net.connectClient(id))
         let room = net.createRoom(id, ann, "tea")
-        _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(id, ann, .joinRoom(room: room, user: "ann", since: nil))
         // The first proposal, which ends the membership, is lost; later ones are not.
         net.step(id, .disconnected(ann))
-        net.letters.removeAll { $0.from == id }
+        net.inFlight.removeAll { $0.from == id }
         for _ in 0..<8 { net.step(id, .request(bob, .openSession)) }
         #expect(net.marks.contains(.proposalHeldBack))
         net.run(4_000)
-        let answers = net.heard(id, bob).filter {
-            if case .told(.sessionOpened) = $0 { true } else { false }
+        let answers = net.received(id, bob).filter {
+            if case .reply(.sessionOpened) = $0 { true } else { false }
         }
         #expect(answers.count == 8)
         #expect(net[id].state.members(of: room) == [])
@@ -197,11 +198,11 @@ struct PresenceTests {
         let (ann, bob) = (net.connectClient(1), net.connectClient(3))
         let tea = net.createRoom(1, ann, "tea")
         let own = net.createRoom(3, bob, "own")
-        _ = net.ask(1, ann, .joinRoom(room: tea, user: "ann", since: nil))
-        _ = net.ask(3, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        _ = net.send(1, ann, .joinRoom(room: tea, user: "ann", since: nil))
+        _ = net.send(3, bob, .joinRoom(room: tea, user: "bob", since: nil))
         func rooms(_ id: UInt32) -> [UniqueID] {
             let client = net.connectClient(id)
-            guard case .message(.roomsList(let rooms))? = net.ask(id, client, .listRooms).first
+            guard case .chat(.roomsList(let rooms))? = net.send(id, client, .listRooms).first
             else { return [] }
             return rooms.map(\.id)
         }
@@ -212,7 +213,8 @@ struct PresenceTests {
         #expect(net[3].state.summary(of: tea)?.admin == .node(node(2)))
         #expect(net.notes[1].filter { $0 == .roomsTakenOver(from: node(1), count: 1) }.count == 1)
         #expect(!net.notes[2].contains(.roomsTakenOver(from: node(1), count: 1)))
-        let gone = Self.news(net.heard(3, bob)).filter(Self.left(tea, "ann", 1, .nodeUnreachable))
+        let gone = Self.chatReplies(net.received(3, bob)).filter(
+            Self.left(tea, "ann", 1, .nodeUnreachable))
         #expect(gone.count == 1)
         // The room returns to its node when the partition heals.
         net.heal()
@@ -225,7 +227,7 @@ struct PresenceTests {
     private static let room = UniqueID(high: 1, low: 2)
     private static let client = ConnectionID(slot: 3, generation: 1)
 
-    private static func member(_ checker: inout Presence) throws {
+    private static func member(_ checker: inout PresenceChecker) throws {
         let reply = JoinReply(
             room: RoomSummary(
                 id: room, name: "tea", description: "", memberCount: 1,
@@ -245,7 +247,7 @@ struct PresenceTests {
 
     @Test("the checker detects a user who is removed too early")
     func tooEarly() throws {
-        var checker = Presence(drift: 0)
+        var checker = PresenceChecker(drift: 0)
         try Self.member(&checker)
         #expect(throws: Violation.self) {
             try checker.stepped(
@@ -256,7 +258,7 @@ struct PresenceTests {
 
     @Test("the checker detects a user who is removed twice")
     func twice() throws {
-        var checker = Presence(drift: 0)
+        var checker = PresenceChecker(drift: 0)
         try Self.member(&checker)
         let late = Instant.zero + .seconds(12)
         try checker.stepped(NodeID(1), [Self.removal], timeout: .seconds(2), at: late)
@@ -267,7 +269,7 @@ struct PresenceTests {
 
     @Test("the checker detects a delivery to a connection that is no longer a member")
     func notUnsubscribed() throws {
-        var checker = Presence(drift: 0)
+        var checker = PresenceChecker(drift: 0)
         try Self.member(&checker)
         let message = ServerMessage.chat(
             .newMessage(
@@ -302,15 +304,15 @@ struct PresenceEndTests {
         #expect(world.run().verdict == .held)
         #expect(world.clients.count == 200)
         let core = world.hosts.indices.filter { world.hosts[$0].isCore }.map { world.nodes[$0] }
-        var checker = Presence(drift: 0)
-        try checker.finished(world.clients.flatMap(\.seats), core)
+        var checker = PresenceChecker(drift: 0)
+        try checker.finished(world.clients.flatMap(\.memberships), core)
         #expect(checker.exercised == 10 * core.count)
         #expect(throws: Violation.self) {
-            try checker.finished(world.clients.dropFirst().flatMap(\.seats), core)
+            try checker.finished(world.clients.dropFirst().flatMap(\.memberships), core)
         }
         #expect(throws: Violation.self) {
             let young = World(seed: 1, mix: .hour)
-            try checker.finished(world.clients.flatMap(\.seats), young.nodes)
+            try checker.finished(world.clients.flatMap(\.memberships), young.nodes)
         }
     }
 }

@@ -16,11 +16,11 @@ struct RoomPageTests {
         net.run(100)
     }
 
-    private func page(_ heard: [NodeNet.Heard]) -> (names: [String], next: String?)? {
-        switch heard.first {
-        case .message(.globalRoomsList(let rooms, let reach))?: (rooms.map(\.name), reach.next)
-        case .message(.roomsPage(let rooms, let next))?: (rooms.map(\.name), next)
-        case .message(.roomsList(let rooms))?: (rooms.map(\.name), nil)
+    private func page(_ replies: [NodeNet.Received]) -> (names: [String], next: String?)? {
+        switch replies.first {
+        case .chat(.globalRoomsList(let rooms, let reach))?: (rooms.map(\.name), reach.next)
+        case .chat(.roomsPage(let rooms, let next))?: (rooms.map(\.name), next)
+        case .chat(.roomsList(let rooms))?: (rooms.map(\.name), nil)
         default: nil
         }
     }
@@ -31,17 +31,17 @@ struct RoomPageTests {
         let ann = net.connectUser("ann", write: ["*"])
         let names = (0..<140).map { "hall \($0)" } + ["shop b", "attic", "shop a"]
         create(names, description: String(repeating: "x", count: 4_000), ann, &net)
-        let first = try #require(page(net.ask(1, ann, .discoverRooms)))
-        let second = try #require(page(net.ask(1, ann, .findRooms(RoomQuery(after: first.next)))))
+        let first = try #require(page(net.send(1, ann, .discoverRooms)))
+        let second = try #require(page(net.send(1, ann, .findRooms(RoomQuery(after: first.next)))))
         #expect(first.names + second.names == names && second.next == nil)
 
         let ben = net.connectUser("ben", write: ["room:attic"], read: ["room*:shop", "room:hall"])
         for request in [ChatRequest.listRooms, .discoverRooms] {
-            let readable = try #require(page(net.ask(1, ben, request)))
+            let readable = try #require(page(net.send(1, ben, request)))
             #expect(readable.names == ["shop b", "attic", "shop a"] && readable.next == nil)
         }
         for (name, expected) in [("shop a", ["shop a"]), ("shop", []), ("hall 139", [])] {
-            #expect(page(net.ask(1, ben, .findRooms(RoomQuery(name: name))))?.names == expected)
+            #expect(page(net.send(1, ben, .findRooms(RoomQuery(name: name))))?.names == expected)
         }
     }
 
@@ -51,16 +51,16 @@ struct RoomPageTests {
         let ann = net.connectClient(1)
         let ids = ["d", "c", "b", "a"].map { net.createRoom(1, ann, $0) }
         let first = try #require(
-            page(net.ask(1, ann, .findRooms(RoomQuery(isGlobal: false, limit: 2)))))
+            page(net.send(1, ann, .findRooms(RoomQuery(isGlobal: false, limit: 2)))))
         #expect(first.names == ["d", "c"])
-        _ = net.ask(1, ann, .deleteRoom(room: ids[1], user: "ann"))
+        _ = net.send(1, ann, .deleteRoom(room: ids[1], user: "ann"))
         let other = net.connectClient(2)
-        let rest = page(net.ask(2, other, .findRooms(RoomQuery(after: first.next, limit: 2))))
+        let rest = page(net.send(2, other, .findRooms(RoomQuery(after: first.next, limit: 2))))
         #expect(rest?.names == ["b", "a"] && rest?.next == nil)
         let lookup = RoomQuery(isGlobal: false, name: "a")
-        #expect(page(net.ask(2, other, .findRooms(lookup)))?.names == ["a"])
+        #expect(page(net.send(2, other, .findRooms(lookup)))?.names == ["a"])
         for invalid in [RoomQuery(after: "7"), RoomQuery(limit: 0), RoomQuery(name: "")] {
-            #expect(net.ask(2, other, .findRooms(invalid)) == [.told(.failed(.invalidRequest))])
+            #expect(net.send(2, other, .findRooms(invalid)) == [.reply(.failed(.invalidRequest))])
         }
     }
 
@@ -70,17 +70,17 @@ struct RoomPageTests {
         let clients = [net.client(0), net.client(1)]
         for (cluster, name) in [(0, "a"), (1, "x"), (1, "y"), (0, "b"), (1, "z"), (0, "c")] {
             let request = ChatRequest.createRoom(name: name, creator: "ann", description: "")
-            _ = net.ask(cluster, clients[cluster], request)
+            _ = net.send(cluster, clients[cluster], request)
         }
         var query = RoomQuery(limit: 2)
         var names: [String] = []
         for _ in 0..<3 {
-            let found = try #require(page(net.ask(0, clients[0], .findRooms(query))))
+            let found = try #require(page(net.send(0, clients[0], .findRooms(query))))
             names += found.names
             query.after = found.next
         }
         #expect(names.sorted() == ["a", "b", "c", "x", "y", "z"] && query.after == nil)
-        #expect(page(net.ask(0, clients[0], .findRooms(RoomQuery(name: "y"))))?.names == ["y"])
+        #expect(page(net.send(0, clients[0], .findRooms(RoomQuery(name: "y"))))?.names == ["y"])
     }
 
     @Test("a connection gets its lists and lookups in the order of its requests")
@@ -92,7 +92,7 @@ struct RoomPageTests {
         let queries = [RoomQuery(limit: 1), RoomQuery(limit: 2), RoomQuery(name: "c"), RoomQuery()]
         for query in queries { net.step(1, .request(reader, .chat(.findRooms(query)))) }
         net.run(100)
-        let answers = net.heard(1, reader).map { page([$0])?.names }
+        let answers = net.received(1, reader).map { page([$0])?.names }
         #expect(answers == [["a"], ["a", "b"], ["c"], ["a", "b", "c"]])
     }
 
@@ -133,14 +133,14 @@ struct RoomPageTests {
             net.run(50)
         }
         #expect((36...38).contains(net[1].state.rooms.table.count))
-        #expect(net.heard(1, greedy[0]).last == .message(.createFailed(.roomLimit)))
+        #expect(net.received(1, greedy[0]).last == .chat(.createFailed(.roomLimit)))
         #expect(net[2].servicePools.first { $0.name == "rooms" }?.caller == "web/ann")
         let ben = net.connectUser("ben", write: ["room*:"])
         create(["quiet"], as: "ben", ben, &net)
         let quiet = try #require(net[1].state.rooms.room(named: "quiet"))
         let restored = try ReplicatedState(snapshotChunks: net[1].state.snapshotChunks())
         #expect(restored == net[1].state && restored.rooms.countByOwner["web/ben"] == 1)
-        _ = net.ask(1, ben, .deleteRoom(room: quiet, user: "ben"))
+        _ = net.send(1, ben, .deleteRoom(room: quiet, user: "ben"))
         #expect(net[1].state.rooms.countByOwner["web/ben"] == 0)
     }
 
@@ -148,7 +148,7 @@ struct RoomPageTests {
     func deletionWhenFull() {
         var net = NodeNet.newest { if $0.id == NodeID(2) { $0.limits.stateBytes = 1 } }
         let room = net.createRoom(1, net.connectClient(1), "tea")
-        _ = net.ask(2, net.connectClient(2), .deleteRoom(room: room, user: "ann"))
+        _ = net.send(2, net.connectClient(2), .deleteRoom(room: room, user: "ann"))
         #expect(net[2].state.room(room) == nil)
     }
 
@@ -157,11 +157,11 @@ struct RoomPageTests {
         var net = NodeNet.ready(1)
         let ann = net.connectClient(1)
         let room = net.createRoom(1, ann, "tea")
-        _ = net.ask(1, ann, .joinRoom(room: room, user: "ann", since: nil))
-        for number in 1...6 { _ = net.ask(1, ann, say(room, "ann", "\(number)")) }
+        _ = net.send(1, ann, .joinRoom(room: room, user: "ann", since: nil))
+        for number in 1...6 { _ = net.send(1, ann, sendMessage(room, "ann", "\(number)")) }
         for (since, isComplete) in [(1 as UInt64?, false), (4, true), (nil, true)] {
             let join = ChatRequest.joinRoom(room: room, user: "ben", since: since, limit: 2)
-            guard case .message(.joined(let reply))? = net.ask(1, net.connectClient(1), join).first
+            guard case .chat(.joined(let reply))? = net.send(1, net.connectClient(1), join).first
             else {
                 Issue.record("the join failed")
                 continue

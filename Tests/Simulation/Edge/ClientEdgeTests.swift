@@ -102,7 +102,7 @@ struct ClientEdgeWebSocketTests {
         #expect(!driver.edge.isOpen)
         #expect(driver.receive("more") == [])
         #expect(driver.step(.endOfStream) == [.disconnect])
-        #expect(driver.edge.isOver)
+        #expect(driver.edge.isFinished)
         #expect(driver.marks.contains(.junkRefused))
     }
 
@@ -161,7 +161,7 @@ struct ClientEdgeWebSocketTests {
                     .text([0x61]), .write(WebSocketFrame.close(echoed)), .closed(code),
                     .disconnect,
                 ])
-            #expect(driver.edge.isOver)
+            #expect(driver.edge.isFinished)
         }
     }
 
@@ -242,11 +242,11 @@ struct ClientEdgeHTTPTests {
         var old = Driver(.http)
         _ = old.receive("GET / HTTP/1.0\r\n\r\n")
         #expect(old.step(.respond(ok)) == [answer, .disconnect])
-        var asked = Driver(.http)
-        _ = asked.receive(health)
+        var closedByServer = Driver(.http)
+        _ = closedByServer.receive(health)
         var last = ok
         last.closes = true
-        #expect(asked.step(.respond(last)) == [answer, .disconnect])
+        #expect(closedByServer.step(.respond(last)) == [answer, .disconnect])
         var halfClosed = Driver(.http)
         _ = halfClosed.receive(health)
         #expect(halfClosed.step(.endOfStream) == [])
@@ -306,7 +306,7 @@ struct ClientEdgeHTTPTests {
             + "Connection: Upgrade\r\n\r\n"
         #expect(
             effects == [.write(Array(answer.utf8)), .upgradePeer(request, leftover: [1, 2])])
-        #expect(driver.edge.isOver)
+        #expect(driver.edge.isFinished)
     }
 
     @Test("endless pipelining pauses reading, and disconnects if bytes keep arriving")
@@ -328,14 +328,14 @@ struct ClientEdgeHTTPTests {
         let refused = HTTPResponse.problem(
             .serviceUnavailable, "The node holds too many unfinished requests; try again shortly.",
             fields: ["Retry-After": "5"], closes: true)
-        #expect(reading.step(.overfull) == refusal(refused))
+        #expect(reading.step(.memoryExhausted) == refusal(refused))
         #expect(reading.edge.heldBytes == 0)
 
         // The request in progress still gets its response; later ones are dropped.
         var answering = Driver(.http)
         #expect(answering.receive(health + health) == [.request(healthRequest)])
         #expect(answering.edge.heldBytes == health.utf8.count)
-        #expect(answering.step(.overfull) == [])
+        #expect(answering.step(.memoryExhausted) == [])
         #expect(answering.edge.heldBytes == 0)
         #expect(
             answering.step(.respond(ok)) == [.write(ok.encoded(keepsAlive: false)), .disconnect])
@@ -347,7 +347,8 @@ struct ClientEdgeHTTPTests {
         #expect(open.edge.heldBytes == 5)
         let close = WebSocketFrame.close(
             .tryAgainLater, reason: "the node holds too many unfinished messages")
-        #expect(open.step(.overfull) == [.write(close), .closed(.tryAgainLater), .endOutput])
+        #expect(
+            open.step(.memoryExhausted) == [.write(close), .closed(.tryAgainLater), .endOutput])
         #expect(open.edge.heldBytes == 0)
     }
 
@@ -371,7 +372,7 @@ struct ClientEdgeHTTPTests {
                 let pause = prng.interval(from: .zero, to: .seconds(12))
                 one.now = one.now + pause
                 two.now = two.now + pause
-                let wasOver = one.edge.isOver
+                let wasOver = one.edge.isFinished
                 let effects = one.step(event)
                 #expect(effects == two.step(event))
                 #expect(!wasOver || effects.isEmpty)
@@ -381,7 +382,7 @@ struct ClientEdgeHTTPTests {
                     if effect == .disconnect { #expect(effect == effects.last) }
                 }
                 #expect(one.edge == two.edge)
-                #expect(!one.edge.isOver || one.edge.heldBytes == 0)
+                #expect(!one.edge.isFinished || one.edge.heldBytes == 0)
             }
             #expect(closed == opened - (one.edge.isOpen ? 1 : 0))
         }
@@ -393,7 +394,7 @@ struct ClientEdgeHTTPTests {
         case 1: prng.chance(1, in: 4) ? .endOfStream : .tick
         case 2: prng.chance(1, in: 4) ? .close(.goingAway, reason: "bye") : .tick
         case 3, 4: .respond(ok)
-        case 5: prng.chance(1, in: 8) ? .reset : prng.chance(1, in: 8) ? .overfull : .tick
+        case 5: prng.chance(1, in: 8) ? .reset : prng.chance(1, in: 8) ? .memoryExhausted : .tick
         default: drawBytes(pieces, &prng)
         }
     }

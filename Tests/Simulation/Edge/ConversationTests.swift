@@ -9,26 +9,26 @@ private struct TestCodec: ConversationCodec {
     var hasLeader = true
     var mayListRooms = true
 
-    var wantsTokens = false
+    var requiresTokens = false
     var isAnonymous = false
 
     /// The token is the name of the caller.
-    func errand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject, Access?) {
-        let (errand, subject) = plainErrand(of: request)
-        return (errand, subject, request.fields["authorization"].map(access))
+    func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?) {
+        let (action, subject) = actionAndSubject(of: request)
+        return (action, subject, request.fields["authorization"].map(access))
     }
 
-    private func plainErrand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject) {
+    private func actionAndSubject(of request: HTTPRequest) -> (HTTPAction, HTTPSubject) {
         switch request.target {
-        case "/health": (.answer(HTTPResponse(.ok)), .other)
-        case "/backup": (.backUp, .other)
-        case "/status": (.inquire(.copy(asked(value))), .other)
-        case "/whole": (.inquire(.backup), .other)
-        case "/value": (.ask(asked(value)), .other)
-        case "/lock": (.ask(asked(lock)), .other)
+        case "/health": (.respond(HTTPResponse(.ok)), .other)
+        case "/backup": (.backup, .other)
+        case "/status": (.queryNode(.staleRead(serviceRequest(value))), .other)
+        case "/whole": (.queryNode(.backup), .other)
+        case "/value": (.service(serviceRequest(value)), .other)
+        case "/lock": (.service(serviceRequest(lock)), .other)
         case "/image" where request.method == .patch:
-            (.upload(id: "i", offset: 0, isChecked: true), .images)
-        case "/image": (.download(id: "i", range: nil, known: nil), .images)
+            (.upload(id: "i", offset: 0, hasChecksum: true), .images)
+        case "/image": (.download(id: "i", range: nil, ifNoneMatch: nil), .images)
         case "/calls":
             (
                 .call(RPCRequest(RPCPlan(RPCCall("heartbeat")), to: ClusterName("a"), at: nil)),
@@ -52,10 +52,11 @@ private func access(_ name: String) -> Access {
 
 private let value = ServiceMessage.cached("page")
 private let lock = ServiceMessage.lock(
-    "job", .acquire(LockWish(owner: "", isShared: false, lease: .seconds(1), wait: .seconds(9))))
+    "job",
+    .acquire(AcquireOptions(owner: "", isShared: false, lease: .seconds(1), wait: .seconds(9))))
 
-private func asked(_ message: ServiceMessage) -> ServiceRequest {
-    ServiceRequest(message, service: message.service, asked: .service(message, request: nil))
+private func serviceRequest(_ message: ServiceMessage) -> ServiceRequest {
+    ServiceRequest(message, service: message.service, nodeRequest: .service(message, request: nil))
 }
 
 private func answer(_ message: ServiceMessage) -> ConversationEvent {
@@ -81,7 +82,7 @@ private struct Driver {
         return out.effects
     }
 
-    mutating func ask(_ line: String, _ more: String = "") -> [ConversationEffect] {
+    mutating func receiveRequest(_ line: String, _ more: String = "") -> [ConversationEffect] {
         step(.edge(.received(Array("\(line) HTTP/1.1\r\nHost: a\r\n\(more)\r\n".utf8))))
     }
 }
@@ -97,21 +98,29 @@ private func written(
 @Suite("Conversations over HTTP")
 struct ConversationTests {
     @Test("a request is forwarded to the node, and the service's answer is written")
-    func question() {
+    func forwardsRequest() {
         var driver = Driver()
         #expect(
-            driver.ask("GET /value") == [.connected, .ask(.service(value, request: nil))])
+            driver.receiveRequest("GET /value") == [
+                .connected, .sendRequest(.service(value, request: nil)),
+            ])
         #expect(driver.step(answer(value)) == [written(200, "page")])
-        #expect(driver.ask("GET /value") == [.ask(.service(value, request: nil))])
+        #expect(
+            driver.receiveRequest("GET /value") == [.sendRequest(.service(value, request: nil))])
     }
 
     @Test("an inquiry is answered when the node replies, and the next request waits for it")
     func inquiry() {
         var driver = Driver()
-        #expect(driver.ask("GET /status") == [.inquire(.copy(asked(value)), by: nil)])
-        #expect(driver.ask("GET /health") == [])
         #expect(
-            driver.step(.decided(.answer(HTTPResponse(.accepted)))) == [written(202), written(200)])
+            driver.receiveRequest("GET /status") == [
+                .queryNode(.staleRead(serviceRequest(value)), by: nil)
+            ])
+        #expect(driver.receiveRequest("GET /health") == [])
+        #expect(
+            driver.step(.resolved(.respond(HTTPResponse(.accepted)))) == [
+                written(202), written(200),
+            ])
     }
 
     @Test(
@@ -125,16 +134,16 @@ struct ConversationTests {
         _ = driver.step(.edge(.received(handshake)))
         for (unread, wantsBytes) in [(limit, true), (limit + 1, false), (0, true)] {
             #expect(driver.step(.unread(bytes: unread)) == [.backlog(unread)])
-            #expect(driver.conversation.standing.wantsBytes == wantsBytes)
+            #expect(driver.conversation.status.wantsBytes == wantsBytes)
         }
     }
 
     @Test("a backup does not start for a client that the node has closed meanwhile")
     func inquiryAndClose() {
         var driver = Driver()
-        #expect(driver.ask("GET /whole") == [.inquire(.backup, by: nil)])
-        #expect(driver.step(.close(.serviceRestart)) == [.cut])
-        #expect(driver.step(.decided(.backUp)) == [])
+        #expect(driver.receiveRequest("GET /whole") == [.queryNode(.backup, by: nil)])
+        #expect(driver.step(.close(.serviceRestart)) == [.abort])
+        #expect(driver.step(.resolved(.backup)) == [])
     }
 
     @Test("pipelined requests are answered in order")
@@ -144,20 +153,23 @@ struct ConversationTests {
         let two = "GET /health HTTP/1.1\r\nHost: a\r\n\r\n"
         #expect(
             driver.step(.edge(.received(Array((two + one + two).utf8))))
-                == [written(200), .connected, .ask(.service(value, request: nil))])
+                == [written(200), .connected, .sendRequest(.service(value, request: nil))])
         #expect(driver.step(answer(value)) == [written(200, "page"), written(200)])
     }
 
     @Test("the node is notified when the caller changes, as it does behind a proxy")
     func callers() {
         var driver = Driver()
-        let ask = ConversationEffect.ask(.service(value, request: nil))
+        let forwarded = ConversationEffect.sendRequest(.service(value, request: nil))
         let ann = "Authorization: ann\r\n"
-        #expect(driver.ask("GET /value", ann) == [.connected, .access(access("ann")), ask])
+        #expect(
+            driver.receiveRequest("GET /value", ann) == [
+                .connected, .access(access("ann")), forwarded,
+            ])
         _ = driver.step(answer(value))
-        #expect(driver.ask("GET /value", ann) == [ask])
+        #expect(driver.receiveRequest("GET /value", ann) == [forwarded])
         _ = driver.step(answer(value))
-        #expect(driver.ask("GET /value") == [.access(nil), ask])
+        #expect(driver.receiveRequest("GET /value") == [.access(nil), forwarded])
     }
 
     @Test("a WebSocket does not inherit the rights of earlier requests on its connection")
@@ -166,10 +178,10 @@ struct ConversationTests {
         var limits = EdgeLimits()
         limits.allowsWebSocket = true
         driver.conversation = Conversation(kind: .http, limits: limits, at: driver.now)
-        driver.codec.wantsTokens = true
-        _ = driver.ask("GET /value", "Authorization: ann\r\n")
+        driver.codec.requiresTokens = true
+        _ = driver.receiveRequest("GET /value", "Authorization: ann\r\n")
         _ = driver.step(answer(value))
-        let effects = driver.ask(
+        let effects = driver.receiveRequest(
             "GET /",
             "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n"
                 + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n")
@@ -179,13 +191,13 @@ struct ConversationTests {
     @Test("a half-closed client still gets its response, unless it is waiting for a lock")
     func halfClosed() {
         var driver = Driver()
-        _ = driver.ask("GET /value")
+        _ = driver.receiveRequest("GET /value")
         #expect(driver.step(.edge(.endOfStream)) == [])
         #expect(
             driver.step(answer(value))
                 == [written(200, "page", closes: true), .disconnected, .edge(.disconnect)])
         driver = Driver()
-        _ = driver.ask("POST /lock")
+        _ = driver.receiveRequest("POST /lock")
         #expect(driver.step(.edge(.endOfStream)) == [.disconnected, .edge(.disconnect)])
         #expect(driver.step(answer(lock)) == [])
     }
@@ -193,25 +205,25 @@ struct ConversationTests {
     @Test("a response waits until the client has read earlier ones, up to a timeout")
     func slowReader() {
         var driver = Driver()
-        _ = driver.ask("GET /value")
-        let much = EdgeLimits().maximumUnreadBytes + 1
-        #expect(driver.step(.unread(bytes: much)) == [])
-        #expect(!driver.conversation.standing.wantsBytes)
+        _ = driver.receiveRequest("GET /value")
+        let overLimit = EdgeLimits().maximumUnreadBytes + 1
+        #expect(driver.step(.unread(bytes: overLimit)) == [])
+        #expect(!driver.conversation.status.wantsBytes)
         #expect(driver.step(answer(value)) == [])
-        #expect(driver.conversation.standing.awaitsReading)
+        #expect(driver.conversation.status.wantsFlushReport)
         driver.now = driver.now + EdgeLimits().bodyTimeout - .milliseconds(1)
         #expect(driver.step(.edge(.tick)) == [])
         #expect(driver.step(.unread(bytes: 10)) == [written(200, "page")])
-        #expect(driver.conversation.standing.wantsBytes)
+        #expect(driver.conversation.status.wantsBytes)
         driver.now = driver.now + EdgeLimits().bodyTimeout
-        #expect(driver.conversation.standing.deadline == driver.now)
-        #expect(driver.step(.edge(.tick)) == [.disconnected, .cut])
+        #expect(driver.conversation.status.deadline == driver.now)
+        #expect(driver.step(.edge(.tick)) == [.disconnected, .abort])
     }
 
     @Test("a pending request gets 504 when the node closes the conversation")
     func closedByNode() {
         var driver = Driver()
-        _ = driver.ask("POST /lock")
+        _ = driver.receiveRequest("POST /lock")
         #expect(
             driver.step(.close(.serviceRestart))
                 == [written(504, closes: true), .disconnected, .edge(.disconnect)])
@@ -224,8 +236,8 @@ struct ConversationTests {
         let body = [UInt8](repeating: 7, count: 20)
         try? backup.add(sections: Backup.section(.chunk, body) + Backup.section(.chunk, body))
         driver.codec.backup = backup
-        let question = ClientRequest.readRegister(key: "")
-        #expect(driver.ask("GET /backup") == [.connected, .ask(question)])
+        let barrier = ClientRequest.readRegister(key: "")
+        #expect(driver.receiveRequest("GET /backup") == [.connected, .sendRequest(barrier)])
         var sections = backup.sections
         let parts = [sections.next() ?? [], sections.next() ?? []]
         let head = driver.step(
@@ -238,7 +250,7 @@ struct ConversationTests {
         #expect(driver.step(.unread(bytes: 9)) == [])
         #expect(driver.step(.unread(bytes: 0)) == [.edge(.write(parts[1]))])
         #expect(driver.step(.unread(bytes: 0)) == [])
-        #expect(!driver.conversation.standing.awaitsReading)
+        #expect(!driver.conversation.status.wantsFlushReport)
     }
 
     @Test("the pieces of an upload are discarded on a checksum mismatch")
@@ -246,17 +258,18 @@ struct ConversationTests {
         var driver = Driver()
         let fields = "Content-Length: 4\r\n"
         #expect(
-            driver.ask("PATCH /image", fields)
-                == [.connected, .ask(.images(.append(id: "i", at: 0, isChecked: true)))])
+            driver.receiveRequest("PATCH /image", fields)
+                == [.connected, .sendRequest(.images(.append(id: "i", at: 0, hasChecksum: true)))])
         #expect(driver.step(.edge(.received([1, 2, 3, 4]))) == [])
-        #expect(driver.step(.answer(.images(.wantsPiece(3)))) == [.piece([1, 2, 3])])
-        #expect(driver.step(.answer(.images(.wantsPiece(3)))) == [.piece([4]), .verify])
+        #expect(driver.step(.answer(.images(.readyForPiece(3)))) == [.piece([1, 2, 3])])
+        #expect(driver.step(.answer(.images(.readyForPiece(3)))) == [.piece([4]), .verify])
         let about: HTTPFields = ["Date": "today", "Tus-Resumable": "1.0.0"]
         let refusal = HTTPResponse(HTTPStatus(460), fields: about)
         #expect(
             driver.step(.verified(false))
                 == [
-                    .ask(.images(.discard)), .edge(.write(refusal.encoded(keepsAlive: false))),
+                    .sendRequest(.images(.discard)),
+                    .edge(.write(refusal.encoded(keepsAlive: false))),
                     .disconnected, .edge(.disconnect),
                 ])
     }
@@ -264,8 +277,8 @@ struct ConversationTests {
     @Test("an XML-RPC call goes to the node, and a refusal becomes a fault")
     func calls() {
         var driver = Driver()
-        let effects = driver.ask("POST /calls")
-        guard case .ask(.chat(.call(.heartbeat, _)))? = effects.last else {
+        let effects = driver.receiveRequest("POST /calls")
+        guard case .sendRequest(.chat(.call(.heartbeat, _)))? = effects.last else {
             Issue.record("\(effects) is no call")
             return
         }
@@ -298,14 +311,17 @@ struct FrameConversationTests {
             return out.effects
         }
         let (a, b) = (Self.image("a"), Self.image("b"))
-        #expect(step(.received([.image(a), .image(b)], isUnfinished: false)) == [.begin(a)])
+        #expect(step(.received([.image(a), .image(b)], hasPartialFrame: false)) == [.begin(a)])
         #expect(!conversation.wantsBytes && conversation.heldBytes == 4)
         #expect(step(.endOfStream) == [])
         #expect(
-            step(Self.reply(.made, "a")) == [.ask(.append(id: "a", at: 0, isChecked: false))])
-        #expect(step(.answer(.images(.wantsPiece(9)))) == [.piece([1, 2]), .ask(.finish)])
+            step(Self.reply(.made, "a")) == [
+                .sendRequest(.append(id: "a", at: 0, hasChecksum: false))
+            ])
         #expect(
-            step(.answer(.images(.safe(2, isWhole: true))))
+            step(.answer(.images(.readyForPiece(9)))) == [.piece([1, 2]), .sendRequest(.finish)])
+        #expect(
+            step(.answer(.images(.safe(2, isComplete: true))))
                 == [.finished(a, error: nil), .begin(b)])
         #expect(
             step(Self.reply(.exists, "b"))
@@ -316,9 +332,9 @@ struct FrameConversationTests {
     func unfinished() {
         var conversation = FrameConversation(at: .zero)
         var out = Outbox<FrameEffect>()
-        conversation.step(.received([], isUnfinished: true), at: .zero, into: &out)
+        conversation.step(.received([], hasPartialFrame: true), at: .zero, into: &out)
         let due = conversation.deadline
-        #expect(due == .zero + FrameConversation.patience && out.effects.isEmpty)
+        #expect(due == .zero + FrameConversation.frameTimeout && out.effects.isEmpty)
         conversation.step(.tick, at: due ?? .zero, into: &out)
         #expect(out.effects == [.refuse("nothing came for 10 s")])
     }

@@ -362,11 +362,11 @@ struct HTTP1ParserTests {
             var bytes = Array(corpus[prng.int(in: 0..<corpus.count)].utf8)
             for _ in 0..<prng.int(in: 0..<4) {
                 let byte = UInt8(truncatingIfNeeded: prng.next())
-                let place = prng.int(in: 0..<bytes.count)
+                let offset = prng.int(in: 0..<bytes.count)
                 switch prng.below(3) {
-                case 0: bytes[place] = byte
-                case 1: bytes.insert(byte, at: place)
-                default: bytes.remove(at: place)
+                case 0: bytes[offset] = byte
+                case 1: bytes.insert(byte, at: offset)
+                default: bytes.remove(at: offset)
                 }
             }
             if prng.chance(1, in: 20) {
@@ -382,8 +382,8 @@ func cut(_ bytes: [UInt8], _ prng: inout Prng) -> [[UInt8]] {
     var segments: [[UInt8]] = []
     var start = 0
     while start < bytes.count {
-        let most = prng.chance(1, in: 3) ? 3 : 64
-        let end = min(bytes.count, start + 1 + Int(prng.below(UInt64(most))))
+        let maxLength = prng.chance(1, in: 3) ? 3 : 64
+        let end = min(bytes.count, start + 1 + Int(prng.below(UInt64(maxLength))))
         segments.append(Array(bytes[start..<end]))
         start = end
     }

@@ -25,7 +25,7 @@ struct WebSocketDeflateNegotiationTests {
 
     /// The server's response to this offer; `-` if it declines.
     private func answer(_ offer: String) -> String {
-        list(offer).map { WebSocketDeflate.answer(to: $0)?.encoded ?? "-" } ?? "malformed"
+        list(offer).map { WebSocketDeflate.response(to: $0)?.encoded ?? "-" } ?? "malformed"
     }
 
     private static let agreed =
@@ -125,17 +125,18 @@ struct WebSocketDeflateNegotiationTests {
         #expect(try accepts([], offered: false) == [true, false])
         #expect(try accepts([Self.agreed]) == [true, true])
         #expect(try accepts([Self.agreed], offered: false) == [false, true])
-        let anew = "permessage-deflate; server_no_context_takeover"
-        #expect(try accepts([anew]) == [true, true])
-        #expect(try accepts([anew + "; server_max_window_bits=8"]) == [true, true])
+        let noTakeover = "permessage-deflate; server_no_context_takeover"
+        #expect(try accepts([noTakeover]) == [true, true])
+        #expect(try accepts([noTakeover + "; server_max_window_bits=8"]) == [true, true])
         for wrong in [
-            "permessage-deflate", "x-other", anew + ", x-other", anew + "; unknown",
-            anew + "; client_max_window_bits=15", anew + "; client_max_window_bits",
-            anew + "; server_max_window_bits=7", anew + "; server_no_context_takeover", ",", "",
+            "permessage-deflate", "x-other", noTakeover + ", x-other", noTakeover + "; unknown",
+            noTakeover + "; client_max_window_bits=15", noTakeover + "; client_max_window_bits",
+            noTakeover + "; server_max_window_bits=7", noTakeover + "; server_no_context_takeover",
+            ",", "",
         ] {
             #expect(try accepts([wrong]) == [false, false], "\(wrong)")
         }
-        #expect(try accepts([anew, anew]) == [false, false])
+        #expect(try accepts([noTakeover, noTakeover]) == [false, false])
     }
 }
 
@@ -218,7 +219,7 @@ struct WebSocketDeflateEdgeTests {
     private let offer = "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n"
 
     @Test("compression is negotiated when it is offered and allowed")
-    func agreeing() {
+    func negotiation() {
         func answer(_ fields: String) -> [EdgeEffect] {
             let head =
                 "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\n"

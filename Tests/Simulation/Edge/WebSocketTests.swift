@@ -153,9 +153,9 @@ struct WebSocketParserTests {
         for length in 0...payload.count {
             let frame = masked(.binary, Array(payload[..<length]))
             #expect(parse([frame]) == Parsed(inputs: [.binary(Array(payload[..<length]))]))
-            for place in 6...frame.count {
+            for offset in 6...frame.count {
                 #expect(
-                    parse([Array(frame[..<place]), Array(frame[place...])])
+                    parse([Array(frame[..<offset]), Array(frame[offset...])])
                         == Parsed(inputs: [.binary(Array(payload[..<length]))]))
             }
             #expect(
@@ -170,10 +170,10 @@ struct WebSocketParserTests {
             var bytes: [UInt8] = []
             for _ in 0..<prng.int(in: 1..<8) {
                 let opcode = WebSocketOpcode.allCases[prng.int(in: 0..<6)]
-                let most = opcode.isControl ? 125 : 300
-                let letters: Range<Int> = opcode == .binary ? 0..<256 : 32..<127
-                let payload = (0..<prng.int(in: 0..<most)).map { _ in
-                    UInt8(prng.int(in: letters))
+                let maxLength = opcode.isControl ? 125 : 300
+                let byteRange: Range<Int> = opcode == .binary ? 0..<256 : 32..<127
+                let payload = (0..<prng.int(in: 0..<maxLength)).map { _ in
+                    UInt8(prng.int(in: byteRange))
                 }
                 let isFinal = opcode.isControl || prng.chance(2, in: 3)
                 let key = WebSocketMask(UInt32(truncatingIfNeeded: prng.next()))

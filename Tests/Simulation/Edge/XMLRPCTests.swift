@@ -211,18 +211,19 @@ struct XMLRPCTests {
         for _ in 0..<20_000 {
             var bytes = good
             for _ in 0...Int(prng.next() % 3) {
-                let place = Int(prng.next() % UInt64(bytes.count))
+                let offset = Int(prng.next() % UInt64(bytes.count))
                 switch prng.next() % 5 {
-                case 0: bytes[place] = UInt8(truncatingIfNeeded: prng.next())
-                case 1: bytes.remove(at: place)
-                case 2: bytes = Array(bytes[..<max(place, 1)])
+                case 0: bytes[offset] = UInt8(truncatingIfNeeded: prng.next())
+                case 1: bytes.remove(at: offset)
+                case 2: bytes = Array(bytes[..<max(offset, 1)])
                 case 3:
                     let other = Int(prng.next() % UInt64(bytes.count))
-                    let range = min(place, other)..<min(max(place, other), min(place, other) + 40)
-                    bytes.insert(contentsOf: bytes[range], at: place)
+                    let range =
+                        min(offset, other)..<min(max(offset, other), min(offset, other) + 40)
+                    bytes.insert(contentsOf: bytes[range], at: offset)
                 default:
                     let piece = pieces[Int(prng.next() % UInt64(pieces.count))]
-                    bytes.insert(contentsOf: piece.utf8, at: place)
+                    bytes.insert(contentsOf: piece.utf8, at: offset)
                 }
             }
             guard let document = try? XMLRPCReader.document(bytes) else { continue }

@@ -9,7 +9,7 @@ private let node1 = ClusterName("node1")
 private let node2 = ClusterName("node2")
 private let noon = WallTime(milliseconds: 1_767_355_445_678)
 private let noonText = "2026-01-02T12:04:05.678+00:00"
-private let said = ChatMessage(
+private let chatMessage = ChatMessage(
     id: message, sequence: 7, user: "ann", content: "hi <all>", at: noon)
 private let hosted = HostedRoom(
     id: room, name: "lobby", description: "for all", creator: "ann", memberCount: 2, host: node1,
@@ -23,7 +23,7 @@ private let calls: [FederationCall] = [
     .heartbeat, .hostedRooms, .joinRoom(room: room, user: "ann", from: node2),
     .leaveRoom(room: room, user: "ann", from: node2),
     .forwardMessage(room: room, user: "ann", content: "hi", from: node2),
-    .messageBroadcast(room: room, said), .memberEventBroadcast(room: room, left),
+    .messageBroadcast(room: room, chatMessage), .memberEventBroadcast(room: room, left),
     .memberEventBroadcast(
         room: room, MemberEvent(kind: .joined, user: "ann", memberCount: 2, at: noon)),
     .memberDisconnected(room: room, user: "ann", from: node2, reason: .inactive),
@@ -115,7 +115,7 @@ struct FederationRPCTests {
                     HeartbeatAnswer(name: node1, at: noon, understandsContext: false, visit: nil))
             ),
             (calls[1], .hostedRooms([hosted, hosted])), (calls[1], .hostedRooms([])),
-            (calls[2], .joined(hosted, members: ["ann", "bob"], messages: [said])),
+            (calls[2], .joined(hosted, members: ["ann", "bob"], messages: [chatMessage])),
             (calls[2], .refused(.roomNotFound, "gone")), (calls[3], .left),
             (calls[3], .refused(.notInRoom, "not there")),
             (calls[4], .forwarded(id: message, sequence: 1 << 33, at: noon)),
@@ -187,7 +187,7 @@ struct FederationRPCTests {
     }
 
     @Test("answers of a legacy node are understood")
-    func foreignAnswers() {
+    func legacyAnswers() {
         let heartbeat = RPCValue.structure([
             RPCMember("status", .string("ok")), RPCMember("node_id", .string("node3")),
             RPCMember("timestamp", .dateTime("20260102T12:04:05")),
@@ -232,15 +232,15 @@ struct FederationRPCTests {
             for value in [RPCValue.null, .int(1), .string("READY"), .structure([])] {
                 #expect(
                     CallResult(.value(value), to: call)
-                        == .fault(code: 0, "the answer has no known form"))
+                        == .fault(code: 0, "the answer has an unknown format"))
             }
         }
         #expect(
             CallResult(.value(success), to: calls[2])
-                == .fault(code: 0, "the answer has no known form"))
+                == .fault(code: 0, "the answer has an unknown format"))
         #expect(
             CallResult(.value(success), to: calls[4])
-                == .fault(code: 0, "the answer has no known form"))
+                == .fault(code: 0, "the answer has an unknown format"))
         #expect(CallResult(.value(success), to: calls[3]) == .answered(.left))
         #expect(
             CallResult(.fault(RPCFault(1, "no")), to: calls[0]) == .fault(code: 1, "no"))

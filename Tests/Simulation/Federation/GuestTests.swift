@@ -10,10 +10,10 @@ import Testing
 struct GuestTests {
     /// Ann has a room in cluster a, and Bob has joined it through cluster b.
     private func ready(
-        memberLimit: Int = 0, older: [Int] = []
+        memberLimit: Int = 0, legacy: [Int] = []
     ) -> (net: FederationNet, room: UniqueID, ann: ConnectionID, bob: ConnectionID) {
-        var net = FederationNet.ready([1, 1], older: older) {
-            $0.speakNewest()
+        var net = FederationNet.ready([1, 1], legacy: legacy) {
+            $0.supportAllVersions()
             $0.limits.memberLimit = memberLimit
         }
         let (room, ann, bob) = net.shareRoom()
@@ -23,31 +23,31 @@ struct GuestTests {
     @Test("a guest whose room filled up during a partition is closed and cannot rejoin")
     func roomFilled() {
         var (net, tea, ann, bob) = ready(memberLimit: 2)
-        net.silent = [(0, 1), (1, 0)]
+        net.lostCalls = [(0, 1), (1, 0)]
         net.run(70_000)
         #expect(net.state(0).members(of: tea) == ["ann"])
-        _ = net.ask(0, ann, .joinRoom(room: tea, user: "cat", since: nil))
+        _ = net.send(0, ann, .joinRoom(room: tea, user: "cat", since: nil))
         net.heal()
         net.run(70_000)
-        #expect(net.nets[1].heard(1, bob).last == .closed(.serviceRestart))
+        #expect(net.nets[1].received(1, bob).last == .closed(.serviceRestart))
         #expect(net.state(1).room(tea) == nil)
         let again = net.client(1)
         #expect(
-            net.ask(1, again, .joinRoom(room: tea, user: "bob", since: nil), for: 500)
-                == [.message(.joinFailed(room: tea, .unavailable))])
+            net.send(1, again, .joinRoom(room: tea, user: "bob", since: nil), for: 500)
+                == [.chat(.joinFailed(room: tea, .unavailable))])
     }
 
     @Test("a client whose join reveals a deletion is notified, and stays connected")
     func roomGone() {
         var (net, tea, ann, bob) = ready()
         // Cluster b does not learn of the deletion.
-        net.silent = [(0, 1)]
-        _ = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 6_000)
+        net.lostCalls = [(0, 1)]
+        _ = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 6_000)
         #expect(net.state(0).room(tea) == nil)
         #expect(
-            net.ask(1, bob, .joinRoom(room: tea, user: "ben", since: nil), for: 500) == [
-                .message(.joinFailed(room: tea, .roomNotFound)),
-                .message(.roomDeleted(room: tea, name: "tea")),
+            net.send(1, bob, .joinRoom(room: tea, user: "ben", since: nil), for: 500) == [
+                .chat(.joinFailed(room: tea, .roomNotFound)),
+                .chat(.roomDeleted(room: tea, name: "tea")),
             ])
     }
 
@@ -57,36 +57,36 @@ struct GuestTests {
     func lateCopy(isMirrorGone: Bool) {
         var (net, tea, _, bob) = ready()
         let cat = net.client(0)
-        _ = net.ask(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
+        _ = net.send(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
         // Cluster b learns that Cat left either while it has a mirror or after dropping it.
         let leave = ChatRequest.leaveRoom(room: tea, user: "bob")
         if isMirrorGone {
-            net.silent = [(1, 0)]
-            _ = net.ask(1, bob, leave)
+            net.lostCalls = [(1, 0)]
+            _ = net.send(1, bob, leave)
         }
-        _ = net.ask(0, cat, .leaveRoom(room: tea, user: "cat"))
+        _ = net.send(0, cat, .leaveRoom(room: tea, user: "cat"))
         net.heal()
-        if !isMirrorGone { _ = net.ask(1, bob, leave) }
+        if !isMirrorGone { _ = net.send(1, bob, leave) }
         net.run(10_000)
-        let told = net.calls.last {
+        let broadcast = net.calls.last {
             if case .memberEventBroadcast(tea, let event) = $0.call {
                 event.user == "cat" && event.kind == .left
             } else {
                 false
             }
         }
-        guard let told else {
+        guard let broadcast else {
             Issue.record("cluster b was not told that cat has left")
             return
         }
         // She rejoins while cluster b has no user in the room, so b is not notified.
-        _ = net.ask(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
+        _ = net.send(0, cat, .joinRoom(room: tea, user: "cat", since: nil))
         // No newer event may arrive before the duplicate.
-        net.silent = [(0, 1)]
-        _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
+        net.lostCalls = [(0, 1)]
+        _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil))
         #expect(net.state(1).members(of: tea) == ["ann", "bob", "cat"])
-        net.nets[1].call(1, ConnectionID(slot: 1 << 21, generation: 1), told.call, told.3)
-        net.carry()
+        net.nets[1].call(1, ConnectionID(slot: 1 << 21, generation: 1), broadcast.call, broadcast.3)
+        net.deliverCalls()
         net.run(50)
         #expect(net.state(1).members(of: tea) == ["ann", "bob", "cat"])
     }
@@ -94,40 +94,41 @@ struct GuestTests {
     @Test(
         "sending a message rejoins a guest whom the host removed for inactivity",
         arguments: [[], [0]])
-    func idleGuest(older: [Int]) {
-        var (net, tea, ann, bob) = ready(older: older)
+    func idleGuest(legacy: [Int]) {
+        var (net, tea, ann, bob) = ready(legacy: legacy)
         let idle = FederationCall.memberDisconnected(
             room: tea, user: "bob", from: net.names[1], reason: .inactive)
         net.nets[0].call(1, ConnectionID(slot: 1 << 21, generation: 1), idle)
-        net.carry()
+        net.deliverCalls()
         net.run(50)
         #expect(net.state(0).members(of: tea) == ["ann"])
-        let answers = net.ask(1, bob, say(tea, "bob", "hello", key: "k"), for: 2_000)
+        let answers = net.send(1, bob, sendMessage(tea, "bob", "hello", key: "k"), for: 2_000)
         #expect(
             answers.contains {
-                if case .message(.messageSent(tea, _, 1, _, "k")) = $0 { true } else { false }
+                if case .chat(.messageSent(tea, _, 1, _, "k")) = $0 { true } else { false }
             })
         #expect(net.state(0).members(of: tea) == ["ann", "bob"])
-        let heard = net.heard(0, ann).compactMap {
+        let received = net.received(0, ann).compactMap {
             if case .newMessage(_, let message) = $0 { message.content } else { nil }
         }
-        #expect(heard == ["hello"])
+        #expect(received == ["hello"])
     }
 
     @Test("rejoins for a returning cluster may exceed the outbox limit")
     func manyComeBack() {
         var driver = StateDriver()
         let session = driver.openNode()
-        driver.speak(7)
+        driver.setClusterVersion(7)
         let host = ClusterName("b")
         let creation = RoomCreation(
             id: roomID(1), name: "tea", creator: "ann", description: "", admin: NodeID(0),
             at: wall(1))
-        driver.state.rooms.insert(Room(creation, madeAt: .zero, host: host))
+        driver.state.rooms.insert(Room(creation, creationIndex: .zero, host: host))
         let count = ForeignClusters.outboxLimit + 9
         for number in 1...UInt32(count) {
             let member = MemberConnection(session: session, connection: connection(number))
-            driver.state.rooms.seat(TextKey("user \(number)"), at: Rooms.Seat(member, roomID(1)))
+            driver.state.rooms.addMembership(
+                TextKey("user \(number)"), at: Rooms.MembershipKey(member, roomID(1)))
         }
         for (number, isAway) in [(1, true), (2, false)] as [(UInt64, Bool)] {
             driver.run(session, number, .chat(.federation(.setAway(host, isAway, at: wall(2)))))
@@ -140,11 +141,11 @@ struct GuestTests {
     func refusedRetry() {
         var (net, tea, ann, bob) = ready()
         net.broken = [(1, 0)]
-        _ = net.ask(1, bob, say(tea, "bob", "one"))
+        _ = net.send(1, bob, sendMessage(tea, "bob", "one"))
         net.broken = []
         #expect(net.state(0).lastSequence(in: tea) == 1)
-        _ = net.ask(0, ann, .deleteRoom(room: tea, user: "ann"), for: 3_000)
-        let answers = net.heard(1, bob).filter {
+        _ = net.send(0, ann, .deleteRoom(room: tea, user: "ann"), for: 3_000)
+        let answers = net.received(1, bob).filter {
             if case .messageFailed = $0 { true } else { false }
         }
         #expect(answers == [.messageFailed(room: tea, clientMessageID: nil, .outcomeUnknown)])
@@ -152,39 +153,39 @@ struct GuestTests {
 
     @Test(
         "joining a legacy room with an oversized history fails after a few attempts")
-    func endlessHistory() {
-        var (net, _, ann, _) = ready(older: [0])
-        net.endless = [(1, 0)]
+    func oversizedHistory() {
+        var (net, _, ann, _) = ready(legacy: [0])
+        net.oversizedJoins = [(1, 0)]
         let cat = net.client(1)
         let long = net.nets[0].createRoom(1, ann, "long")
-        _ = net.ask(1, cat, .joinRoom(room: long, user: "cat", since: nil), for: 30_000)
+        _ = net.send(1, cat, .joinRoom(room: long, user: "cat", since: nil), for: 30_000)
         let joins = net.calls.count {
             if case .joinRoom(long, _, _) = $0.call { true } else { false }
         }
         #expect((2...20).contains(joins))
-        #expect(net.heard(1, cat).contains { if case .joinFailed = $0 { true } else { false } })
+        #expect(net.received(1, cat).contains { if case .joinFailed = $0 { true } else { false } })
     }
 
     @Test("a legacy guest sees a restored host's messages numbered from 1")
-    func olderGuestOfRestoredHost() {
-        var net = FederationNet.ready([1, 1], older: [1])
+    func legacyGuestOfRestoredHost() {
+        var net = FederationNet.ready([1, 1], legacy: [1])
         let ann = net.client(0)
         let tea = net.nets[0].createRoom(1, ann, "tea")
-        _ = net.ask(0, ann, .joinRoom(room: tea, user: "ann", since: nil))
-        _ = net.ask(0, ann, say(tea, "ann", "one"))
+        _ = net.send(0, ann, .joinRoom(room: tea, user: "ann", since: nil))
+        _ = net.send(0, ann, sendMessage(tea, "ann", "one"))
         let old = net.state(0)
         net.nets[0].restore(old)
         net.run(5_000)
         let bob = net.client(1)
-        _ = net.ask(1, bob, .joinRoom(room: tea, user: "bob", since: nil), for: 500)
-        _ = net.ask(1, bob, say(tea, "bob", "two"), for: 500)
-        let heard = net.heard(1, bob)
-        let numbers = heard.compactMap { reply -> UInt64? in
+        _ = net.send(1, bob, .joinRoom(room: tea, user: "bob", since: nil), for: 500)
+        _ = net.send(1, bob, sendMessage(tea, "bob", "two"), for: 500)
+        let received = net.received(1, bob)
+        let numbers = received.compactMap { reply -> UInt64? in
             if case .newMessage(_, let message) = reply { message.sequence } else { nil }
         }
         #expect(numbers == [1, 2])
         #expect(
-            heard.contains { if case .messageSent(_, _, 2, _, _) = $0 { true } else { false } })
+            received.contains { if case .messageSent(_, _, 2, _, _) = $0 { true } else { false } })
         #expect(net.state(0).lastSequence(in: tea) == 1 << 40 + 2)
     }
 
@@ -196,7 +197,7 @@ struct GuestTests {
         let join = ChatCommand.join(
             room: tea, user: "bob", connection: bob, at: WallTime(milliseconds: 0))
         let waiting = Federation.WaitingJoin(
-            asked: ChatAgent.Asked(connection: bob, command: join),
+            pending: ChatAgent.PendingCommand(connection: bob, command: join),
             deadline: net.now + .seconds(5))
         node.agents.first.federation.joins = [waiting, waiting]
         var out = Outbox<NodeEffect>()
@@ -208,6 +209,6 @@ struct GuestTests {
         }
         #expect(answers == 2)
         #expect(node.agents.first.federation.joins == [])
-        #expect(node.agents.first.asked.isEmpty, "the node takes the client out")
+        #expect(node.agents.first.pendingCommands.isEmpty, "the node takes the client out")
     }
 }

@@ -82,7 +82,7 @@ struct RPCServiceTests {
         var request = request("get_hosted_rooms")
         #expect(request.next == .chat(.call(.hostedRooms, CallContext())))
         #expect(request.response == nil)
-        request.take(.hostedRooms([]), toAll: false)
+        request.record(.hostedRooms([]), toAll: false)
         #expect(request.next == nil)
         #expect(try answer(request) == .value(.array([])))
     }
@@ -94,9 +94,9 @@ struct RPCServiceTests {
             element("get_hosted_rooms", []), element("system.multicall", [.array([])]),
         ]
         var request = request("system.multicall", [.array(calls)])
-        request.take(.refused(.invalidRequest, "no"), toAll: false)
+        request.record(.refused(.invalidRequest, "no"), toAll: false)
         #expect(request.response == nil)
-        request.take(.hostedRooms([]), toAll: false)
+        request.record(.hostedRooms([]), toAll: false)
         let answers: [RPCValue] = [
             fault(-32601, "there is no method nothing"), fault(-32500, "no"),
             fault(-32602, "expected methodName and params"), .array([.array([])]),
@@ -113,7 +113,7 @@ struct RPCServiceTests {
         let room = HostedRoom(
             id: UniqueID(high: 1, low: 2), name: String(repeating: "x", count: 600),
             description: "", memberCount: 0, host: ClusterName("node2"))
-        request.take(.hostedRooms([room]), toAll: true)
+        request.record(.hostedRooms([room]), toAll: true)
         guard case .value(let document) = try answer(request), let answers = document.elements
         else {
             Issue.record("no answers")

@@ -4,17 +4,17 @@ import Testing
 @testable import ParleyImageAgent
 
 /// A message in flight.
-private struct Letter: Hashable {
+private struct Envelope: Hashable {
     var from: Int
     var to: Int
     var message: BullyMessage
 }
 
 /// Three nodes and the messages in flight between them.
-private struct Moment {
+private struct SearchState {
     static let ids = (1...3).map { NodeID($0) }
     var members = ids.map { Bully(id: $0, members: ids) }
-    var letters: Set<Letter> = []
+    var inFlight: Set<Envelope> = []
     var now = Instant.zero
     var crashes = 1
 
@@ -22,7 +22,7 @@ private struct Moment {
     /// timer expire at any moment.
     var key: [UInt32] {
         members.flatMap { [UInt32($0.role.rawValue), $0.coordinator?.rawValue ?? 0] }
-            + letters.map { UInt32($0.from * 100 + $0.to * 10) + UInt32($0.message.rawValue) }
+            + inFlight.map { UInt32($0.from * 100 + $0.to * 10) + UInt32($0.message.rawValue) }
             .sorted() + [UInt32(crashes)]
     }
 
@@ -30,7 +30,7 @@ private struct Moment {
         var out = Outbox<Bully.Effect>()
         members[member].step(event, at: now, into: &out)
         for case .send(let peer, let message) in out.effects {
-            letters.insert(Letter(from: member, to: Int(peer.rawValue) - 1, message: message))
+            inFlight.insert(Envelope(from: member, to: Int(peer.rawValue) - 1, message: message))
         }
     }
 
@@ -39,19 +39,19 @@ private struct Moment {
         step(member, .tick)
     }
 
-    mutating func deliver(_ letter: Letter) {
-        letters.remove(letter)
-        step(letter.to, .heard(NodeID(UInt32(letter.from + 1)), letter.message))
+    mutating func deliver(_ envelope: Envelope) {
+        inFlight.remove(envelope)
+        step(envelope.to, .received(NodeID(UInt32(envelope.from + 1)), envelope.message))
     }
 
     /// The successor states: a timer expires, a message arrives or is lost, or a node restarts with
     /// empty state.
-    var next: [Moment] {
-        var all: [Moment] = []
-        func add(_ change: (inout Moment) -> Void) {
-            var moment = self
-            change(&moment)
-            all.append(moment)
+    var successors: [SearchState] {
+        var all: [SearchState] = []
+        func add(_ change: (inout SearchState) -> Void) {
+            var state = self
+            change(&state)
+            all.append(state)
         }
         for member in members.indices {
             add { $0.tick(member) }
@@ -61,30 +61,30 @@ private struct Moment {
                 $0.members[member] = Bully(id: Self.ids[member], members: Self.ids)
             }
         }
-        for letter in letters {
-            add { $0.deliver(letter) }
-            add { $0.letters.remove(letter) }
+        for envelope in inFlight {
+            add { $0.deliver(envelope) }
+            add { $0.inFlight.remove(envelope) }
         }
         return all
     }
 
     /// The coordinator that each of `alive` follows after three seconds without faults.
     func settled(_ alive: [Int]) -> [UInt32?] {
-        var moment = self
+        var state = self
         let end = now + .seconds(3)
         while true {
-            while let letter = moment.letters.min(by: { ($0.to, $0.from) < ($1.to, $1.from) }) {
-                if alive.contains(letter.to) {
-                    moment.deliver(letter)
+            while let envelope = state.inFlight.min(by: { ($0.to, $0.from) < ($1.to, $1.from) }) {
+                if alive.contains(envelope.to) {
+                    state.deliver(envelope)
                 } else {
-                    moment.letters.remove(letter)
+                    state.inFlight.remove(envelope)
                 }
             }
-            let first = alive.min { moment.members[$0].deadline! < moment.members[$1].deadline! }!
-            guard moment.members[first].deadline! < end else { break }
-            moment.tick(first)
+            let first = alive.min { state.members[$0].deadline! < state.members[$1].deadline! }!
+            guard state.members[first].deadline! < end else { break }
+            state.tick(first)
         }
-        return alive.map { moment.members[$0].coordinator?.rawValue }
+        return alive.map { state.members[$0].coordinator?.rawValue }
     }
 }
 
@@ -93,16 +93,16 @@ struct BullySearchTests {
     @Test("from every reachable state, three nodes agree on the highest once faults stop")
     func everyOrder() {
         var seen: Set<[UInt32]> = []
-        var edge = [Moment()]
-        while !edge.isEmpty {
-            var following: [Moment] = []
-            for moment in edge where seen.insert(moment.key).inserted {
-                #expect(moment.settled([0, 1, 2]) == [3, 3, 3])
-                #expect(moment.settled([0, 1]) == [2, 2])
+        var frontier = [SearchState()]
+        while !frontier.isEmpty {
+            var nextFrontier: [SearchState] = []
+            for state in frontier where seen.insert(state.key).inserted {
+                #expect(state.settled([0, 1, 2]) == [3, 3, 3])
+                #expect(state.settled([0, 1]) == [2, 2])
                 // Prune states with more than three messages in flight.
-                following += moment.next.filter { $0.letters.count <= 3 }
+                nextFrontier += state.successors.filter { $0.inFlight.count <= 3 }
             }
-            edge = following
+            frontier = nextFrontier
         }
         #expect(seen.count > 1_000)
     }

@@ -7,26 +7,26 @@ import Testing
 
 @Suite("Images: owners, restricted rights and quotas")
 struct ImageOwnerTests {
-    private let own = ["own-image*:"]
+    private let ownImageRights = ["own-image*:"]
 
     private func make(_ id: String, length: UInt64 = 3) -> ServiceMessage {
         .image(id, .make(NewImage(length: length, name: "a.png", metadata: "", at: wall(0))))
     }
 
     private func append(_ id: String) -> ClientRequest {
-        .images(.append(id: id, at: 0, isChecked: false))
+        .images(.append(id: id, at: 0, hasChecksum: false))
     }
 
     @Test("with own-image a caller uploads, reads and deletes its own images, and no others")
     func ownImages() throws {
         var net = NodeNet.closed()
-        let ann = net.connectUser("ann", write: own)
-        let ben = net.connectUser("ben", write: own)
+        let ann = net.connectUser("ann", write: ownImageRights)
+        let ben = net.connectUser("ben", write: ownImageRights)
         #expect(net.error(of: make("a"), ann) == nil)
-        #expect(net.ask(1, ben, append("a")) == [.told(.images(.failed(.forbidden)))])
-        _ = net.ask(1, ann, append("a"))
-        _ = net.ask(1, ann, .images(.piece([1, 2, 3], hash: imageHash(of: [1, 2, 3]))))
-        #expect(net.ask(1, ann, .images(.finish)) == [.told(.images(.safe(3, isWhole: true)))])
+        #expect(net.send(1, ben, append("a")) == [.reply(.images(.failed(.forbidden)))])
+        _ = net.send(1, ann, append("a"))
+        _ = net.send(1, ann, .images(.piece([1, 2, 3], hash: imageHash(of: [1, 2, 3]))))
+        #expect(net.send(1, ann, .images(.finish)) == [.reply(.images(.safe(3, isComplete: true)))])
         let restored = try ReplicatedState(snapshotChunks: net[2].state.snapshotChunks())
         #expect(restored == net[2].state && restored.images["a"]?.owner == "web/ann")
 
@@ -46,7 +46,7 @@ struct ImageOwnerTests {
     @Test("with image-by-id a caller can read any image, but cannot list or change them")
     func byID() {
         var net = NodeNet.closed()
-        #expect(net.error(of: make("a"), net.connectUser("ann", write: own)) == nil)
+        #expect(net.error(of: make("a"), net.connectUser("ann", write: ownImageRights)) == nil)
         let ben = net.connectUser("ben", write: ["image-by-id*:"])
         #expect(net.error(of: .images(.state, "a"), ben) == nil)
         for message in [
@@ -63,8 +63,9 @@ struct ImageOwnerTests {
         for (user, isOwner) in [("ann", true), ("ben", false)] {
             var net = NodeNet.closed()
             let (leader, late) = (net.leader, net.followers[0])
-            let clients = (0..<2).map { _ in net.connectUser(user, at: late, write: own) }
-            let ann = net.connectUser("ann", at: leader, write: own)
+            let clients = (0..<2).map { _ in net.connectUser(user, at: late, write: ownImageRights)
+            }
+            let ann = net.connectUser("ann", at: leader, write: ownImageRights)
             net.cuts = [(leader, late)]
             for id in ["a", "b"] { #expect(net.error(of: make(id), ann, at: leader) == nil) }
             #expect(net[late].state.images["a"] == nil)
@@ -73,8 +74,8 @@ struct ImageOwnerTests {
             net.heal()
             net.run(3_000)
             #expect((net[leader].state.images["a"] == nil) == isOwner)
-            let reply: ImageReply = isOwner ? .wantsPiece(1 << 20) : .failed(.forbidden)
-            #expect(net.heard(late, clients[1]) == [.told(.images(reply))])
+            let reply: ImageReply = isOwner ? .readyForPiece(1 << 20) : .failed(.forbidden)
+            #expect(net.received(late, clients[1]) == [.reply(.images(reply))])
         }
     }
 
@@ -90,7 +91,9 @@ struct ImageOwnerTests {
         net.run(100)
         #expect(net[1].state.images.totalLength == 9_000)
         #expect(net.error(of: make("more", length: 1), ann[0]) == .stateFull)
-        #expect(net.error(of: make("b", length: 100), net.connectUser("ben", write: own)) == nil)
+        #expect(
+            net.error(of: make("b", length: 100), net.connectUser("ben", write: ownImageRights))
+                == nil)
         #expect(net[3].servicePools.first { $0.name == "image_quota" }?.caller == "web/ann")
         for id in 1...3 { _ = net.error(of: .image("a\(id)", .remove), ann[0]) }
         #expect(net[1].state.images.lengthByOwner["web/ann"] == 0)
@@ -108,24 +111,24 @@ struct ImageOwnerTests {
     @Test("a caller's concurrent uploads are limited, and do not shrink others' pieces")
     func window() {
         var net = NodeNet.closed(1)
-        #expect(net.error(of: make("a"), net.connectUser("ann", write: own)) == nil)
+        #expect(net.error(of: make("a"), net.connectUser("ann", write: ownImageRights)) == nil)
         for _ in 0..<ImageAgent.uploadsPerCaller {
-            net.step(1, .request(net.connectUser("ann", write: own), append("a")))
+            net.step(1, .request(net.connectUser("ann", write: ownImageRights), append("a")))
         }
         net.run(50)
         #expect(
-            net.ask(1, net.connectUser("ann", write: own), append("a"))
-                == [.told(.images(.failed(.overloaded)))])
-        let ben = net.connectUser("ben", write: own)
+            net.send(1, net.connectUser("ann", write: ownImageRights), append("a"))
+                == [.reply(.images(.failed(.overloaded)))])
+        let ben = net.connectUser("ben", write: ownImageRights)
         #expect(net.error(of: make("b"), ben) == nil)
-        #expect(net.ask(1, ben, append("b")) == [.told(.images(.wantsPiece(1 << 20)))])
+        #expect(net.send(1, ben, append("b")) == [.reply(.images(.readyForPiece(1 << 20)))])
     }
 
     @Test("an image can be removed when the state is full")
     func removalWhenFull() {
         var net = NodeNet.closed { if $0.id == NodeID(2) { $0.limits.stateBytes = 1 } }
-        #expect(net.error(of: make("a"), net.connectUser("ann", write: own)) == nil)
-        let ann = net.connectUser("ann", at: 2, write: own)
+        #expect(net.error(of: make("a"), net.connectUser("ann", write: ownImageRights)) == nil)
+        let ann = net.connectUser("ann", at: 2, write: ownImageRights)
         #expect(net.error(of: .image("a", .remove), ann, at: 2) == nil)
     }
 }

@@ -20,7 +20,7 @@ struct ImagesTests {
         let client = net.connectClient(1)
         let new = NewImage(
             length: 100, name: "a.png", metadata: "", at: WallTime(milliseconds: 0))
-        _ = net.ask(1, client, .service(.image(id, .make(new)), request: nil))
+        _ = net.send(1, client, .service(.image(id, .make(new)), request: nil))
     }
 
     private func piece(_ range: Range<Int>) -> ClientRequest {
@@ -38,9 +38,9 @@ struct ImagesTests {
     ) {
         make(&net, id)
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: id, at: 0, isChecked: false)))
-        for range in pieces { _ = net.ask(1, client, piece(range)) }
-        _ = net.ask(1, client, .images(.finish))
+        _ = net.send(1, client, .images(.append(id: id, at: 0, hasChecksum: false)))
+        for range in pieces { _ = net.send(1, client, piece(range)) }
+        _ = net.send(1, client, .images(.finish))
     }
 
     private func files(_ net: NodeNet, _ id: String) -> [[UInt8]?] {
@@ -54,26 +54,28 @@ struct ImagesTests {
         make(&net, "a")
         let first = net.connectClient(1)
         #expect(
-            net.ask(1, first, .images(.append(id: "a", at: 0, isChecked: false))) == [
-                .told(.images(.wantsPiece(1 << 20)))
+            net.send(1, first, .images(.append(id: "a", at: 0, hasChecksum: false))) == [
+                .reply(.images(.readyForPiece(1 << 20)))
             ])
-        #expect(net.ask(1, first, piece(0..<40)) == [.told(.images(.wantsPiece(1 << 20)))])
+        #expect(net.send(1, first, piece(0..<40)) == [.reply(.images(.readyForPiece(1 << 20)))])
         net.step(1, .disconnected(first))
         net.run(100)
         #expect(net[2].state.images["a"]?.offset == 40)
         let second = net.connectClient(2)
         #expect(
-            net.ask(2, second, .images(.append(id: "a", at: 0, isChecked: false)))
-                == [.told(.images(.elsewhere(40)))])
-        _ = net.ask(2, second, .images(.append(id: "a", at: 40, isChecked: false)))
-        _ = net.ask(2, second, piece(40..<100))
-        #expect(net.ask(2, second, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+            net.send(2, second, .images(.append(id: "a", at: 0, hasChecksum: false)))
+                == [.reply(.images(.wrongOffset(40)))])
+        _ = net.send(2, second, .images(.append(id: "a", at: 40, hasChecksum: false)))
+        _ = net.send(2, second, piece(40..<100))
+        #expect(
+            net.send(2, second, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
         net.run(1_000)
         #expect(files(net, "a") == [content, content, content])
         #expect(net[1].state.images["a"]?.holders.values == [100, 100, 100])
         #expect(
-            net.ask(3, net.connectClient(3), .images(.read(id: "a", offset: 90, count: 50)))
-                == [.told(.images(.bytes(Array(content[90...]))))])
+            net.send(3, net.connectClient(3), .images(.read(id: "a", offset: 90, count: 50)))
+                == [.reply(.images(.bytes(Array(content[90...]))))])
     }
 
     @Test("when the state is full, an upload cannot continue in tiny pieces")
@@ -84,16 +86,18 @@ struct ImagesTests {
         make(&net, "a")
         for offset in 0..<4 {
             let client = net.connectClient(2)
-            _ = net.ask(2, client, .images(.append(id: "a", at: UInt64(offset), isChecked: false)))
-            _ = net.ask(2, client, piece(offset..<offset + 1))
+            _ = net.send(
+                2, client, .images(.append(id: "a", at: UInt64(offset), hasChecksum: false)))
+            _ = net.send(2, client, piece(offset..<offset + 1))
             #expect(
-                net.ask(2, client, .images(.finish))
-                    == [.told(.images(.safe(UInt64(offset) + 1, isWhole: false)))])
+                net.send(2, client, .images(.finish))
+                    == [.reply(.images(.safe(UInt64(offset) + 1, isComplete: false)))])
         }
-        let next = ClientRequest.images(.append(id: "a", at: 4, isChecked: false))
-        #expect(net.ask(2, net.connectClient(2), next) == [.told(.images(.failed(.stateFull)))])
+        let next = ClientRequest.images(.append(id: "a", at: 4, hasChecksum: false))
+        #expect(net.send(2, net.connectClient(2), next) == [.reply(.images(.failed(.stateFull)))])
         // Node 1 has the default state limit, so it still has room.
-        #expect(net.ask(1, net.connectClient(1), next) == [.told(.images(.wantsPiece(1 << 20)))])
+        #expect(
+            net.send(1, net.connectClient(1), next) == [.reply(.images(.readyForPiece(1 << 20)))])
     }
 
     @Test("a node fetches the pieces it missed, and fetches a corrupted piece again")
@@ -103,10 +107,12 @@ struct ImagesTests {
         net.isolate(3)
         net.run(1_500)
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: false)), for: 1_000)
-        _ = net.ask(1, client, piece(0..<60), for: 200)
-        _ = net.ask(1, client, piece(60..<100), for: 200)
-        #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)), for: 1_000)
+        _ = net.send(1, client, piece(0..<60), for: 200)
+        _ = net.send(1, client, piece(60..<100), for: 200)
+        #expect(
+            net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
         #expect(files(net, "a") == [content, content, nil])
         #expect(net[1].missingImages.map(\.id) == [node(3)])
         let restored = try ReplicatedState(snapshotChunks: net[1].state.snapshotChunks())
@@ -116,9 +122,9 @@ struct ImagesTests {
         #expect(files(net, "a") == [content, content, content])
         #expect(net[1].missingImages.isEmpty)
         #expect(net.marks.contains(.imagePieceFetched))
-        var rotten = content
-        rotten[70] ^= 1
-        net.images[2].files[TextKey("a")] = rotten
+        var corrupted = content
+        corrupted[70] ^= 1
+        net.images[2].files[TextKey("a")] = corrupted
         net.run(12_000)
         #expect(files(net, "a") == [content, content, content])
         #expect(net.marks.contains(.imageRotten))
@@ -147,9 +153,11 @@ struct ImagesTests {
         make(&net, "a")
         net.images[1].fullUntil = .max
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: false)))
-        _ = net.ask(1, client, piece(0..<100))
-        #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)))
+        _ = net.send(1, client, piece(0..<100))
+        #expect(
+            net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
         #expect(net.marks.contains(.imageDiskFailed))
         #expect(net[1].state.images["a"]?.holders.values == [100, 100])
         net.images[1].fullUntil = 0
@@ -162,14 +170,16 @@ struct ImagesTests {
         var net = ready()
         make(&net, "a")
         let first = net.connectClient(1)
-        _ = net.ask(1, first, .images(.append(id: "a", at: 0, isChecked: false)))
+        _ = net.send(1, first, .images(.append(id: "a", at: 0, hasChecksum: false)))
         net.slowDisk = 3
-        _ = net.ask(1, first, piece(0..<40))
-        _ = net.ask(1, first, .images(.finish))
+        _ = net.send(1, first, piece(0..<40))
+        _ = net.send(1, first, .images(.finish))
         let second = net.connectClient(2)
-        _ = net.ask(2, second, .images(.append(id: "a", at: 40, isChecked: false)))
-        _ = net.ask(2, second, piece(40..<100))
-        #expect(net.ask(2, second, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        _ = net.send(2, second, .images(.append(id: "a", at: 40, hasChecksum: false)))
+        _ = net.send(2, second, piece(40..<100))
+        #expect(
+            net.send(2, second, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
         net.finishWrites()
         net.run(12_000)
         #expect(files(net, "a") == [content, content, content])
@@ -181,7 +191,7 @@ struct ImagesTests {
         var net = ready()
         store(&net, "a", in: [0..<60, 60..<100])
         let disks = net.images
-        for place in net.images.indices { net.images[place].files = OrderedMap() }
+        for index in net.images.indices { net.images[index].files = OrderedMap() }
         net.run(5_000)
         #expect(net[1].state.images["a"]?.holders.values == [0, 0, 0])
         net.images = disks
@@ -196,8 +206,8 @@ struct ImagesTests {
         net.run(1_000)
         net.images[2].files = OrderedMap()
         #expect(
-            net.ask(3, net.connectClient(3), .images(.read(id: "a", offset: 60, count: 40)))
-                == [.told(.images(.bytes(Array(content[60...]))))])
+            net.send(3, net.connectClient(3), .images(.read(id: "a", offset: 60, count: 40)))
+                == [.reply(.images(.bytes(Array(content[60...]))))])
         // At all times, the file is a prefix of the image.
         for _ in 0..<30 {
             #expect(content.starts(with: files(net, "a")[2] ?? []))
@@ -211,10 +221,12 @@ struct ImagesTests {
         var net = ready()
         make(&net, "a")
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: true)))
-        _ = net.ask(1, client, piece(0..<50), for: 9_000)
-        _ = net.ask(1, client, piece(50..<100), for: 9_000)
-        #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: true)))
+        _ = net.send(1, client, piece(0..<50), for: 9_000)
+        _ = net.send(1, client, piece(50..<100), for: 9_000)
+        #expect(
+            net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
     }
 
     @Test("time spent waiting for a slow client does not count against the disk")
@@ -222,12 +234,16 @@ struct ImagesTests {
         var net = ready(1)
         make(&net, "a")
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: false)), for: 9_000)
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)), for: 9_000)
         net.slowDisk = 1
         #expect(
-            net.ask(1, client, piece(0..<100), for: 600) == [.told(.images(.wantsPiece(1 << 20)))])
+            net.send(1, client, piece(0..<100), for: 600) == [
+                .reply(.images(.readyForPiece(1 << 20)))
+            ])
         net.finishWrites()
-        #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        #expect(
+            net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
     }
 
     @Test("the outcome of an aborted upload does not affect the client's next one")
@@ -236,20 +252,22 @@ struct ImagesTests {
         make(&net, "a")
         make(&net, "b")
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: false)))
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)))
         net.step(1, piece(0..<100, from: client))
         net.deliverImages()
         // The piece is being committed, and another would exceed the image's length.
         net.step(1, piece(0..<1, from: client))
-        net.step(1, .request(client, .images(.append(id: "b", at: 0, isChecked: false))))
+        net.step(1, .request(client, .images(.append(id: "b", at: 0, hasChecksum: false))))
         net.run(100)
-        #expect(net[1].state.images["a"]?.isWhole == true)
+        #expect(net[1].state.images["a"]?.isComplete == true)
         #expect(
-            net.heard(1, client).suffix(2) == [
-                .told(.images(.failed(.invalidRequest))), .told(.images(.wantsPiece(1 << 20))),
+            net.received(1, client).suffix(2) == [
+                .reply(.images(.failed(.invalidRequest))), .reply(.images(.readyForPiece(1 << 20))),
             ])
-        _ = net.ask(1, client, piece(0..<100))
-        #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        _ = net.send(1, client, piece(0..<100))
+        #expect(
+            net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
     }
 
     @Test("a fetch interrupted by a full disk resumes when there is space")
@@ -262,9 +280,9 @@ struct ImagesTests {
         net.run(1_500)
         for id in ids {
             let client = net.connectClient(1)
-            _ = net.ask(1, client, .images(.append(id: id, at: 0, isChecked: false)), for: 500)
-            _ = net.ask(1, client, piece(0..<100), for: 200)
-            _ = net.ask(1, client, .images(.finish), for: 200)
+            _ = net.send(1, client, .images(.append(id: id, at: 0, hasChecksum: false)), for: 500)
+            _ = net.send(1, client, piece(0..<100), for: 200)
+            _ = net.send(1, client, .images(.finish), for: 200)
         }
         net.images[2].fullUntil = .max
         net.heal()
@@ -280,40 +298,40 @@ struct ImagesTests {
         var net = ready()
         make(&net, "a")
         let client = net.connectClient(1)
-        func refusal(_ id: String, _ command: ImageCommand) -> NodeNet.Heard {
-            .told(.serviceFailed(service: Images.number, key: id, .invalidRequest))
+        func refusal(_ id: String, _ command: ImageCommand) -> NodeNet.Received {
+            .reply(.serviceFailed(service: Images.number, key: id, .invalidRequest))
         }
         let new = NewImage(length: 1, name: "", metadata: "", at: WallTime(milliseconds: 0))
         let huge = AddedPieces(
             start: 0,
             pieces: [UInt64.max, 1].map {
                 ImagePiece(length: $0, hash: [UInt8](repeating: 0, count: 32))
-            }, holders: [], turn: 0, epoch: net[1].state.images.coordinator?.epoch ?? 0)
+            }, holders: [], lease: 0, epoch: net[1].state.images.coordinator?.epoch ?? 0)
         let cases: [(String, ImageCommand)] = [
             ("/../../x", .make(new)), ("", .make(new)), ("a", .add(huge)), ("a", .take),
             ("a", .lose(node(1), from: 0)), ("b", .appoint(node(2))),
         ]
         for (id, command) in cases where !id.isEmpty {
             let request = ClientRequest.service(.image(id, command), request: nil)
-            #expect(net.ask(1, client, request) == [refusal(id, command)])
+            #expect(net.send(1, client, request) == [refusal(id, command)])
             let batch = ClientRequest.service(
                 ServiceMessage(Batch([.image(id, command)])), request: nil)
-            let answer = net.ask(1, client, batch)
-            guard case .told(.serviceFailed(_, _, .invalidRequest))? = answer.first else {
+            let answer = net.send(1, client, batch)
+            guard case .reply(.serviceFailed(_, _, .invalidRequest))? = answer.first else {
                 Issue.record("\(command) in a batch: \(answer)")
                 continue
             }
         }
-        #expect(!Images.isSound(.add(huge), for: "a"))
+        #expect(!Images.isValid(.add(huge), for: "a"))
     }
 
     @Test("a node deletes the files of images that were removed while it was away")
-    func orphanedLists() {
+    func orphanedFiles() {
         var net = ready()
         store(&net, "a")
         net.isolate(3)
         net.run(2_000)
-        _ = net.ask(1, net.connectClient(1), .service(.image("a", .remove), request: nil))
+        _ = net.send(1, net.connectClient(1), .service(.image("a", .remove), request: nil))
         net.heal()
         net.restart(3)
         net.run(6_000)
@@ -325,14 +343,16 @@ struct ImagesTests {
         var net = ready()
         make(&net, "a")
         let client = net.connectClient(1)
-        _ = net.ask(1, client, .images(.append(id: "a", at: 0, isChecked: false)))
+        _ = net.send(1, client, .images(.append(id: "a", at: 0, hasChecksum: false)))
         let epoch = net[1].state.images.coordinator?.epoch ?? 0
         net.isolate(3)
         net.run(2_000)
         #expect(net[1].state.images.coordinator?.node == node(2))
         #expect(net[1].state.images.coordinator?.epoch ?? 0 > epoch)
-        _ = net.ask(1, client, piece(0..<100), for: 300)
-        #expect(net.ask(1, client, .images(.finish)) == [.told(.images(.safe(100, isWhole: true)))])
+        _ = net.send(1, client, piece(0..<100), for: 300)
+        #expect(
+            net.send(1, client, .images(.finish)) == [.reply(.images(.safe(100, isComplete: true)))]
+        )
         #expect(net.marks.contains(.imageEpochPassed))
     }
 
@@ -363,24 +383,24 @@ struct ImagesTests {
         let reader = net.connectClient(id)
         let read = ClientRequest.images(.read(id: "a", offset: 0, count: 100))
         net.slowDisk = id
-        #expect(net.ask(id, reader, read, for: 6_000) == [.told(.images(.bytes(content)))])
-        #expect(net.ask(id, reader, read) == [.told(.images(.bytes(content)))])
+        #expect(net.send(id, reader, read, for: 6_000) == [.reply(.images(.bytes(content)))])
+        #expect(net.send(id, reader, read) == [.reply(.images(.bytes(content)))])
         // The image agent is the second in the node's list of agents.
         let agent = net[id].agents.rest.first
-        let checks = agent.files.filter {
-            if case .check = $0.value { true } else { false }
+        let checks = agent.fileOperations.filter {
+            if case .scrub = $0.value { true } else { false }
         }
         #expect(checks.count == 1)
         net.finishWrites()
-        #expect(net.ask(id, reader, read) == [.told(.images(.bytes(content)))])
-        #expect(net.heard(id, reader).count == 3)
+        #expect(net.send(id, reader, read) == [.reply(.images(.bytes(content)))])
+        #expect(net.received(id, reader).count == 3)
     }
 
     @Test("removing an image deletes its files")
     func removal() {
         var net = ready()
         store(&net, "a")
-        _ = net.ask(2, net.connectClient(2), .service(.image("a", .remove), request: nil))
+        _ = net.send(2, net.connectClient(2), .service(.image("a", .remove), request: nil))
         net.run(500)
         #expect(files(net, "a") == [nil, nil, nil])
         #expect(net[1].state.images.totalLength == 0)

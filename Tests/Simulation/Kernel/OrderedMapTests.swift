@@ -10,7 +10,7 @@ struct OrderedMapTests {
         var prng = Prng(seed: UInt64(seed))
         var map = OrderedMap<UInt64, UInt64>()
         var model: [UInt64: UInt64] = [:]
-        var held: [(OrderedMap<UInt64, UInt64>, [UInt64: UInt64])] = []
+        var copies: [(OrderedMap<UInt64, UInt64>, [UInt64: UInt64])] = []
         for round in 0..<12_000 {
             // Alternate between growing and shrinking, so that blocks split and merge.
             let growing = (round / 3_000) % 2 == 0
@@ -32,17 +32,17 @@ struct OrderedMapTests {
                 map.update(key, default: 5) { $0 &*= 3 }
                 model[key] = (model[key] ?? 5) &* 3
             case 8:
-                let least = map.popFirst()
-                #expect(least?.key == model.keys.min())
-                if let least { #expect(model.removeValue(forKey: least.key) == least.value) }
+                let lowest = map.popFirst()
+                #expect(lowest?.key == model.keys.min())
+                if let lowest { #expect(model.removeValue(forKey: lowest.key) == lowest.value) }
             default:
                 #expect(map[key] == model[key])
                 #expect(map.contains(key) == (model[key] != nil))
             }
-            if round % 1_500 == 0 { held.append((map, model)) }
+            if round % 1_500 == 0 { copies.append((map, model)) }
         }
-        held.append((map, model))
-        for (map, model) in held { expectSame(map, model, &prng) }
+        copies.append((map, model))
+        for (map, model) in copies { expectSame(map, model, &prng) }
     }
 
     private func expectSame(

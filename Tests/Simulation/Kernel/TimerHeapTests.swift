@@ -50,10 +50,10 @@ struct TimerHeapTests {
         var heap = TimerHeap<Int, Int>()
         for id in 0..<10_000 { heap.schedule(id, at: id) }
         func blocks(_ heap: TimerHeap<Int, Int>) -> Set<Int> {
-            let places = heap.order.blocks.map { block in
+            let addresses = heap.order.blocks.map { block in
                 block.keys.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) }
             }
-            return Set(places)
+            return Set(addresses)
         }
         let original = heap
         heap.schedule(0, at: 10_000)

@@ -6,13 +6,13 @@ import Testing
 private typealias Table = ServiceLog<Locks>
 
 extension ServiceLog<Locks> {
-    mutating func take(
+    mutating func acquire(
         _ owner: String, _ name: String = "a", shared: Bool = false, wait: Int64 = 0,
         lease: Int64 = 10
     ) -> LockAnswer? {
         apply(
             .acquire(
-                LockWish(
+                AcquireOptions(
                     owner: owner, isShared: shared, lease: .seconds(lease), wait: .seconds(wait))),
             to: name)
     }
@@ -42,16 +42,16 @@ struct LocksTests {
     @Test("an exclusive lock has one holder, and is released by its fence")
     func exclusive() {
         var table = Table()
-        #expect(table.take("ann") == .granted(table.grant("ann", 1)))
+        #expect(table.acquire("ann") == .granted(table.grant("ann", 1)))
         let view = LockView(
             holders: [table.grant("ann", 1)], holderCount: 1, waiters: [], waiterCount: 0)
-        #expect(table.take("bob") == .held(view))
+        #expect(table.acquire("bob") == .held(view))
         #expect(table.state() == view)
         #expect(table.apply(.release(fence: 7)) == .stale)
         #expect(table.apply(.release(fence: nil)) == .stale)
         #expect(table.apply(.release(fence: 1)) == .released(by: "ann", to: []))
         #expect(table.apply(.release(fence: 1)) == .free)
-        #expect(table.take("") == .granted(table.grant("", 7)))
+        #expect(table.acquire("") == .granted(table.grant("", 7)))
         #expect(table.apply(.release(fence: nil)) == .released(by: "", to: []))
         #expect(table.service.byteCount == 0 && table.service.nextExpiry == nil)
     }
@@ -59,39 +59,39 @@ struct LocksTests {
     @Test("waiters are served in order; a shared request never overtakes an exclusive one")
     func order() {
         var table = Table()
-        _ = table.take("ann", shared: true)
-        #expect(table.take("bob", shared: true) == .granted(table.grant("bob", 2, shared: true)))
-        #expect(table.take("eve", wait: 60) == nil)
+        _ = table.acquire("ann", shared: true)
+        #expect(table.acquire("bob", shared: true) == .granted(table.grant("bob", 2, shared: true)))
+        #expect(table.acquire("eve", wait: 60) == nil)
         for owner in ["cat", "dan"] {
-            #expect(table.take(owner, shared: true, wait: 60) == nil)
+            #expect(table.acquire(owner, shared: true, wait: 60) == nil)
         }
         #expect(table.apply(.release(fence: 1)) == .released(by: "ann", to: []))
         #expect(table.apply(.release(fence: 2)) == .released(by: "bob", to: ["eve"]))
-        #expect(table.late == [3: .granted(table.grant("eve", 7))])
+        #expect(table.lateAnswers == [3: .granted(table.grant("eve", 7))])
         #expect(table.apply(.release(fence: 7)) == .released(by: "eve", to: ["cat", "dan"]))
-        #expect(table.late[4] == .granted(table.grant("cat", 8, shared: true)))
-        #expect(table.late[5] == .granted(table.grant("dan", 9, shared: true)))
+        #expect(table.lateAnswers[4] == .granted(table.grant("cat", 8, shared: true)))
+        #expect(table.lateAnswers[5] == .granted(table.grant("dan", 9, shared: true)))
     }
 
     @Test("leases expire unless renewed, and waits time out")
     func leases() {
         var table = Table()
-        _ = table.take("ann", lease: 10)
-        _ = table.take("bob", wait: 60, lease: 5)
-        _ = table.take("cat", wait: 3)
+        _ = table.acquire("ann", lease: 10)
+        _ = table.acquire("bob", wait: 60, lease: 5)
+        _ = table.acquire("cat", wait: 3)
         #expect(table.service.nextExpiry == .zero + .seconds(3))
         table.expire(at: 3)
         let view = LockView(
             holders: [table.grant("ann", 1, left: 7)], holderCount: 1, waiters: ["bob"],
             waiterCount: 1)
-        #expect(table.late == [3: .held(view)])
+        #expect(table.lateAnswers == [3: .held(view)])
         #expect(
             table.apply(.renew(fence: 1, lease: .seconds(20)))
                 == .renewed(table.grant("ann", 1, left: 20)))
         table.expire(at: 22)
-        #expect(table.late[2] == nil)
+        #expect(table.lateAnswers[2] == nil)
         table.expire(at: 23)
-        #expect(table.late[2] == .granted(table.grant("bob", 7, left: 5)))
+        #expect(table.lateAnswers[2] == .granted(table.grant("bob", 7, left: 5)))
         #expect(table.apply(.renew(fence: 1, lease: .seconds(20))) == .stale)
         table.expire(at: 28)
         #expect(table.apply(.renew(fence: 7, lease: .seconds(20))) == .free)
@@ -100,13 +100,13 @@ struct LocksTests {
     @Test("a canceled request neither waits nor holds")
     func cancelled() {
         var table = Table()
-        _ = table.take("ann")
-        _ = table.take("bob", wait: 60)
-        _ = table.take("cat", wait: 60)
+        _ = table.acquire("ann")
+        _ = table.acquire("bob", wait: 60)
+        _ = table.acquire("cat", wait: 60)
         table.cancel(2)
         #expect(table.state()?.waiters == ["cat"])
         table.cancel(1)
-        #expect(table.late == [3: .granted(table.grant("cat", 5))])
+        #expect(table.lateAnswers == [3: .granted(table.grant("cat", 5))])
         table.cancel(9)
         table.cancel(3, "b")
         #expect(table.state()?.holderCount == 1)
@@ -115,7 +115,7 @@ struct LocksTests {
     @Test("a renewed lock is kept when its acquisition or renewal is canceled")
     func renewed() {
         var table = Table()
-        _ = table.take("ann")
+        _ = table.acquire("ann")
         _ = table.apply(.renew(fence: 1, lease: .seconds(10)))
         table.cancel(1)
         #expect(table.state()?.holderCount == 1)
@@ -126,21 +126,21 @@ struct LocksTests {
     }
 
     @Test("a grant reported late carries the remaining lease, or is stale once expired")
-    func toldLate() {
+    func reportedLate() {
         var table = Table()
         let answers = [LockAnswer.granted(table.grant("ann", 1)), .renewed(table.grant("ann", 1))]
-        _ = table.take("ann")
-        func told(_ answer: LockAnswer, at seconds: Int64) -> LockAnswer? {
+        _ = table.acquire("ann")
+        func completed(_ answer: LockAnswer, at seconds: Int64) -> LockAnswer? {
             let message = ServiceMessage(Locks.self, "a", answer: answer, toQuery: false)
-            return table.service.complete(message, at: .zero + .seconds(seconds))
+            return table.service.finalize(message, at: .zero + .seconds(seconds))
                 .answer(of: Locks.self)
         }
-        #expect(told(answers[0], at: 4) == .granted(table.grant("ann", 1, left: 6)))
-        #expect(told(answers[1], at: 4) == .renewed(table.grant("ann", 1, left: 6)))
-        for answer in answers { #expect(told(answer, at: 10) == .stale) }
+        #expect(completed(answers[0], at: 4) == .granted(table.grant("ann", 1, left: 6)))
+        #expect(completed(answers[1], at: 4) == .renewed(table.grant("ann", 1, left: 6)))
+        for answer in answers { #expect(completed(answer, at: 10) == .stale) }
         table.expire(at: 10)
-        _ = table.take("bob")
-        for answer in answers { #expect(told(answer, at: 11) == .stale) }
+        _ = table.acquire("bob")
+        for answer in answers { #expect(completed(answer, at: 11) == .stale) }
     }
 
     @Test("a client is not granted a lock that has passed to another owner by then")
@@ -148,27 +148,27 @@ struct LocksTests {
         var net = NodeNet.newest()
         let (leader, away) = (net.leader, net.followers[0])
         func acquire(_ owner: String, _ lease: Int64) -> ClientRequest {
-            let wish = LockWish(
+            let options = AcquireOptions(
                 owner: owner, isShared: false, lease: .seconds(lease), wait: .seconds(60))
-            return .service(.lock("a", .acquire(wish)), request: nil)
+            return .service(.lock("a", .acquire(options)), request: nil)
         }
         let (ann, bob, cat) = (
             net.connectClient(leader), net.connectClient(away), net.connectClient(leader)
         )
-        _ = net.ask(leader, ann, acquire("ann", 60))
-        _ = net.ask(away, bob, acquire("bob", 2))
-        _ = net.ask(leader, cat, acquire("cat", 60))
+        _ = net.send(leader, ann, acquire("ann", 60))
+        _ = net.send(away, bob, acquire("bob", 2))
+        _ = net.send(leader, cat, acquire("cat", 60))
         net.isolate(away)
         let fence = net[leader].state.services.state(of: Locks.self)?.holder
-        _ = net.ask(leader, ann, .service(.lock("a", .release(fence: fence)), request: nil))
+        _ = net.send(leader, ann, .service(.lock("a", .release(fence: fence)), request: nil))
         // Bob holds the lock for two seconds, and then Cat gets it.
         net.run(4_000)
-        #expect(net.heard(leader, cat).count == 1)
-        #expect(net.heard(away, bob) == [])
+        #expect(net.received(leader, cat).count == 1)
+        #expect(net.received(away, bob) == [])
         net.heal()
         net.run(2_000)
-        let over = ServiceMessage(Locks.self, "a", answer: .stale, toQuery: false)
-        #expect(net.heard(away, bob) == [.told(.answered(over))])
+        let stale = ServiceMessage(Locks.self, "a", answer: .stale, toQuery: false)
+        #expect(net.received(away, bob) == [.reply(.answered(stale))])
     }
 
     @Test("a grant that expired before the client's node learned of it is reported stale")
@@ -177,23 +177,23 @@ struct LocksTests {
         let (leader, away) = (net.leader, net.followers[0])
         let (bob, cat) = (net.connectClient(away), net.connectClient(leader))
         func acquire(_ lease: Int64, wait: Int64) -> ClientRequest {
-            let wish = LockWish(
+            let options = AcquireOptions(
                 owner: "", isShared: false, lease: .seconds(lease), wait: .seconds(wait))
-            return .lock("a", .acquire(wish))
+            return .lock("a", .acquire(options))
         }
         // The leader receives Bob's request, but his node receives nothing more.
         net.cuts.append((leader, away))
         net.step(away, .request(bob, acquire(2, wait: 0)))
         net.run(100)
         net.isolate(away)
-        #expect(net.ask(leader, cat, acquire(60, wait: 60), for: 1_000) == [])
+        #expect(net.send(leader, cat, acquire(60, wait: 60), for: 1_000) == [])
         net.run(1_200)
-        #expect(net.heard(leader, cat).count == 1)
-        #expect(net.heard(away, bob) == [])
+        #expect(net.received(leader, cat).count == 1)
+        #expect(net.received(away, bob) == [])
         net.heal()
         net.run(2_000)
-        let over = ServiceMessage(Locks.self, "a", answer: .stale, toQuery: false)
-        #expect(net.heard(away, bob) == [.told(.answered(over))])
+        let stale = ServiceMessage(Locks.self, "a", answer: .stale, toQuery: false)
+        #expect(net.received(away, bob) == [.reply(.answered(stale))])
     }
 
     @Test("a node that has just restarted does not report an old grant as a fresh one")
@@ -204,28 +204,29 @@ struct LocksTests {
         }
         let (leader, away) = (net.leader, net.followers[0])
         let first = net.connectClient(leader)
-        guard case .told(.sessionOpened(let session))? = net.ask(leader, first, .openSession).first
+        guard
+            case .reply(.sessionOpened(let session))? = net.send(leader, first, .openSession).first
         else {
             Issue.record("no session")
             return
         }
-        let wish = LockWish(owner: "", isShared: false, lease: .seconds(10), wait: .zero)
+        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(10), wait: .zero)
         let request = ClientRequest.service(
-            .lock("a", .acquire(wish)),
+            .lock("a", .acquire(options)),
             request: RequestNumbering(session: session, sequence: 1, acknowledgedBelow: 1))
         net.isolate(away)
-        #expect(net.ask(leader, first, request).count == 1)
+        #expect(net.send(leader, first, request).count == 1)
         net.restart(away)
         net.run(4_000)
         let second = net.connectClient(away)
-        #expect(net.ask(away, second, request) == [])
+        #expect(net.send(away, second, request) == [])
         net.heal()
         net.connectAll()
         net.run(2_000)
-        guard case .told(.answered(let answer))? = net.heard(away, second).first,
+        guard case .reply(.answered(let answer))? = net.received(away, second).first,
             case .granted(let grant)? = answer.answer(of: Locks.self)
         else {
-            Issue.record("\(net.heard(away, second))")
+            Issue.record("\(net.received(away, second))")
             return
         }
         #expect(grant.lease <= .seconds(6))
@@ -235,51 +236,51 @@ struct LocksTests {
     @Test("a deadlock is refused, with the owners in the cycle")
     func deadlock() {
         var table = Table()
-        _ = table.take("ann", "a")
-        _ = table.take("bob", "b")
-        _ = table.take("cat", "c")
-        #expect(table.take("ann", "b", wait: 9) == nil)
-        #expect(table.take("bob", "c", wait: 9) == nil)
-        #expect(table.take("cat", "a", wait: 9) == .deadlock(["ann", "bob", "cat"]))
-        #expect(table.take("ann", "a", wait: 9) == .deadlock(["ann"]))
-        #expect(table.take("", "a", wait: 9) == nil)
-        #expect(table.take("dan", "a", wait: 9) == nil)
+        _ = table.acquire("ann", "a")
+        _ = table.acquire("bob", "b")
+        _ = table.acquire("cat", "c")
+        #expect(table.acquire("ann", "b", wait: 9) == nil)
+        #expect(table.acquire("bob", "c", wait: 9) == nil)
+        #expect(table.acquire("cat", "a", wait: 9) == .deadlock(["ann", "bob", "cat"]))
+        #expect(table.acquire("ann", "a", wait: 9) == .deadlock(["ann"]))
+        #expect(table.acquire("", "a", wait: 9) == nil)
+        #expect(table.acquire("dan", "a", wait: 9) == nil)
         // An owner may wait twice: the node of the first request may be dead.
-        #expect(table.take("dan", "a", wait: 9) == nil)
+        #expect(table.acquire("dan", "a", wait: 9) == nil)
         // Bob waits behind Dan, who waits for Ann, who waits for Bob.
-        #expect(table.take("bob", "a", wait: 9) == .deadlock(["ann", "bob"]))
+        #expect(table.acquire("bob", "a", wait: 9) == .deadlock(["ann", "bob"]))
     }
 
     @Test("a repeated request does not deadlock with the owner's earlier wait")
-    func oldPlace() {
+    func repeatedWait() {
         var table = Table()
-        _ = table.take("ann", "a")
-        #expect(table.take("dan", "a", shared: true, wait: 9) == nil)
-        #expect(table.take("bob", "a", wait: 9) == nil)
-        #expect(table.take("dan", "a", shared: true, wait: 9) == nil)
-        #expect(table.take("bob", "a", wait: 9) == nil)
+        _ = table.acquire("ann", "a")
+        #expect(table.acquire("dan", "a", shared: true, wait: 9) == nil)
+        #expect(table.acquire("bob", "a", wait: 9) == nil)
+        #expect(table.acquire("dan", "a", shared: true, wait: 9) == nil)
+        #expect(table.acquire("bob", "a", wait: 9) == nil)
         // Waiting for a lock that she already holds is a deadlock.
-        #expect(table.take("ann", "a", shared: true, wait: 9) == .deadlock(["ann"]))
+        #expect(table.acquire("ann", "a", shared: true, wait: 9) == .deadlock(["ann"]))
     }
 
     @Test("a deadlock is found even when hundreds wait for one lock")
     func crowdedDeadlock() {
         var table = Table()
-        _ = table.take("zoe", "a")
-        _ = table.take("me", "b")
-        #expect(table.take("zoe", "b", wait: 9) == nil)
+        _ = table.acquire("zoe", "a")
+        _ = table.acquire("me", "b")
+        #expect(table.acquire("zoe", "b", wait: 9) == nil)
         // Each waits for all earlier ones.
         for number in 0..<300 {
-            _ = table.take("user\(number)", "own\(number)")
-            #expect(table.take("user\(number)", "a", wait: 9) == nil)
+            _ = table.acquire("user\(number)", "own\(number)")
+            #expect(table.acquire("user\(number)", "a", wait: 9) == nil)
         }
-        #expect(table.take("me", "a", wait: 9) == .deadlock(["zoe", "me"]))
+        #expect(table.acquire("me", "a", wait: 9) == .deadlock(["zoe", "me"]))
     }
 
     @Test("all locks are listed in order, a page at a time")
     func list() {
         var table = Table()
-        for number in 0..<501 { _ = table.take("ann", "n\(1_000 + number)") }
+        for number in 0..<501 { _ = table.acquire("ann", "n\(1_000 + number)") }
         guard case .list(let first, let next?) = table.service.answer(.list, of: "", at: .zero),
             case .list(let rest, nil) = table.service.answer(.list, of: next, at: .zero)
         else {
@@ -294,17 +295,17 @@ struct LocksTests {
         var table = Table()
         for name in ["a", "b", "c"] {
             for owner in ["ann", "", "cat"] {
-                _ = table.take(owner, name, shared: owner == "ann", wait: 50)
-                _ = table.take("dan", name, shared: true, wait: 20)
+                _ = table.acquire(owner, name, shared: owner == "ann", wait: 50)
+                _ = table.acquire("dan", name, shared: true, wait: 20)
             }
         }
         var copy = Table(
             service: try table.service.restored(), index: table.index, now: table.now,
-            late: table.late)
+            lateAnswers: table.lateAnswers)
         #expect(copy.service == table.service && copy.service.byteCount == table.service.byteCount)
         copy.expire(at: 30)
         table.expire(at: 30)
-        #expect(copy.service == table.service && copy.late == table.late)
+        #expect(copy.service == table.service && copy.lateAnswers == table.lateAnswers)
     }
 
     @Test("a waiting client is answered by its node; one that disconnects is skipped")
@@ -314,38 +315,40 @@ struct LocksTests {
         let (ann, bob, cat) = (
             net.connectClient(here), net.connectClient(there), net.connectClient(there)
         )
-        func wish(_ owner: String, wait: Int64) -> ClientRequest {
+        func acquire(_ owner: String, wait: Int64) -> ClientRequest {
             .lock(
                 "a",
                 .acquire(
-                    LockWish(
+                    AcquireOptions(
                         owner: owner, isShared: false, lease: .seconds(30), wait: .seconds(wait))))
         }
-        func told(_ heard: [NodeNet.Heard]) -> [LockAnswer] {
-            heard.compactMap {
-                guard case .told(.answered(let answer)) = $0 else { return nil }
+        func lockAnswers(_ replies: [NodeNet.Received]) -> [LockAnswer] {
+            replies.compactMap {
+                guard case .reply(.answered(let answer)) = $0 else { return nil }
                 return answer.answer(of: Locks.self)
             }
         }
-        guard case .granted(let first)? = told(net.ask(here, ann, wish("ann", wait: 0))).first
+        guard
+            case .granted(let first)? = lockAnswers(net.send(here, ann, acquire("ann", wait: 0)))
+                .first
         else {
             Issue.record("no lock")
             return
         }
-        #expect(net.ask(there, bob, wish("bob", wait: 60)) == [])
-        #expect(net.ask(there, cat, wish("cat", wait: 60)) == [])
+        #expect(net.send(there, bob, acquire("bob", wait: 60)) == [])
+        #expect(net.send(there, cat, acquire("cat", wait: 60)) == [])
         #expect(net[there].pendingCount == 0)
         // Longer than the request timeout. Waiting clients stay in the queue.
         net.run(7_000)
         net.step(there, .disconnected(bob))
         net.run(50)
-        _ = net.ask(here, ann, .lock("a", .release(fence: first.fence)))
-        guard case .granted(let second)? = told(net.heard(there, cat)).first else {
+        _ = net.send(here, ann, .lock("a", .release(fence: first.fence)))
+        guard case .granted(let second)? = lockAnswers(net.received(there, cat)).first else {
             Issue.record("no lock for the next")
             return
         }
         #expect(second.owner == "cat" && second.fence > first.fence)
-        #expect(net.heard(there, bob) == [])
+        #expect(net.received(there, bob) == [])
     }
 
     @Test("a lock can be released when the state is full")
@@ -354,11 +357,11 @@ struct LocksTests {
             if $0.id == NodeID(3) { $0.limits.stateBytes = 1 }
         }
         let (ann, bob) = (net.connectClient(1), net.connectClient(3))
-        let wish = LockWish(owner: "", isShared: false, lease: .seconds(60), wait: .zero)
-        _ = net.ask(1, ann, .lock("a", .acquire(wish)))
+        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(60), wait: .zero)
+        _ = net.send(1, ann, .lock("a", .acquire(options)))
         let refused = ServerMessage.serviceFailed(service: Locks.number, key: "b", .stateFull)
-        #expect(net.ask(3, bob, .lock("b", .acquire(wish))) == [.told(refused)])
-        _ = net.ask(3, bob, .lock("a", .release(fence: nil)))
+        #expect(net.send(3, bob, .lock("b", .acquire(options))) == [.reply(refused)])
+        _ = net.send(3, bob, .lock("a", .release(fence: nil)))
         #expect(net[1].state.services.state(of: Locks.self)!.table.isEmpty)
     }
 
@@ -371,9 +374,10 @@ struct LocksTests {
         }
         let (leader, id) = (net.leader, net.followers[0])
         let (ann, bob) = (net.connectClient(leader), net.connectClient(id))
-        let wish = LockWish(owner: "", isShared: false, lease: .seconds(60), wait: .seconds(60))
-        _ = net.ask(leader, ann, .lock("a", .acquire(wish)))
-        _ = net.ask(id, bob, .lock("a", .acquire(wish)))
+        let options = AcquireOptions(
+            owner: "", isShared: false, lease: .seconds(60), wait: .seconds(60))
+        _ = net.send(leader, ann, .lock("a", .acquire(options)))
+        _ = net.send(id, bob, .lock("a", .acquire(options)))
         net.isolate(id)
         net.run(3_000)
         net.step(id, .disconnected(bob))
@@ -389,21 +393,22 @@ struct LocksTests {
     }
 
     @Test("a duplicate of a waiting command does not end the wait")
-    func copies() {
+    func duplicateCommand() {
         var net = NodeNet.newest()
         let (leader, id) = (net.leader, net.followers[0])
         let (ann, bob) = (net.connectClient(leader), net.connectClient(id))
-        let wish = LockWish(owner: "", isShared: false, lease: .seconds(60), wait: .seconds(60))
-        _ = net.ask(leader, ann, .lock("a", .acquire(wish)))
+        let options = AcquireOptions(
+            owner: "", isShared: false, lease: .seconds(60), wait: .seconds(60))
+        _ = net.send(leader, ann, .lock("a", .acquire(options)))
         // The node receives nothing from the leader for a while, and resends the command.
         net.cuts.append((leader, id))
-        net.step(id, .request(bob, .lock("a", .acquire(wish))))
+        net.step(id, .request(bob, .lock("a", .acquire(options))))
         net.run(300)
         net.heal()
         net.run(3_000)
-        #expect(net.heard(id, bob) == [])
-        _ = net.ask(leader, ann, .lock("a", .release(fence: nil)), for: 200)
-        #expect(net.heard(id, bob).count == 1)
+        #expect(net.received(id, bob) == [])
+        _ = net.send(leader, ann, .lock("a", .release(fence: nil)), for: 200)
+        #expect(net.received(id, bob).count == 1)
     }
 }
 

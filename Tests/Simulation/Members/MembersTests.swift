@@ -4,16 +4,16 @@ import Testing
 
 @Suite("Members: added, removed and replaced")
 struct MembersTests {
-    private func ask(
+    private func submit(
         _ net: inout NodeNet, _ id: UInt32, _ name: String, _ command: MemberCommand
-    ) -> [NodeNet.Heard] {
+    ) -> [NodeNet.Received] {
         let client = net.connectClient(id)
-        return net.ask(
+        return net.send(
             id, client, .service(.member(NodeID(name: name)!, command), request: nil), for: 3_000)
     }
 
     private let accepted = [
-        NodeNet.Heard.told(
+        NodeNet.Received.reply(
             .answered(
                 ServiceMessage(Members.self, "node3.2", answer: .accepted, toQuery: false)))
     ]
@@ -40,7 +40,7 @@ struct MembersTests {
         #expect(net[3].notReady == .notAdded && net[3].raft.log.lastIndex == LogIndex(1))
         #expect(net[1].newcomers == [new])
         #expect(net[1].connectedMembers.contains(new) && net[1].liveMembers == [node(1), node(2)])
-        #expect(ask(&net, 1, "node3.2", .add(replacing: node(3))) == accepted)
+        #expect(submit(&net, 1, "node3.2", .add(replacing: node(3))) == accepted)
         for id in UInt32(1)...3 {
             #expect(net[id].members == [node(1), node(2), new])
             #expect(net[id].learners == [] && net[id].isReady)
@@ -53,8 +53,8 @@ struct MembersTests {
         net.run(2_000)
         let client = net.connectClient(3)
         #expect(
-            net.ask(3, client, write("k", [1], as: nil))
-                == [.told(.registerWritten(key: "k", version: 1))])
+            net.send(3, client, write("k", [1], as: nil))
+                == [.reply(.registerWritten(key: "k", version: 1))])
     }
 
     @Test(
@@ -66,7 +66,7 @@ struct MembersTests {
         net.restart(3, incarnation: 999, isBlank: true)
         net.restart(3, incarnation: 999, isBlank: true, name: second)
         net.run(1_000)
-        #expect(ask(&net, 1, "node3.2", .add(replacing: node(3))) == accepted)
+        #expect(submit(&net, 1, "node3.2", .add(replacing: node(3))) == accepted)
         // No founder is called node3.2, so the node considers itself new until it learns its name.
         net.isolate(3)
         net.restart(3, incarnation: 1_000, isBlank: true, name: second)
@@ -79,7 +79,7 @@ struct MembersTests {
 
     @Test("a peer accepted as a newcomer is rejected once the log names another directory")
     func mistaken() {
-        var net = NodeNet(4) { $0.speakNewest() }
+        var net = NodeNet(4) { $0.supportAllVersions() }
         net.step(1, .found)
         net.run(1_000)
         for (newcomer, cut) in [(UInt32(2), UInt32(4)), (3, 4), (4, 2)] {
@@ -87,7 +87,7 @@ struct MembersTests {
             net.isolate(cut)
             for other in 1..<newcomer { net.connect(other, newcomer) }
             net.run(1_000)
-            _ = ask(&net, 1, "node\(newcomer)", .add(replacing: nil))
+            _ = submit(&net, 1, "node\(newcomer)", .add(replacing: nil))
             net.heal()
         }
         #expect(net[1].members.count == 4 && net[2].members.count == 3)
@@ -105,7 +105,7 @@ struct MembersTests {
     func removed() {
         var net = NodeNet.newest()
         let leader = net.leader
-        _ = ask(&net, leader, "node\(leader)", .remove)
+        _ = submit(&net, leader, "node\(leader)", .remove)
         #expect(net[leader].halted == .removed)
         #expect(net.leader != leader && net[net.leader].members.count == 2)
         // The remaining two nodes need each other for a majority.
@@ -117,8 +117,8 @@ struct MembersTests {
         net.run(50)
         net.step(next, .peerDown(node(other)))
         #expect(
-            net.ask(next, client, request) == [
-                .told(.serviceFailed(service: Members.number, key: "node\(next)", .majorityAtRisk))
+            net.send(next, client, request) == [
+                .reply(.serviceFailed(service: Members.number, key: "node\(next)", .majorityAtRisk))
             ])
         // The removed node is refused when it returns.
         net.heal()
@@ -128,7 +128,7 @@ struct MembersTests {
     }
 
     @Test("a node whose responses are lost does not count toward the remaining majority")
-    func unheard() {
+    func lostResponses() {
         var net = NodeNet.newest()
         let (leader, leaver, other) = (net.leader, net.followers[0], net.followers[1])
         net.cuts = [(other, leader)]
@@ -136,13 +136,13 @@ struct MembersTests {
         #expect(net.leader == leader && net[leader].core.peering.accepts(node(other)))
         let name = "node\(leaver)"
         // Another node may accept the removal, unaware of the cut link. The leader holds it back.
-        _ = ask(&net, leaver, name, .remove)
+        _ = submit(&net, leaver, name, .remove)
         net.run(3_000)
         #expect(net[leader].raft.quorum.voters.count == 3)
         let removal = ClientRequest.service(.member(node(leaver), .remove), request: nil)
         #expect(
-            net.ask(leader, net.connectClient(leader), removal) == [
-                .told(.serviceFailed(service: Members.number, key: name, .majorityAtRisk))
+            net.send(leader, net.connectClient(leader), removal) == [
+                .reply(.serviceFailed(service: Members.number, key: name, .majorityAtRisk))
             ])
         net.heal()
         net.run(3_000)
@@ -151,7 +151,7 @@ struct MembersTests {
 
     @Test("an operator founds a cluster with one node; the others join it")
     func created() throws {
-        var net = NodeNet(3) { $0.speakNewest() }
+        var net = NodeNet(3) { $0.supportAllVersions() }
         net.connect(1, 2)
         net.deliver()
         #expect(net[1].missingMembers == [node(3)])
@@ -159,7 +159,7 @@ struct MembersTests {
         net.deliver()
         net.run(1_000)
         #expect(net[1].isReady && net[1].members == [node(1)] && net[1].newcomers == [node(2)])
-        _ = ask(&net, 1, "node2", .add(replacing: nil))
+        _ = submit(&net, 1, "node2", .add(replacing: nil))
         #expect(net[2].isReady && net[2].members == [node(1), node(2)])
         net.step(1, .found)
         #expect(net[1].members == [node(1), node(2)])
@@ -167,7 +167,7 @@ struct MembersTests {
 
     /// Node 1 has founded a cluster, and node 2 asks to join it.
     private func foundedByOne() -> NodeNet {
-        var net = NodeNet(2) { $0.speakNewest() }
+        var net = NodeNet(2) { $0.supportAllVersions() }
         net.step(1, .found)
         net.run(1_000)
         net.connect(1, 2)
@@ -179,7 +179,7 @@ struct MembersTests {
     @Test("a founder that lost its disk and founded a second cluster halts on contact")
     func secondCluster() throws {
         var net = foundedByOne()
-        _ = ask(&net, 1, "node2", .add(replacing: nil))
+        _ = submit(&net, 1, "node2", .add(replacing: nil))
         let cluster = try #require(net[2].cluster)
         net.isolate(1)
         net.restart(1, incarnation: 999, isBlank: true)
@@ -196,7 +196,7 @@ struct MembersTests {
     @Test("a node that does not know its own address keeps the recorded one")
     func withoutAddress() {
         var net = NodeNet(1) {
-            $0.speakNewest()
+            $0.supportAllVersions()
             if $0.boot == Boot(1) { $0.address = "10.0.0.1:7000" }
         }
         net.run(3_000)
@@ -213,7 +213,7 @@ struct MembersTests {
     func learnerAway() {
         var net = foundedByOne()
         net.isolate(2)
-        _ = ask(&net, 1, "node2", .add(replacing: nil))
+        _ = submit(&net, 1, "node2", .add(replacing: nil))
         #expect(net[1].learners == [node(2)])
         net.restart(1)
         net.run(3_000)
@@ -225,10 +225,10 @@ struct MembersTests {
     }
 
     @Test("a leadership transfer can be requested through any node")
-    func chosen() {
+    func leadershipTransfer() {
         var net = NodeNet.newest()
         let next = net.followers[0]
-        _ = ask(&net, net.followers[1], "node\(next)", .lead)
+        _ = submit(&net, net.followers[1], "node\(next)", .lead)
         #expect(net.leader == next && net.marks.contains(.leaderReplaced))
     }
 }

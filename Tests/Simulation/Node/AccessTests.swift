@@ -13,8 +13,8 @@ private func token(
 }
 
 private func lock(_ name: String) -> ClientRequest {
-    let wish = LockWish(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
-    return .service(.lock(name, .acquire(wish)), request: nil)
+    let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
+    return .service(.lock(name, .acquire(options)), request: nil)
 }
 
 @Suite("What a token allows")
@@ -28,18 +28,18 @@ struct AccessTests {
         ])
     func scopes(_ entry: String, _ name: String, _ isAllowed: Bool) {
         let access = token(write: [entry])
-        #expect(access.allows(Need("lock", name, isWrite: true)) == isAllowed)
-        #expect(access.allows(Need("lock", name, isWrite: false)) == isAllowed)
-        #expect(!token(read: [entry]).allows(Need("lock", name, isWrite: true)))
-        #expect(token(read: [entry]).allows(Need("lock", name, isWrite: false)) == isAllowed)
+        #expect(access.allows(Permission("lock", name, isWrite: true)) == isAllowed)
+        #expect(access.allows(Permission("lock", name, isWrite: false)) == isAllowed)
+        #expect(!token(read: [entry]).allows(Permission("lock", name, isWrite: true)))
+        #expect(token(read: [entry]).allows(Permission("lock", name, isWrite: false)) == isAllowed)
     }
 
     @Test("listing needs access to all names of a kind, and a backup needs access to everything")
     func lists() {
-        let list = Need("lock", nil, isWrite: false)
+        let list = Permission("lock", nil, isWrite: false)
         #expect(token(read: ["lock*:"]).allows(list))
         #expect(!token(read: ["lock*:a"]).allows(list))
-        let everything = Need(Need.everything, nil, isWrite: false)
+        let everything = Permission(Permission.everything, nil, isWrite: false)
         #expect(token(read: ["*"]).allows(everything))
         #expect(!token(write: ["node*:", "lock*:"]).allows(everything))
     }
@@ -49,10 +49,12 @@ struct AccessTests {
 
     @Test("a token acts as its own user, and as others only with a user scope")
     func users() {
-        #expect(token("ann").allows(Need(Need.user, "ann", isWrite: true)))
-        #expect(!token("ann").allows(Need(Need.user, "ben", isWrite: true)))
-        #expect(token("ann", write: ["user:ben"]).allows(Need(Need.user, "ben", isWrite: true)))
-        #expect(!token().allows(Need(Need.user, "ann", isWrite: true)))
+        #expect(token("ann").allows(Permission(Permission.user, "ann", isWrite: true)))
+        #expect(!token("ann").allows(Permission(Permission.user, "ben", isWrite: true)))
+        #expect(
+            token("ann", write: ["user:ben"]).allows(
+                Permission(Permission.user, "ben", isWrite: true)))
+        #expect(!token().allows(Permission(Permission.user, "ann", isWrite: true)))
     }
 
     @Test("a token round-trips through its encoding")
@@ -63,7 +65,7 @@ struct AccessTests {
 }
 
 /// A single-node cluster that requires tokens.
-private struct Guarded {
+private struct ClosedNode {
     private var node: Node
     private var out = Outbox<NodeEffect>()
     private var now = Instant.zero
@@ -78,7 +80,7 @@ private struct Guarded {
         configuration.limits.pendingBytes = pendingBytes
         node = try Node(configuration, durable: DurableState(), now: now)
         _ = step(.wallClock(WallTime(milliseconds: 1_000_000)))
-        for _ in 0..<40 { _ = pass(.milliseconds(100)) }
+        for _ in 0..<40 { _ = advance(.milliseconds(100)) }
         #expect(node.isReady && node.state.clusterVersion == NodeConfiguration.newestVersion)
         _ = step(.wallClock(WallTime(milliseconds: 1_000_000)))
         _ = step(.connected(client))
@@ -86,7 +88,7 @@ private struct Guarded {
 
     /// Steps the node until it is idle, and returns the effects addressed to clients.
     mutating func step(_ event: NodeEvent) -> [NodeEffect] {
-        var heard: [NodeEffect] = []
+        var clientEffects: [NodeEffect] = []
         var events = [event]
         while !events.isEmpty {
             node.step(events.removeFirst(), at: now, into: &out)
@@ -94,7 +96,7 @@ private struct Guarded {
                 switch effect {
                 case .persist(_, let token): events.append(.persisted(token))
                 case .saveSnapshot(_, let token): events.append(.snapshotSaved(token))
-                case .reply, .deliver, .close: heard.append(effect)
+                case .reply, .deliver, .close: clientEffects.append(effect)
                 default: break
                 }
             }
@@ -102,35 +104,35 @@ private struct Guarded {
             out.removeAll()
             if events.isEmpty, let due = node.deadline, due <= now { events.append(.tick) }
         }
-        return heard
+        return clientEffects
     }
 
-    mutating func pass(_ time: Interval) -> [NodeEffect] {
+    mutating func advance(_ time: Interval) -> [NodeEffect] {
         now = now + time
         return step(.tick)
     }
 
-    mutating func ask(_ request: ClientRequest, with access: Access?) -> [NodeEffect] {
+    mutating func send(_ request: ClientRequest, with access: Access?) -> [NodeEffect] {
         _ = step(.access(client, access, lasts: false))
         return step(.request(client, request))
     }
 
     mutating func error(_ request: ClientRequest, with access: Access?) -> RequestError? {
-        guard case .reply(_, .serviceFailed(_, _, let error))? = ask(request, with: access).first
+        guard case .reply(_, .serviceFailed(_, _, let error))? = send(request, with: access).first
         else { return nil }
         return error
     }
 
-    func refusal(of question: ServiceMessage, _ access: Access) -> RequestError? {
-        node.refusal(of: question, by: access)
+    func refusal(of message: ServiceMessage, _ access: Access) -> RequestError? {
+        node.refusal(of: message, by: access)
     }
 }
 
 @Suite("A node that requires tokens")
-struct GuardedNodeTests {
+struct ClosedNodeTests {
     @Test("a request that the token does not allow is refused")
     func requests() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         #expect(node.error(lock("ab"), with: nil) == .unauthenticated)
         #expect(node.error(lock("ab"), with: token(write: ["lock:a"])) == .forbidden)
         #expect(node.error(lock("ab"), with: token(read: ["*"])) == .forbidden)
@@ -142,7 +144,7 @@ struct GuardedNodeTests {
 
     @Test("all commands of a batch must be allowed")
     func batches() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         let batch = Batch(
             ["a", "b"].map { .cache($0, .put([0x31], ifVersion: nil, life: nil)) })
         let request = ClientRequest.service(ServiceMessage(batch), request: nil)
@@ -152,7 +154,7 @@ struct GuardedNodeTests {
 
     @Test("a list's start key is not authorized as a resource name")
     func lists() throws {
-        let node = try Guarded()
+        let node = try ClosedNode()
         let list = ServiceMessage.locks(.list, "a")
         #expect(node.refusal(of: list, token(write: ["lock*:a"])) == .forbidden)
         #expect(node.refusal(of: list, token(read: ["lock*:"])) == nil)
@@ -160,21 +162,21 @@ struct GuardedNodeTests {
 
     @Test("a caller cannot act as another user")
     func users() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         let create = ClientRequest.chat(.createRoom(name: "tea", creator: "ben", description: ""))
         #expect(
-            node.ask(create, with: token("ann", write: ["room*:"]))
+            node.send(create, with: token("ann", write: ["room*:"]))
                 == [.reply(node.client, .chat(.createFailed(.forbidden)))])
         #expect(node.marks.contains(.accessRefused))
     }
 
     @Test("access to an unknown room is checked again once the node is up to date")
     func unknownRooms() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         let join = ClientRequest.chat(
             .joinRoom(room: UniqueID(high: 1, low: 2), user: "ann", since: nil))
         #expect(
-            node.ask(join, with: token("ann", write: ["room:tea"]))
+            node.send(join, with: token("ann", write: ["room:tea"]))
                 == [
                     .reply(
                         node.client,
@@ -185,7 +187,7 @@ struct GuardedNodeTests {
 
     @Test("revoked tokens are refused, and their connections are closed")
     func revocations() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         let operatorAccess = token(write: ["node*:"])
         let ann = token("ann", write: ["*"])
         let other = ConnectionID(slot: 2, generation: 1)
@@ -195,7 +197,7 @@ struct GuardedNodeTests {
             ServiceMessage(Revocations.self, "web/ann", command: RevocationCommand.revoke),
             request: nil)
         #expect(node.error(revoke, with: token(write: ["lock*:"])) == .forbidden)
-        #expect(node.ask(revoke, with: operatorAccess).contains(.close(other, .noAccess)))
+        #expect(node.send(revoke, with: operatorAccess).contains(.close(other, .noAccess)))
         // A driver may have accepted the token before it learned of the revocation.
         let late = ConnectionID(slot: 3, generation: 1)
         _ = node.step(.connected(late))
@@ -205,21 +207,21 @@ struct GuardedNodeTests {
     }
 
     @Test("a persistent connection closes when its token expires, or if none arrives in time")
-    func ends() throws {
-        var node = try Guarded()
+    func tokenExpiry() throws {
+        var node = try ClosedNode()
         _ = node.step(.access(node.client, token("ann", life: 5_000), lasts: true))
-        #expect(node.pass(.seconds(64)) == [])
-        #expect(node.pass(.seconds(2)) == [.close(node.client, .noAccess)])
+        #expect(node.advance(.seconds(64)) == [])
+        #expect(node.advance(.seconds(2)) == [.close(node.client, .noAccess)])
         #expect(node.marks.contains(.accessEnded))
         _ = node.step(.connected(node.client))
         _ = node.step(.access(node.client, nil, lasts: true))
-        #expect(node.pass(.seconds(9)) == [])
-        #expect(node.pass(.seconds(2)) == [.close(node.client, .noAccess)])
+        #expect(node.advance(.seconds(9)) == [])
+        #expect(node.advance(.seconds(2)) == [.close(node.client, .noAccess)])
     }
 
     @Test("a newer token replaces the old one only if it allows at least as much")
     func renewal() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         _ = node.step(.access(node.client, token("ann", write: ["room*:"]), lasts: true))
         let newer = token("ann", write: ["room*:", "lock*:"], life: 2 * hour)
         #expect(node.step(.access(node.client, newer, lasts: true)) == [])
@@ -229,12 +231,13 @@ struct GuardedNodeTests {
     }
 
     @Test("a caller with most of the waiting requests does not lock others out")
-    func crowds() throws {
-        var node = try Guarded(pendingBytes: 4_000)
+    func fairShare() throws {
+        var node = try ClosedNode(pendingBytes: 4_000)
         let (ann, ben) = (token("ann", write: ["*"]), token("ben", write: ["*"]))
         #expect(node.error(lock("a"), with: ben) == nil)
-        let wish = LockWish(owner: "x", isShared: false, lease: .seconds(9), wait: .seconds(9))
-        let wait = ClientRequest.service(.lock("a", .acquire(wish)), request: nil)
+        let options = AcquireOptions(
+            owner: "x", isShared: false, lease: .seconds(9), wait: .seconds(9))
+        let wait = ClientRequest.service(.lock("a", .acquire(options)), request: nil)
         var refused = 0
         for slot in 2..<100 {
             let connection = ConnectionID(slot: UInt32(slot), generation: 1)
@@ -244,23 +247,23 @@ struct GuardedNodeTests {
         }
         #expect(refused > 0 && refused < 98)
         #expect(node.error(wait, with: ann) == .overloaded)
-        #expect(node.ask(wait, with: ben) == [])
+        #expect(node.send(wait, with: ben) == [])
         #expect(node.error(lock("b"), with: ben) == nil)
     }
 
     @Test("a caller cannot use another caller's session")
     func otherCallers() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         let numbering = RequestNumbering(
             session: SessionID(9), sequence: 1, acknowledgedBelow: 1)
-        let wish = LockWish(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
-        let numbered = ClientRequest.service(.lock("a", .acquire(wish)), request: numbering)
+        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
+        let numbered = ClientRequest.service(.lock("a", .acquire(options)), request: numbering)
         #expect(node.error(numbered, with: token(write: ["lock*:"])) == .forbidden)
     }
 
     @Test("the token of an HTTP request does not carry over to a following WebSocket")
     func upgrade() throws {
-        var node = try Guarded()
+        var node = try ClosedNode()
         _ = node.step(.access(node.client, token("ann", write: ["*"]), lasts: false))
         #expect(node.step(.access(node.client, nil, lasts: true)) == [])
         #expect(node.step(.access(node.client, token("ben"), lasts: true)) == [])
@@ -269,13 +272,13 @@ struct GuardedNodeTests {
     @Test("canonically equivalent Unicode names are different users")
     func spellings() {
         let access = token("jos\u{E9}")
-        #expect(access.allows(Need(Need.user, "jos\u{E9}", isWrite: true)))
-        #expect(!access.allows(Need(Need.user, "jose\u{301}", isWrite: true)))
+        #expect(access.allows(Permission(Permission.user, "jos\u{E9}", isWrite: true)))
+        #expect(!access.allows(Permission(Permission.user, "jose\u{301}", isWrite: true)))
     }
 
     @Test("a node in watch mode refuses nothing")
     func watch() throws {
-        var node = try Guarded(.watch)
+        var node = try ClosedNode(.watch)
         #expect(node.error(lock("a"), with: nil) == nil)
     }
 }

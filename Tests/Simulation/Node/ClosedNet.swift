@@ -27,9 +27,9 @@ extension NodeNet {
     mutating func result(
         of message: ServiceMessage, _ connection: ConnectionID, at id: UInt32 = 1
     ) -> Result<ServiceMessage, RequestError> {
-        switch ask(id, connection, .service(message, request: nil)).first {
-        case .told(.answered(let answer))?: .success(answer)
-        case .told(.serviceFailed(_, _, let error))?: .failure(error)
+        switch send(id, connection, .service(message, request: nil)).first {
+        case .reply(.answered(let answer))?: .success(answer)
+        case .reply(.serviceFailed(_, _, let error))?: .failure(error)
         default: .failure(.outcomeUnknown)
         }
     }

@@ -4,7 +4,7 @@ import Testing
 @Suite("Node: draining")
 struct DrainTests {
     /// When each of these clients was disconnected, in milliseconds after the drain began.
-    private static func closings(
+    private static func closeTimes(
         _ net: inout NodeNet, _ id: UInt32, _ clients: [ConnectionID], within limit: Int64
     ) -> [Int64] {
         let start = net.now
@@ -12,7 +12,7 @@ struct DrainTests {
         net.step(id, .drain)
         for _ in 0..<limit {
             for client in clients where closed[client] == nil {
-                if net.heard(id, client).last == .closed(.serviceRestart) {
+                if net.received(id, client).last == .closed(.serviceRestart) {
                     closed[client] = (net.now - start).milliseconds
                 }
             }
@@ -31,8 +31,8 @@ struct DrainTests {
         #expect(!net[old].isReady)
         net.run(1_000)
         #expect(net[old].halted == .drained)
-        #expect(net.heard(old, client) == [.closed(.serviceRestart)])
-        #expect(!net.hasSpokenAfterHalt)
+        #expect(net.received(old, client) == [.closed(.serviceRestart)])
+        #expect(!net.hasEffectsAfterHalt)
         #expect(net.leaders.count == 1 && net.leader != old)
     }
 
@@ -49,7 +49,7 @@ struct DrainTests {
         #expect(net[id].halted == nil)
         net.run(20)
         #expect(net[id].halted == .drained && !net.hasSpun)
-        #expect(net.heard(id, client).last == .closed(.serviceRestart))
+        #expect(net.received(id, client).last == .closed(.serviceRestart))
     }
 
     @Test("clients are closed in random order over a period that grows with their number")
@@ -57,7 +57,7 @@ struct DrainTests {
         var net = NodeNet.ready()
         let id = net.followers[0]
         let clients = (0..<200).map { _ in net.connectClient(id) }
-        let times = Self.closings(&net, id, clients, within: 2_000)
+        let times = Self.closeTimes(&net, id, clients, within: 2_000)
         #expect(times.count == 200)
         #expect(times.max() ?? 0 > 300 && times.max() ?? 0 <= 401)
         // The disconnects are spread roughly evenly over the tenths of the period.
@@ -74,7 +74,7 @@ struct DrainTests {
         var net = NodeNet.ready { $0.limits.drainSpan = .milliseconds(100) }
         let id = net.followers[0]
         let clients = (0..<200).map { _ in net.connectClient(id) }
-        let times = Self.closings(&net, id, clients, within: 2_000)
+        let times = Self.closeTimes(&net, id, clients, within: 2_000)
         #expect(times.count == 200 && times.max() ?? 0 <= 101)
     }
 
@@ -84,38 +84,38 @@ struct DrainTests {
         let id = net.followers[0]
         let (client, other) = (net.connectClient(id), net.connectClient(id))
         let room = net.createRoom(id, client, "tea")
-        _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
         for _ in 0..<40 { _ = net.connectClient(id) }
-        let before = net.heard(id, client).count
+        let before = net.received(id, client).count
         // The message does not reach the leader before the client is due to be closed.
         net.cuts.append((id, net.leader))
-        net.step(id, .request(client, .chat(say(room, "ann", "last words", key: "k"))))
+        net.step(id, .request(client, .chat(sendMessage(room, "ann", "last words", key: "k"))))
         net.step(id, .drain)
         net.run(200)
-        #expect(net.heard(id, other).last == .closed(.serviceRestart))
-        net.step(id, .request(client, .chat(say(room, "ann", "too late", key: "l"))))
+        #expect(net.received(id, other).last == .closed(.serviceRestart))
+        net.step(id, .request(client, .chat(sendMessage(room, "ann", "too late", key: "l"))))
         net.heal()
         net.run(2_000)
-        let heard = Array(net.heard(id, client)[before...])
+        let received = Array(net.received(id, client)[before...])
         #expect(
-            heard.first
-                == .message(.messageFailed(room: room, clientMessageID: "l", .unavailable)))
+            received.first
+                == .chat(.messageFailed(room: room, clientMessageID: "l", .unavailable)))
         #expect(
-            heard.contains {
-                if case .message(.messageSent(room, _, 1, _, "k")) = $0 { true } else { false }
+            received.contains {
+                if case .chat(.messageSent(room, _, 1, _, "k")) = $0 { true } else { false }
             })
-        #expect(heard.last == .closed(.serviceRestart))
+        #expect(received.last == .closed(.serviceRestart))
         #expect(net[net.leader].state.members(of: room) == [], "it has left its room")
         #expect(net[id].halted == .drained)
     }
 
     @Test("a client that connects to a draining node is closed immediately")
-    func lateComer() {
+    func lateClient() {
         var net = NodeNet.ready()
         let id = net.followers[0]
         for _ in 0..<50 { _ = net.connectClient(id) }
         net.step(id, .drain)
         let late = net.connectClient(id)
-        #expect(net.heard(id, late) == [.closed(.serviceRestart)])
+        #expect(net.received(id, late) == [.closed(.serviceRestart)])
     }
 }

@@ -27,12 +27,12 @@ private struct ClosedNet {
             write: [Scope("*")].compactMap { $0 })
         let connection = net.connectClient(node)
         net.step(node, .access(connection, access, lasts: false))
-        _ = net.ask(node, connection, request, for: 10)
+        _ = net.send(node, connection, request, for: 10)
         return (node, connection)
     }
 
     /// Sends a request to node 1 without advancing time.
-    mutating func begin(_ request: ClientRequest, as user: String) -> (
+    mutating func sendNow(_ request: ClientRequest, as user: String) -> (
         node: UInt32, connection: ConnectionID
     ) {
         let access = Access(
@@ -45,15 +45,18 @@ private struct ClosedNet {
     }
 
     func answer(_ client: (node: UInt32, connection: ConnectionID)) -> ServiceMessage? {
-        guard case .told(.answered(let answer))? = net.heard(client.node, client.connection).last
+        guard
+            case .reply(.answered(let answer))? = net.received(client.node, client.connection).last
         else { return nil }
         return answer
     }
 
     func error(_ client: (node: UInt32, connection: ConnectionID)) -> RequestError? {
         guard
-            case .told(.serviceFailed(_, _, let error))? = net.heard(client.node, client.connection)
-                .last
+            case .reply(.serviceFailed(_, _, let error))? = net.received(
+                client.node, client.connection
+            )
+            .last
         else { return nil }
         return error
     }
@@ -77,7 +80,7 @@ private struct ClosedNet {
     }
 
     mutating func takeJob(_ queue: String) throws -> Delivery? {
-        var options = QueueWish()
+        var options = ReceiveOptions()
         options.isFinal = true
         let answer = try run(.queue(queue, .receive(options)), as: "worker")
         guard case .received(let jobs)? = answer.answer(of: Queues.self) else { return nil }
@@ -93,11 +96,13 @@ private func job(_ queue: String, size: Int = 10) -> ServiceMessage {
 }
 
 private func acquire(_ lock: String, wait: Interval = .zero) -> ServiceMessage {
-    .lock(lock, .acquire(LockWish(owner: "", isShared: false, lease: .seconds(900), wait: wait)))
+    .lock(
+        lock, .acquire(AcquireOptions(owner: "", isShared: false, lease: .seconds(900), wait: wait))
+    )
 }
 
 private func waitForJob(_ queue: String) -> ClientRequest {
-    var options = QueueWish()
+    var options = ReceiveOptions()
     options.wait = .seconds(60)
     return .service(.queue(queue, .receive(options)), request: nil)
 }
@@ -231,7 +236,7 @@ struct IsolationTests {
     }
 
     @Test("many waits that are canceled at once do not lock others out")
-    func endingWaits() throws {
+    func canceledWaits() throws {
         var cluster = ClosedNet(pendingRequests: 8)
         let waits = (0..<20).map { _ in cluster.send(waitForJob("q"), as: "ann") }
         for wait in waits { cluster.net.step(1, .disconnected(wait.connection)) }
@@ -244,7 +249,7 @@ struct IsolationTests {
     func roomLists() throws {
         var cluster = ClosedNet(pendingRequests: 16)
         for limit in UInt64(1)...40 {
-            _ = cluster.begin(
+            _ = cluster.sendNow(
                 .chat(.findRooms(RoomQuery(isGlobal: false, limit: limit))), as: "ann")
             // The first two arrive together, so the second waits for the next read round, as do all
             // later ones.
@@ -261,7 +266,7 @@ struct IsolationTests {
     @Test("the stored answers to waits stay small, however many there are")
     func lateAnswers() throws {
         var cluster = ClosedNet()
-        var options = QueueWish()
+        var options = ReceiveOptions()
         (options.wait, options.isFinal) = (.seconds(60), true)
         for _ in 0..<100 {
             let worker = cluster.send(
@@ -287,7 +292,7 @@ struct IsolationTests {
         var net = NodeNet.newest { $0.limits.stateBytes = 1 << 20 }
         let client = net.connectClient(1)
         for _ in 0..<110 {
-            _ = net.ask(1, client, .service(job("q", size: 10_000), request: nil), for: 5)
+            _ = net.send(1, client, .service(job("q", size: 10_000), request: nil), for: 5)
         }
         #expect((1_048_576..<1_060_000).contains(net[1].state.byteCount))
     }

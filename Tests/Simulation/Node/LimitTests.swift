@@ -18,20 +18,20 @@ struct LimitTests {
         net.run(1_000)
         for _ in 0..<7 { net.step(1, .request(client, .readRegister(key: "k"))) }
         net.run(50)
-        let refused = NodeNet.Heard.told(.registerFailed(key: "k", .rateLimited))
-        #expect(net.heard(1, client).filter { $0 == refused }.count == 2)
-        #expect(net.heard(1, client).count == 7)
+        let refused = NodeNet.Received.reply(.registerFailed(key: "k", .rateLimited))
+        #expect(net.received(1, client).filter { $0 == refused }.count == 2)
+        #expect(net.received(1, client).count == 7)
         #expect(net.marks.contains(.rateLimitHit))
         // The bucket gets a token every 100 ms, and another client has its own bucket.
         net.run(50)
-        #expect(net.ask(1, client, .readRegister(key: "k")) != [refused])
-        #expect(net.ask(1, client, .readRegister(key: "k"), for: 0) == [refused])
-        #expect(net.ask(1, other, .readRegister(key: "k")) != [refused])
+        #expect(net.send(1, client, .readRegister(key: "k")) != [refused])
+        #expect(net.send(1, client, .readRegister(key: "k"), for: 0) == [refused])
+        #expect(net.send(1, other, .readRegister(key: "k")) != [refused])
         // A longer pause does not allow more than the burst.
         net.run(60_000)
-        let before = net.heard(1, client).filter { $0 == refused }.count
+        let before = net.received(1, client).filter { $0 == refused }.count
         for _ in 0..<7 { net.step(1, .request(client, .readRegister(key: "k"))) }
-        #expect(net.heard(1, client).filter { $0 == refused }.count == before + 2)
+        #expect(net.received(1, client).filter { $0 == refused }.count == before + 2)
     }
 
     @Test("over a long period, exactly the configured rate is accepted")
@@ -39,12 +39,12 @@ struct LimitTests {
         var clients = Clients()
         let client = ConnectionID(slot: 1, generation: 0)
         clients.open(client, .zero)
-        var taken = 0
+        var accepted = 0
         for millisecond in 0..<10_000 {
             let now = Instant.zero + .milliseconds(Int64(millisecond))
-            if clients.spend(client, rate: 50, burst: 20, now) { taken += 1 }
+            if clients.tryConsume(client, rate: 50, burst: 20, now) { accepted += 1 }
         }
-        #expect(taken == 519, "20 at once, then one each 20 ms")
+        #expect(accepted == 519, "20 at once, then one each 20 ms")
     }
 
     @Test("an expensive request counts as several")
@@ -52,10 +52,10 @@ struct LimitTests {
         var clients = Clients()
         let client = ConnectionID(slot: 1, generation: 0)
         clients.open(client, .zero)
-        let taken = [(30, 0), (1, 1_000), (1, 1_200)].map { cost, time in
-            clients.spend(client, cost, rate: 10, burst: 20, .zero + .milliseconds(time))
+        let accepted = [(30, 0), (1, 1_000), (1, 1_200)].map { cost, time in
+            clients.tryConsume(client, cost, rate: 10, burst: 20, .zero + .milliseconds(time))
         }
-        #expect(taken == [true, false, true])
+        #expect(accepted == [true, false, true])
     }
 
     @Test("a room list is truncated to a size that clients accept")
@@ -65,18 +65,18 @@ struct LimitTests {
             description: String(repeating: "x", count: 4_000), creator: "ann", memberCount: 0,
             admin: .node(node(1)))
         let rooms = [RoomSummary](repeating: room, count: 10_001)
-        #expect((100...130).contains(ChatAgent.fitting(rooms).count))
+        #expect((100...130).contains(ChatAgent.truncated(rooms).count))
         // In JSON, each of these characters takes six bytes.
         var worst = room
         worst.description = String(repeating: "\u{1}", count: 4_000)
-        let list = ChatAgent.fitting([RoomSummary](repeating: worst, count: 300))
+        let list = ChatAgent.truncated([RoomSummary](repeating: worst, count: 300))
         #expect((40...45).contains(list.count))
         // The address and the name of the cluster that hosts a room take space, too.
         let name = ClusterName(String(repeating: "c", count: 2_000))
         let foreign = RoomSummary(
             id: room.id, name: "tea", description: "", memberCount: 0, admin: .cluster(name),
             address: String(repeating: "a", count: 2_000))
-        let far = ChatAgent.fitting([RoomSummary](repeating: foreign, count: 300))
+        let far = ChatAgent.truncated([RoomSummary](repeating: foreign, count: 300))
         #expect((100...130).contains(far.count))
     }
 
@@ -88,9 +88,9 @@ struct LimitTests {
         for round in 1...2 {
             for _ in 0..<12 { net.step(id, .request(client, .chat(.discoverRooms))) }
             net.run(200)
-            let heard = net.heard(id, client)
-            #expect(heard.count { $0 == .told(.failed(.overloaded)) } == 4 * round)
-            #expect(heard.count { $0 == .message(.globalRoomsList([])) } == 8 * round)
+            let received = net.received(id, client)
+            #expect(received.count { $0 == .reply(.failed(.overloaded)) } == 4 * round)
+            #expect(received.count { $0 == .chat(.globalRoomsList([])) } == 8 * round)
         }
     }
 
@@ -103,16 +103,16 @@ struct LimitTests {
         for client in clients { net.step(id, .request(client, .chat(.discoverRooms))) }
         net.run(100)
         // All clients get the same copy of the list in memory.
-        var places: Set<Int> = []
+        var addresses: Set<Int> = []
         for client in clients {
-            guard case .message(.globalRoomsList(let rooms, _))? = net.heard(id, client).last else {
+            guard case .chat(.globalRoomsList(let rooms, _))? = net.received(id, client).last else {
                 Issue.record("\(client) was given no list")
                 continue
             }
             #expect(rooms.count == 100)
-            places.insert(rooms.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) })
+            addresses.insert(rooms.withUnsafeBufferPointer { Int(bitPattern: $0.baseAddress) })
         }
-        #expect(places.count < 5)
+        #expect(addresses.count < 5)
     }
 
     // MARK: Rooms and members
@@ -123,11 +123,11 @@ struct LimitTests {
         let client = net.connectClient(1)
         let tea = net.createRoom(1, client, "tea")
         _ = net.createRoom(1, client, "coffee")
-        func create(_ name: String) -> [NodeNet.Heard] {
-            net.ask(1, client, .createRoom(name: name, creator: "ann", description: ""))
+        func create(_ name: String) -> [NodeNet.Received] {
+            net.send(1, client, .createRoom(name: name, creator: "ann", description: ""))
         }
-        #expect(create("milk") == [.message(.createFailed(.roomLimit))])
-        #expect(create("tea") == [.message(.createFailed(.nameTaken, room: tea))])
+        #expect(create("milk") == [.chat(.createFailed(.roomLimit))])
+        #expect(create("tea") == [.chat(.createFailed(.nameTaken, room: tea))])
     }
 
     @Test("a full room refuses new users, but its members can rejoin")
@@ -135,19 +135,19 @@ struct LimitTests {
         var net = NodeNet.ready { $0.limits.memberLimit = 2 }
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
-        func join(_ user: String) -> NodeNet.Heard? {
-            net.ask(1, client, .joinRoom(room: room, user: user, since: nil)).first
+        func join(_ user: String) -> NodeNet.Received? {
+            net.send(1, client, .joinRoom(room: room, user: user, since: nil)).first
         }
         for user in ["ann", "bob", "ann"] {
-            guard case .message(.joined)? = join(user) else {
-                Issue.record("\(user) is not taken")
+            guard case .chat(.joined)? = join(user) else {
+                Issue.record("\(user) could not join")
                 continue
             }
         }
-        #expect(join("eve") == .message(.joinFailed(room: room, .roomFull)))
-        _ = net.ask(1, client, .leaveRoom(room: room, user: "bob"))
-        guard case .message(.joined)? = join("eve") else {
-            Issue.record("eve is not taken")
+        #expect(join("eve") == .chat(.joinFailed(room: room, .roomFull)))
+        _ = net.send(1, client, .leaveRoom(room: room, user: "bob"))
+        guard case .chat(.joined)? = join("eve") else {
+            Issue.record("eve could not join")
             return
         }
     }
@@ -156,11 +156,11 @@ struct LimitTests {
     func longAnswers() {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
-        _ = net.ask(1, client, write("k", [UInt8](repeating: 1, count: 60_000), as: nil))
+        _ = net.send(1, client, write("k", [UInt8](repeating: 1, count: 60_000), as: nil))
         for _ in 0..<300 { net.step(1, .request(client, .readRegister(key: "k"))) }
         net.run(500)
-        #expect(net.heard(1, client).count == 301)
-        #expect(net.mostEffects < 100)
+        #expect(net.received(1, client).count == 301)
+        #expect(net.maxEffectsPerStep < 100)
     }
 
     @Test("slow readers do not prevent others from joining")
@@ -171,8 +171,8 @@ struct LimitTests {
         let join = ChatRequest.joinRoom(room: room, user: "ann", since: nil)
         let slow = (0..<65).map { _ in net.connectClient(1) }
         for reader in slow { net.step(1, .backlog(reader, bytes: 4 << 20)) }
-        guard case .message(.joined)? = net.ask(1, client, join).first else {
-            Issue.record("ann is not taken")
+        guard case .chat(.joined)? = net.send(1, client, join).first else {
+            Issue.record("ann could not join")
             return
         }
     }
@@ -187,14 +187,14 @@ struct LimitTests {
             ("\u{A0}ann", false), ("an\u{0}n", false), ("an\tn", false), ("an\u{9B}n", false),
             ("an\u{7F}n", false), ("an\u{FFFE}n", false), (" ", false), ("\u{3000}", false),
         ])
-    func names(name: String, isTaken: Bool) {
-        #expect(TextRules.isName(name) == isTaken)
+    func names(name: String, isAccepted: Bool) {
+        #expect(TextRules.isName(name) == isAccepted)
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
-        let answer = net.ask(
+        let answer = net.send(
             1, client, .createRoom(name: name, creator: "ann", description: "")
         ).first
-        #expect((answer == .message(.createFailed(.invalidRequest))) == !isTaken)
+        #expect((answer == .chat(.createFailed(.invalidRequest))) == !isAccepted)
     }
 
     @Test("descriptions have no control characters except tabs and line breaks")
@@ -204,7 +204,7 @@ struct LimitTests {
         }
         for text in ["\u{1}", "x\u{0}", "\u{9B}", String(repeating: "x", count: 4_097)] {
             let request = ChatRequest.createRoom(name: "tea", creator: "ann", description: text)
-            #expect(request.fault == .invalidRequest)
+            #expect(request.validationError == .invalidRequest)
         }
     }
 
@@ -216,8 +216,8 @@ struct LimitTests {
             ("a\u{0}b", false), ("\u{1B}[2J", false), ("a\u{7F}", false), ("\u{85}", false),
             ("a\u{9B}b", false), ("a\u{FFFF}", false), ("\u{FFFD}", true),
         ])
-    func contents(content: String, isTaken: Bool) {
-        #expect(TextRules.isContent(content) == isTaken)
+    func contents(content: String, isAccepted: Bool) {
+        #expect(TextRules.isContent(content) == isAccepted)
     }
 
     @Test("an invalid request is reported as such even if the room was not joined")
@@ -226,12 +226,12 @@ struct LimitTests {
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
         #expect(
-            net.ask(1, client, say(room, "ann", "\u{0}")) == [
-                .message(.messageFailed(room: room, clientMessageID: nil, .invalidContent))
+            net.send(1, client, sendMessage(room, "ann", "\u{0}")) == [
+                .chat(.messageFailed(room: room, clientMessageID: nil, .invalidContent))
             ])
         #expect(
-            net.ask(1, client, .joinRoom(room: room, user: "ann ", since: nil)) == [
-                .message(.joinFailed(room: room, .invalidRequest))
+            net.send(1, client, .joinRoom(room: room, user: "ann ", since: nil)) == [
+                .chat(.joinFailed(room: room, .invalidRequest))
             ])
     }
 }

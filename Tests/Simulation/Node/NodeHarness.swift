@@ -6,24 +6,24 @@ import SimNet
 /// Nodes 1...n on one clock, with instant disks and links that the test can cut. Everything that
 /// clients receive is recorded.
 struct NodeNet {
-    struct Letter {
+    struct Envelope {
         var from: UInt32
         var to: UInt32
         var message: PeerMessage
     }
 
     /// What a client received.
-    enum Heard: Equatable {
-        case message(ChatReply)
+    enum Received: Equatable {
+        case chat(ChatReply)
         /// Any message other than a chat reply.
-        case told(ServerMessage)
+        case reply(ServerMessage)
         case closed(CloseReason)
 
-        init(_ message: ServerMessage) {
-            if case .chat(let reply) = message {
-                self = .message(reply)
+        init(_ chat: ServerMessage) {
+            if case .chat(let reply) = chat {
+                self = .chat(reply)
             } else {
-                self = .told(message)
+                self = .reply(chat)
             }
         }
     }
@@ -31,31 +31,31 @@ struct NodeNet {
     var nodes: [Node]
     var disks: [DurableState]
     var now = Instant.zero
-    var letters: [Letter] = []
+    var inFlight: [Envelope] = []
     /// Directed pairs of nodes whose link is cut.
     var cuts: [(UInt32, UInt32)] = []
     var notes: [[Note]]
     /// Effects addressed to other clusters, each with the node that emitted it.
-    var outside: [(node: UInt32, effect: NodeEffect)] = []
+    var remoteEffects: [(node: UInt32, effect: NodeEffect)] = []
     /// True if a node's deadline was still due after many ticks.
     var hasSpun = false
     /// True if a node emitted an effect after `.halt`.
-    var hasSpokenAfterHalt = false
+    var hasEffectsAfterHalt = false
     /// The marks of all nodes.
     private(set) var marks = MarkSet()
     /// The node whose writes complete only with `finishWrites`.
     var slowDisk: UInt32?
     /// The image files of each node.
     var images: [ImageFiles]
-    private var unfinished: [NodeEvent] = []
+    private var pendingCompletions: [NodeEvent] = []
     var ticks = 0
     /// The largest number of effects that a node emitted in one step.
-    var mostEffects = 0
-    private var heard: [(node: UInt32, connection: ConnectionID, what: Heard)] = []
+    var maxEffectsPerStep = 0
+    private var received: [(node: UInt32, connection: ConnectionID, item: Received)] = []
     private var connections: UInt32 = 0
     private var boots: [UInt64]
     /// A node gets a new ID when its disk is replaced.
-    private(set) var names: [NodeID]
+    private(set) var nodeIDs: [NodeID]
     private let configure: (inout NodeConfiguration) -> Void
 
     static let wallStart: Int64 = 1_000_000
@@ -68,7 +68,7 @@ struct NodeNet {
         notes = ids.map { _ in [] }
         boots = ids.map { _ in 1 }
         images = ids.map { _ in ImageFiles() }
-        names = ids.map { node($0) }
+        nodeIDs = ids.map { node($0) }
         nodes = []
         for id in ids { nodes.append(make(id)) }
         for id in ids { step(id, .wallClock(WallTime(milliseconds: NodeNet.wallStart))) }
@@ -89,14 +89,14 @@ struct NodeNet {
         _ count: UInt32 = 3, configure: @escaping (inout NodeConfiguration) -> Void = { _ in }
     ) -> NodeNet {
         ready(count) {
-            $0.speakNewest()
+            $0.supportAllVersions()
             configure(&$0)
         }
     }
 
     private func make(_ id: UInt32, incarnation: UInt64? = nil) -> Node {
         var configuration = NodeConfiguration(
-            id: names[Int(id) - 1], members: names,
+            id: nodeIDs[Int(id) - 1], members: nodeIDs,
             incarnation: Incarnation(incarnation ?? UInt64(id) * 11),
             boot: Boot(boots[Int(id) - 1]), seed: UInt64(id) * 100 + boots[Int(id) - 1])
         // At the oldest version, nodes append no extra entries of their own. Tests that need a
@@ -132,8 +132,8 @@ struct NodeNet {
     // MARK: Links
 
     mutating func connect(_ a: UInt32, _ b: UInt32) {
-        step(a, .peerUp(names[Int(b) - 1]))
-        step(b, .peerUp(names[Int(a) - 1]))
+        step(a, .peerUp(nodeIDs[Int(b) - 1]))
+        step(b, .peerUp(nodeIDs[Int(a) - 1]))
     }
 
     mutating func connectAll() {
@@ -155,41 +155,42 @@ struct NodeNet {
 
     mutating func step(_ id: UInt32, _ event: NodeEvent) {
         var out = Outbox<NodeEffect>()
-        let place = Int(id) - 1
-        nodes[place].step(event, at: now, into: &out)
+        let slot = Int(id) - 1
+        nodes[slot].step(event, at: now, into: &out)
         marks.formUnion(out.marks)
-        mostEffects = max(mostEffects, out.effects.count)
+        maxEffectsPerStep = max(maxEffectsPerStep, out.effects.count)
         var completions: [NodeEvent] = []
         for effect in out.effects {
             switch effect {
             case .send(let to, let message):
                 let other = to.number
-                if names[Int(other) - 1] == to, !cuts.contains(where: { $0 == id && $1 == other }) {
-                    letters.append(Letter(from: id, to: other, message: message))
+                if nodeIDs[Int(other) - 1] == to, !cuts.contains(where: { $0 == id && $1 == other })
+                {
+                    inFlight.append(Envelope(from: id, to: other, message: message))
                 }
             case .persist(let write, let token):
-                disks[place].apply(write)
+                disks[slot].apply(write)
                 completions.append(.persisted(token))
             case .saveSnapshot(let snapshot, let token):
-                disks[place].snapshot = snapshot
-                disks[place].entries.removeAll { $0.index <= snapshot.point.index }
+                disks[slot].snapshot = snapshot
+                disks[slot].entries.removeAll { $0.index <= snapshot.point.index }
                 completions.append(.snapshotSaved(token))
-            case .reply(_, .chat(.answer)): outside.append((id, effect))
-            case .reply(let connection, let message): hear(id, connection, Heard(message))
+            case .reply(_, .chat(.answer)): remoteEffects.append((id, effect))
+            case .reply(let connection, let message): record(id, connection, Received(message))
             case .deliver(let connections, let message):
-                for connection in connections { hear(id, connection, Heard(message)) }
-            case .close(let connection, let reason): hear(id, connection, .closed(reason))
-            case .note(let note): notes[place].append(note)
+                for connection in connections { record(id, connection, Received(message)) }
+            case .close(let connection, let reason): record(id, connection, .closed(reason))
+            case .note(let note): notes[slot].append(note)
             case .halt(let reason):
-                if out.effects.last != .halt(reason) { hasSpokenAfterHalt = true }
-            case .call, .abandonCall: outside.append((id, effect))
+                if out.effects.last != .halt(reason) { hasEffectsAfterHalt = true }
+            case .call, .abandonCall: remoteEffects.append((id, effect))
             case .compactLog: break
             case .imageFile(let number, let step):
-                completions.append(.imageFile(number, images[place].perform(step)))
+                completions.append(.imageFile(number, images[slot].perform(step)))
             }
         }
         guard slowDisk != id else {
-            unfinished += completions
+            pendingCompletions += completions
             return
         }
         for completion in completions { step(id, completion) }
@@ -197,21 +198,21 @@ struct NodeNet {
 
     /// Completes the writes on the slow disk. If `last` is positive, that many writes stay pending
     /// and the disk stays slow.
-    mutating func finishWrites(but last: Int = 0) {
+    mutating func finishWrites(except last: Int = 0) {
         guard let id = slowDisk else { return }
         if last == 0 { slowDisk = nil }
-        let events = unfinished.dropLast(last)
-        unfinished = unfinished.suffix(last)
+        let events = pendingCompletions.dropLast(last)
+        pendingCompletions = pendingCompletions.suffix(last)
         for event in events { step(id, event) }
     }
 
     /// Delivers only the messages between image agents. All others stay in flight.
     mutating func deliverImages() {
-        while let place = letters.firstIndex(where: {
+        while let slot = inFlight.firstIndex(where: {
             if case .images = $0.message { true } else { false }
         }) {
-            let letter = letters.remove(at: place)
-            step(letter.to, .peer(names[Int(letter.from) - 1], letter.message))
+            let envelope = inFlight.remove(at: slot)
+            step(envelope.to, .peer(nodeIDs[Int(envelope.from) - 1], envelope.message))
         }
     }
 
@@ -226,29 +227,29 @@ struct NodeNet {
 
     mutating func deliver() {
         var limit = 100_000
-        while !letters.isEmpty, limit > 0 {
+        while !inFlight.isEmpty, limit > 0 {
             limit -= 1
-            let letter = letters.removeFirst()
+            let envelope = inFlight.removeFirst()
             // Pass it through the codec, as a real link would.
-            guard let message = try? PeerMessage(decoding: letter.message.encoded()) else {
-                preconditionFailure("a member sent what cannot be read: \(letter.message)")
+            guard let message = try? PeerMessage(decoding: envelope.message.encoded()) else {
+                preconditionFailure("a member sent an undecodable message: \(envelope.message)")
             }
-            step(letter.to, .peer(names[Int(letter.from) - 1], message))
+            step(envelope.to, .peer(nodeIDs[Int(envelope.from) - 1], message))
             tickDue()
         }
     }
 
     mutating func tickDue() {
-        for place in nodes.indices {
+        for slot in nodes.indices {
             var limit = 64
-            while let deadline = nodes[place].deadline, deadline <= now {
+            while let deadline = nodes[slot].deadline, deadline <= now {
                 guard limit > 0 else {
                     hasSpun = true
                     break
                 }
                 limit -= 1
                 ticks += 1
-                step(UInt32(place + 1), .tick)
+                step(UInt32(slot + 1), .tick)
             }
         }
     }
@@ -268,16 +269,16 @@ struct NodeNet {
     mutating func restart(
         _ id: UInt32, incarnation: UInt64? = nil, isBlank: Bool = false, name: NodeID? = nil
     ) {
-        let place = Int(id) - 1
-        let old = names[place]
-        names[place] = name ?? old
-        boots[place] += 1
+        let slot = Int(id) - 1
+        let old = nodeIDs[slot]
+        nodeIDs[slot] = name ?? old
+        boots[slot] += 1
         if isBlank {
-            disks[place] = DurableState()
-            boots[place] = 1
+            disks[slot] = DurableState()
+            boots[slot] = 1
         }
-        letters.removeAll { $0.from == id || $0.to == id }
-        nodes[place] = make(id, incarnation: incarnation)
+        inFlight.removeAll { $0.from == id || $0.to == id }
+        nodes[slot] = make(id, incarnation: incarnation)
         step(id, .wallClock(wall))
         for other in UInt32(1)...UInt32(nodes.count) where other != id {
             step(other, .peerDown(old))
@@ -288,11 +289,11 @@ struct NodeNet {
 
     /// Restores a single-node cluster from a backup of its state.
     mutating func restore(_ old: ReplicatedState) {
-        let new = old.refounded(by: [names[0]], images: [])
+        let new = old.restoredAsNewCluster(by: [nodeIDs[0]], images: [])
         disks[0] = DurableState(
             hardState: HardState(term: new.applied.term),
             snapshot: Snapshot(point: new.applied, chunks: new.snapshotChunks()))
-        restart(1, incarnation: old.newDirectory(of: names[0]).rawValue)
+        restart(1, incarnation: old.newIncarnation(of: nodeIDs[0]).rawValue)
     }
 
     // MARK: Clients
@@ -306,42 +307,42 @@ struct NodeNet {
 
     /// Sends a request, runs the cluster for `wait` milliseconds, and returns what the client
     /// received.
-    mutating func ask(
+    mutating func send(
         _ id: UInt32, _ connection: ConnectionID, _ request: ClientRequest, for wait: Int64 = 50
-    ) -> [Heard] {
-        let before = heard.count
+    ) -> [Received] {
+        let before = received.count
         step(id, .request(connection, request))
         run(wait)
-        return heard[before...].filter { $0.node == id && $0.connection == connection }
-            .map(\.what)
+        return received[before...].filter { $0.node == id && $0.connection == connection }
+            .map(\.item)
     }
 
-    mutating func ask(
+    mutating func send(
         _ id: UInt32, _ connection: ConnectionID, _ request: ChatRequest, for wait: Int64 = 50
-    ) -> [Heard] {
-        ask(id, connection, .chat(request), for: wait)
+    ) -> [Received] {
+        send(id, connection, .chat(request), for: wait)
     }
 
-    private mutating func hear(_ id: UInt32, _ connection: ConnectionID, _ what: Heard) {
-        heard.append((id, connection, what))
+    private mutating func record(_ id: UInt32, _ connection: ConnectionID, _ item: Received) {
+        received.append((id, connection, item))
     }
 
     /// Everything that a client received.
-    func heard(_ id: UInt32, _ connection: ConnectionID) -> [Heard] {
-        heard.filter { $0.node == id && $0.connection == connection }.map(\.what)
+    func received(_ id: UInt32, _ connection: ConnectionID) -> [Received] {
+        received.filter { $0.node == id && $0.connection == connection }.map(\.item)
     }
 
     /// The sequence numbers of the room messages that a client received, in order.
     func sequences(_ id: UInt32, _ connection: ConnectionID) -> [UInt64] {
-        heard(id, connection).compactMap {
-            if case .message(.newMessage(_, let message)) = $0 { message.sequence } else { nil }
+        received(id, connection).compactMap {
+            if case .chat(.newMessage(_, let message)) = $0 { message.sequence } else { nil }
         }
     }
 
     mutating func createRoom(_ id: UInt32, _ connection: ConnectionID, _ name: String) -> UniqueID {
-        let answers = ask(
+        let answers = send(
             id, connection, .createRoom(name: name, creator: "ann", description: ""))
-        guard case .message(.roomCreated(let room, _, _))? = answers.first else {
+        guard case .chat(.roomCreated(let room, _, _))? = answers.first else {
             preconditionFailure("no room: \(answers)")
         }
         return room.id
@@ -349,13 +350,15 @@ struct NodeNet {
 
     /// Opens a session in which the client numbers its requests.
     mutating func openSession(_ id: UInt32, _ connection: ConnectionID) -> SessionID {
-        guard case .told(.sessionOpened(let session))? = ask(id, connection, .openSession).first
+        guard case .reply(.sessionOpened(let session))? = send(id, connection, .openSession).first
         else { preconditionFailure("no session") }
         return session
     }
 }
 
-func say(_ room: UniqueID, _ user: String, _ content: String, key: String? = nil) -> ChatRequest {
+func sendMessage(_ room: UniqueID, _ user: String, _ content: String, key: String? = nil)
+    -> ChatRequest
+{
     .sendMessage(room: room, user: user, content: content, clientMessageID: key)
 }
 
@@ -370,7 +373,7 @@ func write(
 
 extension NodeConfiguration {
     /// Enables all cluster versions, and thus all services.
-    mutating func speakNewest() {
+    mutating func supportAllVersions() {
         versions = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
     }
 }

@@ -22,10 +22,10 @@ struct NodeRequestTests {
         var known = Reach()
         known.isOld = true
         #expect(
-            net.heard(id, client) == [
-                .told(.registerFailed(key: "k", .outcomeUnknown)),
-                .told(.registerFailed(key: "k", .unavailable)),
-                .message(.globalRoomsList([], known)),
+            net.received(id, client) == [
+                .reply(.registerFailed(key: "k", .outcomeUnknown)),
+                .reply(.registerFailed(key: "k", .unavailable)),
+                .chat(.globalRoomsList([], known)),
             ])
         #expect(net[id].pendingCount == 0 && net[id].pendingBytes == 0 && !net.hasSpun)
         #expect(net.marks.contains(.requestTimedOut))
@@ -41,7 +41,7 @@ struct NodeRequestTests {
         net.run(100)
         net.heal()
         net.run(1_500)
-        #expect(net.heard(id, client) == [.told(.registerWritten(key: "k", version: 1))])
+        #expect(net.received(id, client) == [.reply(.registerWritten(key: "k", version: 1))])
         #expect(net[id].state.register("k") == RegisterValue(value: [1], version: 1))
         #expect(net.marks.contains(.proposalRetried))
     }
@@ -66,7 +66,7 @@ struct NodeRequestTests {
             $0.0 == id || $0.1 == id
         }
         for value in UInt8(0)..<40 {
-            _ = net.ask(leader, other, write("o", [value], as: nil), for: 10)
+            _ = net.send(leader, other, write("o", [value], as: nil), for: 10)
         }
         net.heal()
         // The link recovers only for the snapshot, and breaks again before the node retries its
@@ -74,22 +74,22 @@ struct NodeRequestTests {
         var limit = 2_000
         while net[id].state.register("k").version == 0, limit > 0 {
             limit -= 1
-            if net.letters.isEmpty {
+            if net.inFlight.isEmpty {
                 net.now = net.now + .milliseconds(5)
                 net.tickDue()
             } else {
-                let letter = net.letters.removeFirst()
-                net.step(letter.to, .peer(node(letter.from), letter.message))
+                let envelope = net.inFlight.removeFirst()
+                net.step(envelope.to, .peer(node(envelope.from), envelope.message))
             }
         }
         #expect(net[id].state.register("k").version == 1)
-        net.letters = []
+        net.inFlight = []
         net.isolate(id)
         net.run(6_000)
-        let answers = net.heard(id, client)
+        let answers = net.received(id, client)
         #expect(
-            answers == [.told(.registerWritten(key: "k", version: 1))]
-                || answers == [.told(.registerFailed(key: "k", .outcomeUnknown))])
+            answers == [.reply(.registerWritten(key: "k", version: 1))]
+                || answers == [.reply(.registerFailed(key: "k", .outcomeUnknown))])
     }
 
     @Test("pending requests are limited by count and by bytes")
@@ -101,16 +101,16 @@ struct NodeRequestTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         net.isolate(id)
-        let before = net.heard(id, client).count
+        let before = net.received(id, client).count
         for _ in 0..<2 { net.step(id, .request(client, .chat(.discoverRooms))) }
         net.step(id, .request(client, .chat(.discoverRooms)))
-        #expect(net.heard(id, client)[before...] == [.told(.failed(.overloaded))])
+        #expect(net.received(id, client)[before...] == [.reply(.failed(.overloaded))])
         net.heal()
         net.run(1_500)
         net.isolate(id)
         net.step(id, .request(client, write("k", [UInt8](repeating: 0, count: 2_000), as: nil)))
         net.step(id, .request(client, .chat(.discoverRooms)))
-        #expect(net.heard(id, client).last == .told(.failed(.overloaded)))
+        #expect(net.received(id, client).last == .reply(.failed(.overloaded)))
         #expect(net.marks.contains(.overloadRefused))
     }
 
@@ -120,12 +120,12 @@ struct NodeRequestTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         #expect(
-            net.ask(id, client, write("k", [1], as: nil)) == [
-                .told(.registerFailed(key: "k", .stateFull))
+            net.send(id, client, write("k", [1], as: nil)) == [
+                .reply(.registerFailed(key: "k", .stateFull))
             ])
         #expect(
-            net.ask(id, client, .readRegister(key: "k")) == [
-                .told(.registerValue(key: "k", RegisterValue()))
+            net.send(id, client, .readRegister(key: "k")) == [
+                .reply(.registerValue(key: "k", RegisterValue()))
             ])
         #expect(net.marks.contains(.stateLimitHit))
     }
@@ -136,23 +136,23 @@ struct NodeRequestTests {
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
         let join = ClientRequest.chat(.joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(1, client, join)
-        let message = ClientRequest.chat(say(room, "ann", "hello", key: "k"))
-        let sent = net.ask(1, client, message)
+        _ = net.send(1, client, join)
+        let message = ClientRequest.chat(sendMessage(room, "ann", "hello", key: "k"))
+        let sent = net.send(1, client, message)
         for number in 0..<5 {
-            _ = net.ask(
+            _ = net.send(
                 1, client, write("k\(number)", [UInt8](repeating: 1, count: 50_000), as: nil))
         }
         #expect(net[1].state.byteCount > 200_000)
         let next = net.connectClient(1)
-        let answers = net.ask(1, next, join)
-        #expect(answers.contains { if case .message(.joined) = $0 { true } else { false } })
+        let answers = net.send(1, next, join)
+        #expect(answers.contains { if case .chat(.joined) = $0 { true } else { false } })
         #expect(
-            net.ask(1, next, message)
-                == sent.filter { if case .message(.messageSent) = $0 { true } else { false } })
+            net.send(1, next, message)
+                == sent.filter { if case .chat(.messageSent) = $0 { true } else { false } })
         #expect(
-            net.ask(1, next, .chat(say(room, "ann", "more")))
-                == [.message(.messageFailed(room: room, clientMessageID: nil, .stateFull))])
+            net.send(1, next, .chat(sendMessage(room, "ann", "more")))
+                == [.chat(.messageFailed(room: room, clientMessageID: nil, .stateFull))])
     }
 
     // MARK: Reads
@@ -162,23 +162,23 @@ struct NodeRequestTests {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
-        _ = net.ask(1, client, .joinRoom(room: room, user: "ann", since: nil))
-        let before = net.heard(1, client).count
+        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        let before = net.received(1, client).count
         // A leave waits for the disk, a read does not.
         net.slowDisk = 1
         net.step(1, .request(client, .chat(.leaveRoom(room: room, user: "ann"))))
         net.step(1, .request(client, .chat(.discoverRooms)))
         net.run(50)
-        #expect(net.heard(1, client).count == before)
+        #expect(net.received(1, client).count == before)
         net.finishWrites()
         net.run(50)
-        let heard = net.heard(1, client)[before...]
-        let left = heard.firstIndex(of: .message(.left(room: room, user: "ann")))
-        guard let left, case .message(.globalRoomsList(let rooms, _))? = heard.last else {
-            Issue.record("\(heard)")
+        let received = net.received(1, client)[before...]
+        let left = received.firstIndex(of: .chat(.left(room: room, user: "ann")))
+        guard let left, case .chat(.globalRoomsList(let rooms, _))? = received.last else {
+            Issue.record("\(received)")
             return
         }
-        #expect(left < heard.endIndex - 1 && rooms.map(\.memberCount) == [0])
+        #expect(left < received.endIndex - 1 && rooms.map(\.memberCount) == [0])
     }
 
     @Test("a list on any node includes what another node acknowledged earlier (linearizable)")
@@ -189,13 +189,13 @@ struct NodeRequestTests {
             let id = UInt32(round % 3) + 1
             let reader = UInt32((round + 1) % 3) + 1
             let room = net.createRoom(id, clients[Int(id) - 1], "room \(round)")
-            let answers = net.ask(reader, clients[Int(reader) - 1], .discoverRooms)
-            guard case .message(.globalRoomsList(let rooms, _))? = answers.first else {
+            let answers = net.send(reader, clients[Int(reader) - 1], .discoverRooms)
+            guard case .chat(.globalRoomsList(let rooms, _))? = answers.first else {
                 preconditionFailure("\(answers)")
             }
             #expect(rooms.count == round + 1 && rooms.contains { $0.id == room })
-            let own = net.ask(id, clients[Int(id) - 1], .listRooms)
-            guard case .message(.roomsList(let administered))? = own.first else {
+            let own = net.send(id, clients[Int(id) - 1], .listRooms)
+            guard case .chat(.roomsList(let administered))? = own.first else {
                 preconditionFailure("\(own)")
             }
             #expect(administered.count == round / 3 + 1)
@@ -215,15 +215,15 @@ struct NodeRequestTests {
         #expect(new != old)
         let writer = net.connectClient(new)
         #expect(
-            net.ask(new, writer, write("k", [7], as: nil)) == [
-                .told(.registerWritten(key: "k", version: 1))
+            net.send(new, writer, write("k", [7], as: nil)) == [
+                .reply(.registerWritten(key: "k", version: 1))
             ])
-        #expect(net.heard(old, reader) == [])
+        #expect(net.received(old, reader) == [])
         net.heal()
         net.run(1_500)
         #expect(
-            net.heard(old, reader) == [
-                .told(.registerValue(key: "k", RegisterValue(value: [7], version: 1)))
+            net.received(old, reader) == [
+                .reply(.registerValue(key: "k", RegisterValue(value: [7], version: 1)))
             ])
     }
 
@@ -237,7 +237,7 @@ struct NodeRequestTests {
         // The disk hangs, but messages from the leader still arrive.
         net.slowDisk = id
         for value in UInt8(1)...10 {
-            _ = net.ask(leader, client, write("k", [value], as: nil), for: 1_000)
+            _ = net.send(leader, client, write("k", [value], as: nil), for: 1_000)
         }
         #expect(net[id].raft.leader == node(leader) && net[id].state.register("k").version < 10)
         #expect(try #require(age(id)) > .seconds(5))
@@ -266,17 +266,17 @@ struct NodeRequestTests {
         let session = net.openSession(a, first)
         let request = RequestNumbering(session: session, sequence: 1, acknowledgedBelow: 1)
         let cas = write("k", [5], expecting: 0, as: request)
-        let written = [NodeNet.Heard.told(.registerWritten(key: "k", version: 1))]
-        #expect(net.ask(a, first, cas) == written)
-        #expect(net.ask(b, second, cas) == written)
-        #expect(net.ask(b, second, cas) == written)
+        let written = [NodeNet.Received.reply(.registerWritten(key: "k", version: 1))]
+        #expect(net.send(a, first, cas) == written)
+        #expect(net.send(b, second, cas) == written)
+        #expect(net.send(b, second, cas) == written)
         #expect(net[a].state.register("k") == RegisterValue(value: [5], version: 1))
         let next = RequestNumbering(session: session, sequence: 2, acknowledgedBelow: 2)
         #expect(
-            net.ask(b, second, write("k", [6], expecting: 0, as: next)) == [
-                .told(.registerMismatch(key: "k", RegisterValue(value: [5], version: 1)))
+            net.send(b, second, write("k", [6], expecting: 0, as: next)) == [
+                .reply(.registerMismatch(key: "k", RegisterValue(value: [5], version: 1)))
             ])
-        #expect(net.ask(b, second, cas) == [.told(.registerFailed(key: "k", .outcomeUnknown))])
+        #expect(net.send(b, second, cas) == [.reply(.registerFailed(key: "k", .outcomeUnknown))])
     }
 
     @Test("a request in an expired session is refused and never executed")
@@ -288,8 +288,8 @@ struct NodeRequestTests {
         net.run(2_500)
         let request = RequestNumbering(session: session, sequence: 1, acknowledgedBelow: 1)
         #expect(
-            net.ask(id, client, write("k", [1], as: request)) == [
-                .told(.registerFailed(key: "k", .sessionExpired))
+            net.send(id, client, write("k", [1], as: request)) == [
+                .reply(.registerFailed(key: "k", .sessionExpired))
             ])
         #expect(net[id].state.register("k").version == 0)
     }
@@ -304,15 +304,15 @@ struct NodeRequestTests {
             let request = RequestNumbering(
                 session: session, sequence: 1_000, acknowledgedBelow: .max)
             #expect(
-                net.ask(id, client, write("k", [1], as: request)) == [
-                    .told(.registerFailed(key: "k", .sessionExpired))
+                net.send(id, client, write("k", [1], as: request)) == [
+                    .reply(.registerFailed(key: "k", .sessionExpired))
                 ])
         }
         for owner in UInt32(1)...3 {
             let other = net.connectClient(owner)
             #expect(
-                net.ask(owner, other, write("k\(owner)", [1], as: nil)) == [
-                    .told(.registerWritten(key: "k\(owner)", version: 1))
+                net.send(owner, other, write("k\(owner)", [1], as: nil)) == [
+                    .reply(.registerWritten(key: "k\(owner)", version: 1))
                 ])
         }
     }
@@ -327,8 +327,8 @@ struct NodeRequestTests {
         net.step(id, .request(client, write("x", [1], as: unknown)))
         for value in UInt8(1)...8 {
             #expect(
-                net.ask(id, client, write("k", [value], as: nil)) == [
-                    .told(.registerWritten(key: "k", version: UInt64(value)))
+                net.send(id, client, write("k", [value], as: nil)) == [
+                    .reply(.registerWritten(key: "k", version: UInt64(value)))
                 ])
         }
     }
@@ -346,8 +346,8 @@ struct NodeRequestTests {
             let request = RequestNumbering(
                 session: session, sequence: sequence, acknowledgedBelow: sequence)
             #expect(
-                net.ask(id, client, write("k", [1], as: request), for: 1_000) == [
-                    .told(.registerWritten(key: "k", version: sequence))
+                net.send(id, client, write("k", [1], as: request), for: 1_000) == [
+                    .reply(.registerWritten(key: "k", version: sequence))
                 ])
         }
         #expect(net[id].core.session == own)
@@ -359,21 +359,21 @@ struct NodeRequestTests {
         let (id, leader) = (net.followers[0], net.leader)
         let (ann, bob) = (net.connectClient(id), net.connectClient(leader))
         let room = net.createRoom(leader, bob, "tea")
-        _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
+        _ = net.send(id, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
         let session = net[id].core.session
         net.run(20_000)
         #expect(net[id].core.session == session)
         net.isolate(id)
         net.run(20_000)
         guard
-            case .message(.memberLeft(_, let user, 1, .nodeUnreachable, _))? =
-                net.heard(leader, bob).last
-        else { preconditionFailure("\(net.heard(leader, bob))") }
+            case .chat(.memberLeft(_, let user, 1, .nodeUnreachable, _))? =
+                net.received(leader, bob).last
+        else { preconditionFailure("\(net.received(leader, bob))") }
         #expect(user == "ann")
         net.heal()
         net.run(3_000)
-        #expect(net.heard(id, ann).last == .closed(.serviceRestart))
+        #expect(net.received(id, ann).last == .closed(.serviceRestart))
         #expect(net[id].core.session != session && net[id].isReady)
     }
 
@@ -383,7 +383,7 @@ struct NodeRequestTests {
         let (id, leader) = (net.followers[0], net.leader)
         let (ann, bob) = (net.connectClient(id), net.connectClient(leader))
         let room = net.createRoom(leader, bob, "tea")
-        _ = net.ask(id, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(id, ann, .joinRoom(room: room, user: "ann", since: nil))
         net.isolate(id)
         net.run(1_500)
         net.step(id, .disconnected(ann))
@@ -410,10 +410,10 @@ struct NodeRequestTests {
     // MARK: Leadership transfer
 
     @Test("a transfer request makes the leader send timeoutNow, and is ignored by followers")
-    func transferOrder() {
+    func transferRequest() {
         let net = NodeNet.ready()
         let (old, other) = (net.leader, net.followers[1])
-        let ask = NodeEffect.send(
+        let timeoutNow = NodeEffect.send(
             node(other),
             .raft(RaftMessage(group: .main, term: net[old].raft.term, body: .timeoutNow)))
         func effects(_ id: UInt32, _ target: NodeID?) -> [NodeEffect] {
@@ -422,7 +422,7 @@ struct NodeRequestTests {
             node.step(.transfer(target), at: net.now, into: &out)
             return out.effects
         }
-        #expect(effects(old, node(other)) == [ask])
+        #expect(effects(old, node(other)) == [timeoutNow])
         #expect(effects(old, nil).count == 1)
         #expect(effects(old, node(old)) == [])
         #expect(effects(old, node(9)) == [])
@@ -436,9 +436,9 @@ struct NodeRequestTests {
         let (old, new) = (net.leader, net.followers[1])
         let ann = net.connectClient(old)
         let room = net.createRoom(old, ann, "tea")
-        _ = net.ask(old, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(old, ann, .joinRoom(room: room, user: "ann", since: nil))
         net.step(old, .transfer(node(new)))
-        let answers = net.ask(old, ann, say(room, "ann", "still here"), for: 2_000)
+        let answers = net.send(old, ann, sendMessage(room, "ann", "still here"), for: 2_000)
         #expect(net.leaders == [new])
         #expect(answers.count == 2 && net.sequences(old, ann) == [1])
         #expect(net[old].halted == nil && net[old].isReady)
@@ -451,10 +451,10 @@ struct NodeRequestTests {
         let ann = net.connectClient(old)
         net.isolate(target)
         net.step(old, .transfer(node(target)))
-        #expect(net.ask(old, ann, .createRoom(name: "tea", creator: "ann", description: "")) == [])
+        #expect(net.send(old, ann, .createRoom(name: "tea", creator: "ann", description: "")) == [])
         net.run(3_000)
-        guard case .message(.roomCreated)? = net.heard(old, ann).first else {
-            Issue.record("the write was not taken again: \(net.heard(old, ann))")
+        guard case .chat(.roomCreated)? = net.received(old, ann).first else {
+            Issue.record("writes did not resume: \(net.received(old, ann))")
             return
         }
         #expect(net.leader == old)

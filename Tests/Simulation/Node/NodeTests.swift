@@ -38,8 +38,8 @@ struct NodeStartTests {
         #expect(net[1].isReady && net.leaders == [1])
         let client = net.connectClient(1)
         #expect(
-            net.ask(1, client, write("k", [1], as: nil)) == [
-                .told(.registerWritten(key: "k", version: 1))
+            net.send(1, client, write("k", [1], as: nil)) == [
+                .reply(.registerWritten(key: "k", version: 1))
             ])
     }
 
@@ -49,7 +49,7 @@ struct NodeStartTests {
         net.connectAll()
         net.run(4_000)
         #expect(net[1].halted == .hasImages && net[1].cluster == nil)
-        #expect(!net.hasSpokenAfterHalt)
+        #expect(!net.hasEffectsAfterHalt)
     }
 
     @Test("every node opens its own session once there is a leader")
@@ -77,8 +77,8 @@ struct NodeStartTests {
         }
         let client = net.connectClient(net.leader)
         #expect(
-            net.ask(net.leader, client, write("k", [1], as: nil)) == [
-                .told(.registerWritten(key: "k", version: 1))
+            net.send(net.leader, client, write("k", [1], as: nil)) == [
+                .reply(.registerWritten(key: "k", version: 1))
             ])
         #expect(net.marks.contains(.wipedNodeRefused))
         #expect(net.marks.contains(.foreignPeerRefused))
@@ -104,13 +104,13 @@ struct NodeStartTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         let room = net.createRoom(id, client, "tea")
-        _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(id, client, say(room, "ann", "hello"))
-        let before = net.heard(id, client).count
+        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(id, client, sendMessage(room, "ann", "hello"))
+        let before = net.received(id, client).count
         let session = net[id].core.session
         net.restart(id)
         net.run(3_000)
-        #expect(net.heard(id, client).count == before)
+        #expect(net.received(id, client).count == before)
         #expect(net[id].state.rollingDigest == net[net.leader].state.rollingDigest)
         // The session of the new boot ended the old session and its memberships.
         #expect(net[id].core.session != session && net[id].isReady)
@@ -152,25 +152,25 @@ struct NodeStartTests {
         net.restart(3)
         net.run(1_000)
         #expect(net[3].halted == .outdated(old + 1))
-        #expect(!net.hasSpokenAfterHalt)
+        #expect(!net.hasEffectsAfterHalt)
     }
 
     @Test(
         "a member with a stalled or lagging disk still takes snapshots",
         arguments: [false, true])
-    func slowDisk(works: Bool) {
+    func slowDisk(isLagging: Bool) {
         var net = NodeNet.ready { $0.limits.snapshotLogBytes = 2_000 }
         let (leader, slow) = (net.leader, net.followers[0])
         let client = net.connectClient(leader)
         let before = net[slow].raft.snapshot?.point.index ?? .zero
         net.slowDisk = slow
         for value in UInt8(0)..<120 {
-            _ = net.ask(leader, client, write("k", [value], as: nil), for: 5)
-            if works { net.finishWrites(but: 2) }
+            _ = net.send(leader, client, write("k", [value], as: nil), for: 5)
+            if isLagging { net.finishWrites(except: 2) }
         }
         #expect(net[slow].state.register("k").version == 120)
         #expect(net[slow].raft.durableIndex < net[slow].state.applied.index)
-        if !works { net.finishWrites() }
+        if !isLagging { net.finishWrites() }
         #expect(net[slow].raft.snapshot?.point.index ?? .zero > before)
     }
 
@@ -205,16 +205,16 @@ struct NodeStartTests {
         net.nodes[Int(id) - 1].core.state.rollingDigest ^= 1
         for value in UInt8(0)..<8 {
             net.step(id, .request(client, .readRegister(key: "k")))
-            _ = net.ask(id, client, write("k", [value], as: nil), for: 200)
+            _ = net.send(id, client, write("k", [value], as: nil), for: 200)
         }
         guard case .diverged(let at)? = net[id].halted else {
             preconditionFailure("not halted")
         }
-        #expect(at.rawValue % 4 == 0 && net[id].deadline == nil && !net.hasSpokenAfterHalt)
-        let heard = net.heard(id, client).count
+        #expect(at.rawValue % 4 == 0 && net[id].deadline == nil && !net.hasEffectsAfterHalt)
+        let received = net.received(id, client).count
         net.step(id, .request(client, .readRegister(key: "k")))
         net.run(500)
-        #expect(net.heard(id, client).count == heard)
+        #expect(net.received(id, client).count == received)
         for other in UInt32(1)...3 where other != id { #expect(net[other].halted == nil) }
     }
 }
@@ -235,53 +235,53 @@ struct NodeChatTests {
                 admin: .node(node(a)))
         }
         #expect(
-            net.heard(a, ann) == [
-                .message(.roomCreated(summary(0), createdAt: createdAt, members: []))
+            net.received(a, ann) == [
+                .chat(.roomCreated(summary(0), createdAt: createdAt, members: []))
             ])
         #expect(
-            net.ask(a, ann, .joinRoom(room: room, user: "ann", since: nil)) == [
-                .message(
+            net.send(a, ann, .joinRoom(room: room, user: "ann", since: nil)) == [
+                .chat(
                     .joined(
                         JoinReply(
                             room: summary(1), members: ["ann"], historyFrom: 1,
                             historyComplete: true)))
             ])
         let sentAt = net.wall
-        let answers = net.ask(a, ann, say(room, "ann", "hello", key: "m1"))
-        guard case .message(.messageSent(_, let id, _, _, _))? = answers.first else {
+        let answers = net.send(a, ann, sendMessage(room, "ann", "hello", key: "m1"))
+        guard case .chat(.messageSent(_, let id, _, _, _))? = answers.first else {
             preconditionFailure("\(answers)")
         }
         let hello = ChatMessage(id: id, sequence: 1, user: "ann", content: "hello", at: sentAt)
         #expect(
             answers == [
-                .message(
+                .chat(
                     .messageSent(room: room, id: id, sequence: 1, at: sentAt, clientMessageID: "m1")
-                ), .message(.newMessage(room: room, hello)),
+                ), .chat(.newMessage(room: room, hello)),
             ])
         let joinedAt = net.wall
         #expect(
-            net.ask(b, bob, .joinRoom(room: room, user: "bob", since: nil)) == [
-                .message(
+            net.send(b, bob, .joinRoom(room: room, user: "bob", since: nil)) == [
+                .chat(
                     .joined(
                         JoinReply(
                             room: summary(2), members: ["ann", "bob"], historyFrom: 1,
                             historyComplete: true))),
-                .message(.newMessage(room: room, hello)),
+                .chat(.newMessage(room: room, hello)),
             ])
         #expect(
-            net.heard(a, ann).last
-                == .message(.memberJoined(room: room, user: "bob", memberCount: 2, at: joinedAt)))
+            net.received(a, ann).last
+                == .chat(.memberJoined(room: room, user: "bob", memberCount: 2, at: joinedAt)))
         let leftAt = net.wall
         #expect(
-            net.ask(a, ann, .leaveRoom(room: room, user: "ann")) == [
-                .message(.left(room: room, user: "ann"))
+            net.send(a, ann, .leaveRoom(room: room, user: "ann")) == [
+                .chat(.left(room: room, user: "ann"))
             ])
         #expect(
-            net.heard(b, bob).last
-                == .message(
+            net.received(b, bob).last
+                == .chat(
                     .memberLeft(
                         room: room, user: "ann", memberCount: 1, reason: .requested, at: leftAt)))
-        _ = net.ask(b, bob, say(room, "bob", "gone?"))
+        _ = net.send(b, bob, sendMessage(room, "bob", "gone?"))
         #expect(net.sequences(b, bob) == [1, 2] && net.sequences(a, ann) == [1])
     }
 
@@ -291,11 +291,11 @@ struct NodeChatTests {
         let (a, b) = (net.followers[0], net.followers[1])
         let ann = net.connectClient(a)
         let room = net.createRoom(a, ann, "tea")
-        _ = net.ask(a, ann, .joinRoom(room: room, user: "ann", since: nil))
-        let first = net.ask(a, ann, say(room, "ann", "hello", key: "m1"))[0]
+        _ = net.send(a, ann, .joinRoom(room: room, user: "ann", since: nil))
+        let first = net.send(a, ann, sendMessage(room, "ann", "hello", key: "m1"))[0]
         let again = net.connectClient(b)
-        _ = net.ask(b, again, .joinRoom(room: room, user: "ann", since: 1))
-        #expect(net.ask(b, again, say(room, "ann", "hello", key: "m1")) == [first])
+        _ = net.send(b, again, .joinRoom(room: room, user: "ann", since: 1))
+        #expect(net.send(b, again, sendMessage(room, "ann", "hello", key: "m1")) == [first])
         #expect(net.sequences(a, ann) == [1] && net.sequences(b, again) == [])
     }
 
@@ -306,29 +306,29 @@ struct NodeChatTests {
         let client = net.connectClient(id)
         let room = UniqueID(high: 1, low: 1)
         let long = String(repeating: "x", count: 5_001)
-        func failed(_ error: RequestError) -> [NodeNet.Heard] {
-            [.message(.messageFailed(room: room, clientMessageID: nil, error))]
+        func failed(_ error: RequestError) -> [NodeNet.Received] {
+            [.chat(.messageFailed(room: room, clientMessageID: nil, error))]
         }
-        #expect(net.ask(id, client, say(room, "ann", "")) == failed(.invalidContent))
-        #expect(net.ask(id, client, say(room, "ann", long)) == failed(.invalidContent))
-        #expect(net.ask(id, client, say(room, "", "x")) == failed(.invalidRequest))
-        #expect(net.ask(id, client, say(room, "ann", "x")) == failed(.roomNotFound))
+        #expect(net.send(id, client, sendMessage(room, "ann", "")) == failed(.invalidContent))
+        #expect(net.send(id, client, sendMessage(room, "ann", long)) == failed(.invalidContent))
+        #expect(net.send(id, client, sendMessage(room, "", "x")) == failed(.invalidRequest))
+        #expect(net.send(id, client, sendMessage(room, "ann", "x")) == failed(.roomNotFound))
         #expect(
-            net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil)) == [
-                .message(.joinFailed(room: room, .roomNotFound))
+            net.send(id, client, .joinRoom(room: room, user: "ann", since: nil)) == [
+                .chat(.joinFailed(room: room, .roomNotFound))
             ])
         let tea = net.createRoom(id, client, "tea")
         #expect(
-            net.ask(id, client, say(tea, "ann", "x")) == [
-                .message(.messageFailed(room: tea, clientMessageID: nil, .notMember))
+            net.send(id, client, sendMessage(tea, "ann", "x")) == [
+                .chat(.messageFailed(room: tea, clientMessageID: nil, .notMember))
             ])
         #expect(
-            net.ask(id, client, .createRoom(name: "tea", creator: "b", description: "")) == [
-                .message(.createFailed(.nameTaken, room: tea))
+            net.send(id, client, .createRoom(name: "tea", creator: "b", description: "")) == [
+                .chat(.createFailed(.nameTaken, room: tea))
             ])
         #expect(
-            net.ask(id, client, .leaveRoom(room: tea, user: "ann")) == [
-                .message(.left(room: tea, user: "ann"))
+            net.send(id, client, .leaveRoom(room: tea, user: "ann")) == [
+                .chat(.left(room: tea, user: "ann"))
             ])
     }
 
@@ -338,18 +338,18 @@ struct NodeChatTests {
         let (a, b) = (net.followers[0], net.leader)
         let (slow, other) = (net.connectClient(a), net.connectClient(b))
         let room = net.createRoom(b, other, "tea")
-        _ = net.ask(b, other, .joinRoom(room: room, user: "bob", since: nil))
-        _ = net.ask(a, slow, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(b, other, .joinRoom(room: room, user: "bob", since: nil))
+        _ = net.send(a, slow, .joinRoom(room: room, user: "ann", since: nil))
         net.step(a, .backlog(slow, bytes: 1_000))
         #expect(net[a].backlog(of: slow) == 1_000)
         let droppedAt = net.wall
         net.step(a, .backlog(slow, bytes: 1_001))
-        #expect(net.heard(a, slow).last == .closed(.tooSlow) && CloseReason.tooSlow.code == 1013)
+        #expect(net.received(a, slow).last == .closed(.tooSlow) && CloseReason.tooSlow.code == 1013)
         #expect(net.notes[Int(a) - 1].contains(.slowClientDropped(slow, bytes: 1_001)))
         net.run(50)
         #expect(
-            net.heard(b, other).last
-                == .message(
+            net.received(b, other).last
+                == .chat(
                     .memberLeft(
                         room: room, user: "ann", memberCount: 1, reason: .disconnected,
                         at: droppedAt)))
@@ -362,11 +362,11 @@ struct NodeChatTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         let room = net.createRoom(id, client, "tea")
-        _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
-        for _ in 0..<1_000 { net.step(id, .request(client, .chat(say(room, "ann", "x")))) }
+        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        for _ in 0..<1_000 { net.step(id, .request(client, .chat(sendMessage(room, "ann", "x")))) }
         net.run(200)
         let late = net.connectClient(id)
-        _ = net.ask(id, late, .joinRoom(room: room, user: "late", since: 0), for: 60)
+        _ = net.send(id, late, .joinRoom(room: room, user: "late", since: 0), for: 60)
         #expect(net.sequences(id, late) == Array(1...1_000))
         #expect(!net.hasSpun)
     }
@@ -377,12 +377,12 @@ struct NodeChatTests {
         let id = net.followers[0]
         let client = net.connectClient(id)
         let room = net.createRoom(id, client, "tea")
-        _ = net.ask(id, client, .joinRoom(room: room, user: "ann", since: nil))
-        for _ in 0..<300 { net.step(id, .request(client, .chat(say(room, "ann", "x")))) }
+        _ = net.send(id, client, .joinRoom(room: room, user: "ann", since: nil))
+        for _ in 0..<300 { net.step(id, .request(client, .chat(sendMessage(room, "ann", "x")))) }
         net.run(200)
         let late = net.connectClient(id)
         net.step(id, .backlog(late, bytes: 10))
-        _ = net.ask(id, late, .joinRoom(room: room, user: "late", since: 0))
+        _ = net.send(id, late, .joinRoom(room: room, user: "late", since: 0))
         #expect(net.sequences(id, late) == [])
         let before = net.ticks
         net.run(1_000, by: 1)
@@ -398,29 +398,31 @@ struct NodeChatTests {
         var net = NodeNet.ready(1)
         let client = net.connectClient(1)
         let room = net.createRoom(1, client, "tea")
-        _ = net.ask(1, client, .joinRoom(room: room, user: "ann", since: nil))
-        for text in ["one", "two"] { _ = net.ask(1, client, say(room, "ann", text, key: text)) }
+        _ = net.send(1, client, .joinRoom(room: room, user: "ann", since: nil))
+        for text in ["one", "two"] {
+            _ = net.send(1, client, sendMessage(room, "ann", text, key: text))
+        }
         let old = net[1].state
-        _ = net.ask(1, client, say(room, "ann", "lost"))
+        _ = net.send(1, client, sendMessage(room, "ann", "lost"))
         net.restore(old)
         net.run(4_000)
 
         let back = net.connectClient(1)
-        let answer = net.ask(1, back, .joinRoom(room: room, user: "ann", since: 3)).first
-        guard case .message(.joined(let reply))? = answer else {
+        let answer = net.send(1, back, .joinRoom(room: room, user: "ann", since: 3)).first
+        guard case .chat(.joined(let reply))? = answer else {
             Issue.record("\(String(describing: answer))")
             return
         }
         #expect(reply.historyComplete)
-        _ = net.ask(1, back, say(room, "ann", "new"))
+        _ = net.send(1, back, sendMessage(room, "ann", "new"))
         #expect(net.sequences(1, back) == [1 << 40 + 1, 1 << 40 + 2, 1 << 40 + 3])
         // A client that is unaware of epochs refers to the current one.
         let guide = net.connectClient(1)
-        let two = History.sequence(of: 2, in: History.presentEpoch)
-        _ = net.ask(1, guide, .joinRoom(room: room, user: "bob", since: two))
+        let two = History.sequence(of: 2, in: History.currentEpoch)
+        _ = net.send(1, guide, .joinRoom(room: room, user: "bob", since: two))
         #expect(net.sequences(1, guide) == [1 << 40 + 3])
         // Retries of old messages are still recognized.
-        _ = net.ask(1, back, say(room, "ann", "two", key: "two"))
+        _ = net.send(1, back, sendMessage(room, "ann", "two", key: "two"))
         #expect(net[1].state.lastSequence(in: room) == 1 << 40 + 3)
     }
 
@@ -435,11 +437,11 @@ struct NodeChatTests {
         let (away, leader) = (net.followers[0], net.leader)
         let (ann, bob) = (net.connectClient(away), net.connectClient(leader))
         let room = net.createRoom(leader, bob, "tea")
-        _ = net.ask(away, ann, .joinRoom(room: room, user: "ann", since: nil))
-        _ = net.ask(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
-        _ = net.ask(leader, bob, say(room, "bob", "before"))
+        _ = net.send(away, ann, .joinRoom(room: room, user: "ann", since: nil))
+        _ = net.send(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
+        _ = net.send(leader, bob, sendMessage(room, "bob", "before"))
         net.isolate(away)
-        for _ in 0..<60 { _ = net.ask(leader, bob, say(room, "bob", "missed"), for: 10) }
+        for _ in 0..<60 { _ = net.send(leader, bob, sendMessage(room, "bob", "missed"), for: 10) }
         net.heal()
         net.run(3_000)
         return (net, away, ann, room)
@@ -453,9 +455,9 @@ struct NodeChatTests {
                 if case .snapshotInstalled = $0 { true } else { false }
             })
         #expect(net.sequences(away, ann) == Array(1...61))
-        _ = net.ask(away, ann, say(room, "ann", "after"))
+        _ = net.send(away, ann, sendMessage(room, "ann", "after"))
         #expect(net.sequences(away, ann) == Array(1...62))
-        #expect(!net.heard(away, ann).contains(.closed(.serviceRestart)))
+        #expect(!net.received(away, ann).contains(.closed(.serviceRestart)))
         #expect(net.marks.contains(.fanOutCaughtUp))
     }
 
@@ -463,7 +465,7 @@ struct NodeChatTests {
     func snapshotGap() {
         let (net, away, ann, _) = afterSnapshot(historyCount: 10)
         #expect(net.sequences(away, ann) == [1])
-        #expect(net.heard(away, ann).last == .closed(.serviceRestart))
+        #expect(net.received(away, ann).last == .closed(.serviceRestart))
         #expect(CloseReason.serviceRestart.code == 1012)
         #expect(net.marks.contains(.fanOutGapClosed))
     }
@@ -479,13 +481,13 @@ struct NodeChatTests {
         let (away, leader) = (net.followers[0], net.leader)
         let bob = net.connectClient(leader)
         let room = net.createRoom(leader, bob, "tea")
-        _ = net.ask(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
+        _ = net.send(leader, bob, .joinRoom(room: room, user: "bob", since: nil))
         for number in 0..<40 { _ = net.createRoom(leader, bob, "room \(number)") }
         var (taking, restoring) = (0, 0)
         for number in 0..<200 {
             if number == 10 { net.isolate(away) }
             if number == 150 { net.heal() }
-            let answers = net.ask(leader, bob, write("k\(number % 40)", [1], as: nil), for: 10)
+            let answers = net.send(leader, bob, write("k\(number % 40)", [1], as: nil), for: 10)
             #expect(answers.count == 1)
             if !net[leader].core.encoder.isEmpty { taking += 1 }
             if !net[away].core.restoration.isEmpty { restoring += 1 }
@@ -516,7 +518,7 @@ struct NodeChatTests {
         let taking = net[away].core.encoder.first?.point
         #expect(taking != nil)
         net.isolate(away)
-        _ = net.ask(leader, bob, write("k", [1], as: nil), for: 10)
+        _ = net.send(leader, bob, write("k", [1], as: nil), for: 10)
         let state = net[leader].state
         let chunks = state.snapshotChunks()
         for (number, bytes) in chunks.enumerated() {

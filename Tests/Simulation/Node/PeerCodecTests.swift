@@ -47,7 +47,7 @@ struct PeerCodecTests {
         .snapshotResponse(.installed(index(900))), .timeoutNow,
         .forward(kind: .clusterVersion, payload: [0, 255]), .forward(kind: .noop, payload: []),
         .readRequest(read), .readResponse(read, index: index(3)), .readResponse(read, index: nil),
-        .readRequest(read, asked: .zero + .seconds(9)),
+        .readRequest(read, leaseRequestedAt: .zero + .seconds(9)),
         .readResponse(read, index: index(3), until: .zero + .seconds(10)),
     ]
 
@@ -140,10 +140,11 @@ struct PeerCodecTests {
         #expect(decode(encoded(number: 1, count: 1, bytes: 0)) == .failure(.malformed))
         #expect(decode(encoded(number: 0, count: 0, bytes: 0)) == .failure(.malformed))
         // The limit is high because each large register is a chunk of its own.
-        let most = SnapshotChunk.maximumCount
+        let maxCount = SnapshotChunk.maximumCount
         #expect(
-            try decode(encoded(number: 99_999, count: most, bytes: 0)).get().encoded().count > 9)
-        #expect(decode(encoded(number: 0, count: most + 1, bytes: 0)) == .failure(.tooLarge))
+            try decode(encoded(number: 99_999, count: maxCount, bytes: 0)).get().encoded().count > 9
+        )
+        #expect(decode(encoded(number: 0, count: maxCount + 1, bytes: 0)) == .failure(.tooLarge))
     }
 
     @Test("an entry count that exceeds the remaining bytes is rejected before allocating")

@@ -21,33 +21,34 @@ struct PeeringTests {
     let state = ReplicatedState()
 
     func blank(_ id: UInt32) -> Peering { Peering(configuration(id), founders: []) }
-    func begun(_ id: UInt32) -> Peering { Peering(configuration(id), founders: founders) }
+    func bootstrapped(_ id: UInt32) -> Peering { Peering(configuration(id), founders: founders) }
 
     @Test("a blank node waits for a hello from every configured member")
     func waits() {
         var peering = blank(1)
         #expect(peering.missing == [node(2), node(3)])
-        #expect(peering.hear(blank(2).hello, from: node(2), state) == .waiting)
+        #expect(peering.handleHello(blank(2).hello, from: node(2), state) == .waiting)
         #expect(peering.missing == [node(3)])
-        #expect(peering.hear(blank(3).hello, from: node(3), state) == .founded(founders))
+        #expect(
+            peering.handleHello(blank(3).hello, from: node(3), state) == .bootstrapped(founders))
     }
 
     @Test("a hello is forgotten when its link goes down")
     func forgotten() {
         var peering = blank(1)
-        _ = peering.hear(blank(2).hello, from: node(2), state)
+        _ = peering.handleHello(blank(2).hello, from: node(2), state)
         peering.forget(node(2))
-        #expect(peering.hear(blank(3).hello, from: node(3), state) == .waiting)
+        #expect(peering.handleHello(blank(3).hello, from: node(3), state) == .waiting)
         #expect(peering.missing == [node(2)])
     }
 
     @Test("bootstrapping accepts the members whose hellos have arrived")
-    func begins() {
+    func bootstrapAccepts() {
         var peering = blank(1)
-        _ = peering.hear(blank(2).hello, from: node(2), state)
-        _ = peering.hear(blank(3).hello, from: node(3), state)
+        _ = peering.handleHello(blank(2).hello, from: node(2), state)
+        _ = peering.handleHello(blank(3).hello, from: node(3), state)
         #expect(!peering.accepts(node(2)))
-        #expect(peering.begin(with: founders, state) == [node(2), node(3)])
+        #expect(peering.bootstrap(with: founders, state) == [node(2), node(3)])
         #expect(peering.accepts(node(2)) && peering.cluster == ClusterID(founders: founders))
         #expect(peering.hello.founders == founders)
     }
@@ -59,30 +60,32 @@ struct PeeringTests {
         other.members = [node(1), node(2), node(3)]
         var peering = Peering(mine, founders: [])
         let hello = Peering(other, founders: []).hello
-        #expect(peering.hear(hello, from: node(3), state) == .refused(.notMember))
+        #expect(peering.handleHello(hello, from: node(3), state) == .refused(.notMember))
         let alone = [Member(id: node(1), incarnation: Incarnation(1))]
-        #expect(peering.begin(with: alone, state) == [node(3)])
+        #expect(peering.bootstrap(with: alone, state) == [node(3)])
     }
 
     @Test("a blank node that finds its directory among the founders joins")
     func adopts() {
         var peering = blank(3)
-        #expect(peering.hear(begun(1).hello, from: node(1), state) == .founded(founders))
+        #expect(
+            peering.handleHello(bootstrapped(1).hello, from: node(1), state)
+                == .bootstrapped(founders))
     }
 
     @Test("a blank node whose ID belongs to another directory waits for a new ID (planted 32)")
-    func nameless() {
+    func needsNewID() {
         var peering = Peering(configuration(3, incarnation: 99), founders: [])
-        #expect(peering.hear(begun(1).hello, from: node(1), state) == .waiting)
+        #expect(peering.handleHello(bootstrapped(1).hello, from: node(1), state) == .waiting)
         #expect(!peering.accepts(node(1)))
     }
 
     @Test("two blank nodes do not bootstrap when the third belongs to a cluster")
     func noSecondCluster() {
         var peering = Peering(configuration(2, incarnation: 99), founders: [])
-        #expect(peering.hear(begun(1).hello, from: node(1), state) == .waiting)
+        #expect(peering.handleHello(bootstrapped(1).hello, from: node(1), state) == .waiting)
         let other = Peering(configuration(3, incarnation: 98), founders: [])
-        #expect(peering.hear(other.hello, from: node(3), state) == .waiting)
+        #expect(peering.handleHello(other.hello, from: node(3), state) == .waiting)
     }
 
     @Test("a blank node counts as wiped if its version cannot add members")
@@ -91,43 +94,46 @@ struct PeeringTests {
         old.versions = 2...4
         var peering = Peering(old, founders: [])
         #expect(
-            peering.hear(begun(1).hello, from: node(1), state)
+            peering.handleHello(bootstrapped(1).hello, from: node(1), state)
                 == .wiped(ClusterID(founders: founders)))
         #expect(!peering.accepts(node(1)))
     }
 
     @Test("members do not accept a wiped node (planted 32)")
     func wipedIsRefused() {
-        var peering = begun(1)
-        #expect(peering.hear(begun(3).hello, from: node(3), state) == .accepted)
+        var peering = bootstrapped(1)
+        #expect(peering.handleHello(bootstrapped(3).hello, from: node(3), state) == .accepted)
         let wiped = Peering(configuration(3, incarnation: 99), founders: [])
-        #expect(peering.hear(wiped.hello, from: node(3), state) == .needsName)
+        #expect(peering.handleHello(wiped.hello, from: node(3), state) == .needsNewID)
         #expect(!peering.accepts(node(3)))
     }
 
     @Test("a member that does not know of the bootstrap yet is accepted")
     func late() {
-        var peering = begun(1)
-        #expect(peering.hear(blank(2).hello, from: node(2), state) == .accepted)
+        var peering = bootstrapped(1)
+        #expect(peering.handleHello(blank(2).hello, from: node(2), state) == .accepted)
     }
 
     @Test("non-members, the node itself, and other clusters, members or versions are refused")
     func refused() {
         var peering = blank(1)
-        #expect(peering.hear(blank(2).hello, from: node(9), state) == .refused(.notMember))
+        #expect(peering.handleHello(blank(2).hello, from: node(9), state) == .refused(.notMember))
         var hello = blank(2).hello
         hello.configured = [node(1), node(2)]
-        #expect(peering.hear(hello, from: node(2), state) == .refused(.membersDiffer))
-        peering = begun(1)
-        #expect(peering.hear(begun(1).hello, from: node(1), state) == .refused(.notMember))
+        #expect(peering.handleHello(hello, from: node(2), state) == .refused(.membersDiffer))
+        peering = bootstrapped(1)
+        #expect(
+            peering.handleHello(bootstrapped(1).hello, from: node(1), state) == .refused(.notMember)
+        )
         let foreign = [member(1, 5), member(2), member(3)]
         #expect(
-            peering.hear(Peering(configuration(2), founders: foreign).hello, from: node(2), state)
+            peering.handleHello(
+                Peering(configuration(2), founders: foreign).hello, from: node(2), state)
                 == .refused(.foreignCluster(ClusterID(founders: foreign))))
-        hello = begun(2).hello
+        hello = bootstrapped(2).hello
         hello.oldestVersion = NodeConfiguration.newestVersion + 1
         hello.newestVersion = hello.oldestVersion
-        #expect(peering.hear(hello, from: node(2), state) == .refused(.versions))
+        #expect(peering.handleHello(hello, from: node(2), state) == .refused(.versions))
         #expect(peering.accepted == [])
     }
 
@@ -136,34 +142,34 @@ struct PeeringTests {
         var configured = configuration(1)
         configured.versions = 1...4
         var peering = Peering(configured, founders: founders)
-        var hello = begun(2).hello
+        var hello = bootstrapped(2).hello
         hello.newestVersion = 3
-        _ = peering.hear(hello, from: node(2), state)
+        _ = peering.handleHello(hello, from: node(2), state)
         #expect(peering.commonVersion(of: founders) == nil)
-        hello = begun(3).hello
+        hello = bootstrapped(3).hello
         hello.newestVersion = 9
-        _ = peering.hear(hello, from: node(3), state)
+        _ = peering.handleHello(hello, from: node(3), state)
         #expect(peering.commonVersion(of: founders) == 3)
     }
 
     @Test("a member with a lost disk counts with the version of its replacement")
     func versionOfSuccessor() {
-        var peering = begun(1)
-        _ = peering.hear(begun(2).hello, from: node(2), state)
+        var peering = bootstrapped(1)
+        _ = peering.handleHello(bootstrapped(2).hello, from: node(2), state)
         let new = node(3).nextDirectory
         var hello = Peering(configuration(3, incarnation: 99), founders: []).hello
         hello.newestVersion = 6
-        #expect(peering.hear(hello, from: node(3), state) == .needsName)
+        #expect(peering.handleHello(hello, from: node(3), state) == .needsNewID)
         #expect(peering.commonVersion(of: founders) == nil)
-        #expect(peering.hear(hello, from: new, state) == .accepted)
+        #expect(peering.handleHello(hello, from: new, state) == .accepted)
         #expect(peering.commonVersion(of: founders) == 6)
         // While the old member is connected, its own version counts.
-        hello = begun(3).hello
+        hello = bootstrapped(3).hello
         hello.newestVersion = 5
-        #expect(peering.hear(hello, from: node(3), state) == .accepted)
+        #expect(peering.handleHello(hello, from: node(3), state) == .accepted)
         hello.newestVersion = 7
         hello.incarnation = Incarnation(99)
-        #expect(peering.hear(hello, from: new, state) == .accepted)
+        #expect(peering.handleHello(hello, from: new, state) == .accepted)
         #expect(peering.commonVersion(of: founders) == 5)
     }
 
@@ -172,22 +178,22 @@ struct PeeringTests {
         let cluster = Peering(configuration(2), founders: [member(1)])
         var second = Peering(configuration(1, incarnation: 99), founders: [member(1, 99)])
         let known = ClusterID(founders: [member(1)])
-        #expect(second.hear(cluster.hello, from: node(2), state) == .wiped(known))
+        #expect(second.handleHello(cluster.hello, from: node(2), state) == .wiped(known))
         // It is not wiped if its own cluster has other members.
         let named = [member(1, 99), member(4)]
         #expect(
-            second.hear(cluster.hello, from: node(2), state, named: named)
+            second.handleHello(cluster.hello, from: node(2), state, latestMembers: named)
                 == .refused(.foreignCluster(known)))
         // Nor if it was restored from a backup.
         var restored = state
         restored.epoch = 1
         #expect(
-            second.hear(cluster.hello, from: node(2), restored)
+            second.handleHello(cluster.hello, from: node(2), restored)
                 == .refused(.foreignCluster(known)))
         // The peer only refuses it, and keeps running.
         var other = cluster
         #expect(
-            other.hear(second.hello, from: node(1), state)
+            other.handleHello(second.hello, from: node(1), state)
                 == .refused(.foreignCluster(ClusterID(founders: [member(1, 99)]))))
     }
 

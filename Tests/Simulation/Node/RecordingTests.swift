@@ -5,7 +5,7 @@ import Testing
 
 /// Three nodes on one clock with instant disks. Each is recorded as on a live node.
 struct RecordedNet {
-    struct Letter {
+    struct Envelope {
         var from: Int
         var to: Int
         var message: PeerMessage
@@ -18,15 +18,15 @@ struct RecordedNet {
     var disks: [DurableState]
     var boots: [UInt64]
     var now = Instant(nanoseconds: 7_000_000_123)
-    var letters: [Letter] = []
+    var inFlight: [Envelope] = []
     var rooms: [UniqueID] = []
     private var prng = Prng(seed: 42)
 
     init(snapshotLogBytes: Int = 4_096) {
         disks = (0..<3).map { _ in DurableState() }
         boots = [0, 0, 0]
-        for place in 0..<3 {
-            let made = begin(place, snapshotLogBytes)
+        for index in 0..<3 {
+            let made = start(index, snapshotLogBytes)
             nodes.append(made.0)
             writers.append(made.1)
             blocks.append(made.2)
@@ -34,21 +34,21 @@ struct RecordedNet {
         connectAll()
     }
 
-    private mutating func begin(
-        _ place: Int, _ snapshotLogBytes: Int
+    private mutating func start(
+        _ index: Int, _ snapshotLogBytes: Int
     ) -> (Node, RecordingWriter, [[UInt8]]) {
-        boots[place] += 1
+        boots[index] += 1
         var configuration = NodeConfiguration(
-            id: node(UInt32(place + 1)), members: (1...3).map { node($0) },
-            incarnation: Incarnation(UInt64(place) + 100), boot: Boot(boots[place]),
+            id: node(UInt32(index + 1)), members: (1...3).map { node($0) },
+            incarnation: Incarnation(UInt64(index) + 100), boot: Boot(boots[index]),
             seed: prng.next())
         configuration.limits.snapshotLogBytes = snapshotLogBytes
-        guard let made = try? Node(configuration, durable: disks[place], now: now) else {
-            preconditionFailure("node \(place + 1) does not start")
+        guard let made = try? Node(configuration, durable: disks[index], now: now) else {
+            preconditionFailure("node \(index + 1) does not start")
         }
         var writer = RecordingWriter(startingAt: now)
         var blocks: [[UInt8]] = []
-        writer.writeStart(configuration, disks[place]) { blocks.append($0) }
+        writer.writeStart(configuration, disks[index]) { blocks.append($0) }
         writer.writeStarted(made)
         blocks.append(writer.takeBlock())
         return (made, writer, blocks)
@@ -58,42 +58,42 @@ struct RecordedNet {
         for a in 0..<3 { for b in 0..<3 where a != b { step(a, .peerUp(node(UInt32(b + 1)))) } }
     }
 
-    mutating func restart(_ place: Int) {
-        letters.removeAll { $0.from == place || $0.to == place }
-        (nodes[place], writers[place], blocks[place]) = begin(place, 4_096)
-        step(place, .wallClock(WallTime(milliseconds: 1_000)))
-        for other in 0..<3 where other != place {
-            step(other, .peerDown(node(UInt32(place + 1))))
-            step(other, .peerUp(node(UInt32(place + 1))))
-            step(place, .peerUp(node(UInt32(other + 1))))
+    mutating func restart(_ index: Int) {
+        inFlight.removeAll { $0.from == index || $0.to == index }
+        (nodes[index], writers[index], blocks[index]) = start(index, 4_096)
+        step(index, .wallClock(WallTime(milliseconds: 1_000)))
+        for other in 0..<3 where other != index {
+            step(other, .peerDown(node(UInt32(index + 1))))
+            step(other, .peerUp(node(UInt32(index + 1))))
+            step(index, .peerUp(node(UInt32(other + 1))))
         }
     }
 
-    mutating func step(_ place: Int, _ event: NodeEvent) {
+    mutating func step(_ index: Int, _ event: NodeEvent) {
         now = now + Interval(nanoseconds: Int64(prng.below(1_500)))
         var out = Outbox<NodeEffect>()
-        writers[place].write(event, at: now)
-        nodes[place].step(event, at: now, into: &out)
-        writers[place].take(out.effects)
-        if writers[place].isCheckDue { writers[place].check(nodes[place]) }
+        writers[index].write(event, at: now)
+        nodes[index].step(event, at: now, into: &out)
+        writers[index].addEffects(out.effects)
+        if writers[index].isCheckDue { writers[index].check(nodes[index]) }
         if prng.chance(1, in: 16) {
-            writers[place].check(nodes[place])
-            blocks[place].append(writers[place].takeBlock())
+            writers[index].check(nodes[index])
+            blocks[index].append(writers[index].takeBlock())
         }
-        for effect in out.effects { perform(effect, place) }
+        for effect in out.effects { perform(effect, index) }
     }
 
-    private mutating func perform(_ effect: NodeEffect, _ place: Int) {
+    private mutating func perform(_ effect: NodeEffect, _ index: Int) {
         switch effect {
         case .send(let to, let message):
-            letters.append(Letter(from: place, to: Int(to.rawValue) - 1, message: message))
+            inFlight.append(Envelope(from: index, to: Int(to.rawValue) - 1, message: message))
         case .persist(let write, let token):
-            disks[place].apply(write)
-            step(place, .persisted(token))
+            disks[index].apply(write)
+            step(index, .persisted(token))
         case .saveSnapshot(let snapshot, let token):
-            disks[place].snapshot = snapshot
-            disks[place].entries.removeAll { $0.index <= snapshot.point.index }
-            step(place, .snapshotSaved(token))
+            disks[index].snapshot = snapshot
+            disks[index].entries.removeAll { $0.index <= snapshot.point.index }
+            step(index, .snapshotSaved(token))
         case .reply(_, .chat(.roomCreated(let room, _, _))): rooms.append(room.id)
         case .compactLog, .reply, .deliver, .close, .note, .halt, .call, .abandonCall,
             .imageFile:
@@ -105,28 +105,28 @@ struct RecordedNet {
         let end = now + .milliseconds(milliseconds)
         while now < end {
             now = now + .milliseconds(2)
-            for place in 0..<3 {
-                if let due = nodes[place].deadline, due <= now { step(place, .tick) }
+            for index in 0..<3 {
+                if let due = nodes[index].deadline, due <= now { step(index, .tick) }
             }
-            let carried = letters
-            letters = []
-            for letter in carried {
-                step(letter.to, .peer(node(UInt32(letter.from + 1)), letter.message))
+            let carried = inFlight
+            inFlight = []
+            for envelope in carried {
+                step(envelope.to, .peer(node(UInt32(envelope.from + 1)), envelope.message))
             }
         }
     }
 
     /// The node's recording as a single part, with a final check. It has an end record only if
     /// `end` is given.
-    func recording(_ place: Int, end: RecordingEnd? = nil) -> [UInt8] {
-        var writer = writers[place]
-        writer.checkWhole(nodes[place])
+    func recording(_ index: Int, end: RecordingEnd? = nil) -> [UInt8] {
+        var writer = writers[index]
+        writer.fullCheck(nodes[index])
         if let end { writer.end(end) }
-        return part(1, of: place, blocks[place] + [writer.takeBlock()])
+        return part(1, of: index, blocks[index] + [writer.takeBlock()])
     }
 
-    func part(_ number: UInt32, of place: Int, _ blocks: [[UInt8]]) -> [UInt8] {
-        let id = Recording.id(of: nodes[place].configuration)
+    func part(_ number: UInt32, of index: Int, _ blocks: [[UInt8]]) -> [UInt8] {
+        let id = Recording.id(of: nodes[index].configuration)
         return blocks.reduce(into: Recording.partHeader(recording: id, number: number)) {
             var block = $1
             Recording.seal(&block)
@@ -140,36 +140,36 @@ struct RecordedNet {
         net.run(3_000)
         let connections = (0..<3).map { ConnectionID(slot: UInt32($0), generation: 7) }
         for round in 0..<4 {
-            for place in 0..<3 {
-                net.step(place, .wallClock(WallTime(milliseconds: 1_000_000)))
-                net.step(place, .connected(connections[place]))
+            for index in 0..<3 {
+                net.step(index, .wallClock(WallTime(milliseconds: 1_000_000)))
+                net.step(index, .connected(connections[index]))
                 net.step(
-                    place,
+                    index,
                     .request(
-                        connections[place],
+                        connections[index],
                         .chat(.createRoom(name: "room \(round)", creator: "ann", description: ""))))
             }
             net.run(300)
-            for place in 0..<3 {
+            for index in 0..<3 {
                 let join = ClientRequest.chat(
                     .joinRoom(
-                        room: net.rooms[round], user: "user \(place)", since: nil))
-                net.step(place, .request(connections[place], join))
+                        room: net.rooms[round], user: "user \(index)", since: nil))
+                net.step(index, .request(connections[index], join))
             }
             net.run(300)
             for number in 0..<12 {
-                let place = number % 3
+                let index = number % 3
                 net.step(
-                    place,
+                    index,
                     .request(
-                        connections[place],
+                        connections[index],
                         .chat(
-                            say(
-                                net.rooms[round], "user \(place)", "content \(round) \(number)",
+                            sendMessage(
+                                net.rooms[round], "user \(index)", "content \(round) \(number)",
                                 key: "\(round) \(number)"))))
                 net.run(20)
             }
-            for place in 0..<3 { net.step(place, .disconnected(connections[place])) }
+            for index in 0..<3 { net.step(index, .disconnected(connections[index])) }
             net.run(200)
             if round < 3 {
                 net.restart(round)
@@ -190,7 +190,7 @@ private func replay(parts: [[UInt8]]) throws -> (replay: Replay, reader: Recordi
     var result = Replay()
     for part in parts {
         try reader.open(part: part)
-        while let item = try reader.next() { try result.take(item) }
+        while let item = try reader.next() { try result.apply(item) }
     }
     return (result, reader)
 }
@@ -226,7 +226,8 @@ struct RecordingTests {
             key: "k", .compareAndSet(expectedVersion: .max, value: [1]), request: numbering),
         .writeRegister(key: "k", .compareAndSet(expectedVersion: 0, value: []), request: nil),
         .watch(.locks(.state, "a"), known: .max, wait: .seconds(1)),
-        .images(.append(id: "a", at: .max, isChecked: false)), .images(.piece([1, 2], hash: [3])),
+        .images(.append(id: "a", at: .max, hasChecksum: false)),
+        .images(.piece([1, 2], hash: [3])),
         .images(.finish),
         .images(.read(id: "", offset: 0, count: 7)),
     ]
@@ -397,7 +398,7 @@ struct RecordingTests {
     func effectDigests() {
         let connection = ConnectionID(slot: 1, generation: 1)
         let token = PersistToken(boot: Boot(1), sequence: 1)
-        let said = { (content: String) in
+        let newMessage = { (content: String) in
             ServerMessage.chat(
                 .newMessage(
                     room: RecordingTests.room,
@@ -420,9 +421,9 @@ struct RecordingTests {
             .persist(LogWrite(), PersistToken(boot: Boot(2), sequence: 1)),
             .saveSnapshot(Snapshot(point: .zero, chunks: []), token),
             .saveSnapshot(Snapshot(point: .zero, chunks: [[]]), token),
-            .compactLog(through: index(1)), .reply(connection, said("a")),
-            .reply(connection, said("b")), .deliver([connection], said("a")),
-            .deliver([connection, connection], said("a")), .deliver([], said("a")),
+            .compactLog(through: index(1)), .reply(connection, newMessage("a")),
+            .reply(connection, newMessage("b")), .deliver([connection], newMessage("a")),
+            .deliver([connection, connection], newMessage("a")), .deliver([], newMessage("a")),
             .close(connection, .tooSlow), .close(connection, .serviceRestart),
             .note(.diskStalled), .note(.clusterVersion(1)), .note(.clusterVersion(2)),
             .halt(.drained), .halt(.diverged(at: index(1))), .halt(.wiped(cluster: ClusterID(1))),
@@ -463,14 +464,14 @@ struct RecordingTests {
     func replays() throws {
         let net = RecordedNet.played
         #expect(net.nodes.contains { $0.raft.snapshot != nil })
-        for place in 0..<3 {
-            let (result, reader) = try replay(net.recording(place))
-            #expect(result.node == net.nodes[place])
-            #expect(result.steps == net.writers[place].steps)
+        for index in 0..<3 {
+            let (result, reader) = try replay(net.recording(index))
+            #expect(result.node == net.nodes[index])
+            #expect(result.steps == net.writers[index].steps)
             #expect(result.checkedAt == result.steps)
             #expect(result.end == nil)
             #expect(reader.tornBytes == 0)
-            #expect(try replay(net.recording(place, end: .stopped)).replay.end == .stopped)
+            #expect(try replay(net.recording(index, end: .stopped)).replay.end == .stopped)
         }
     }
 
@@ -488,7 +489,7 @@ struct RecordingTests {
     func parts() throws {
         let net = RecordedNet.played
         var writer = net.writers[1]
-        writer.checkWhole(net.nodes[1])
+        writer.fullCheck(net.nodes[1])
         let blocks = net.blocks[1] + [writer.takeBlock()]
         let third = blocks.count / 3
         let parts = [
@@ -517,32 +518,32 @@ struct RecordingTests {
     @Test("a recording truncated by a crash replays up to that point")
     func tornTail() throws {
         let net = RecordedNet.played
-        let whole = net.recording(0)
-        for dropped in stride(from: 1, to: whole.count - 2_000, by: 997) {
-            let (result, reader) = try replay(Array(whole.dropLast(dropped)))
+        let complete = net.recording(0)
+        for dropped in stride(from: 1, to: complete.count - 2_000, by: 997) {
+            let (result, reader) = try replay(Array(complete.dropLast(dropped)))
             #expect(reader.tornBytes > 0 || result.steps < net.writers[0].steps)
             #expect(result.steps <= net.writers[0].steps)
         }
         for length in 0..<Recording.partHeaderLength {
-            #expect(throws: RecordingError.notARecording) { try replay(Array(whole[..<length])) }
+            #expect(throws: RecordingError.notARecording) { try replay(Array(complete[..<length])) }
         }
     }
 
     @Test("a flipped bit anywhere is detected")
     func damage() throws {
-        let whole = RecordedNet.played.recording(0)
+        let complete = RecordedNet.played.recording(0)
         var prng = Prng(seed: 3)
         for _ in 0..<400 {
-            var bytes = whole
-            let place = prng.int(in: 0..<bytes.count)
-            bytes[place] ^= 1 << UInt8(prng.below(8))
+            var bytes = complete
+            let index = prng.int(in: 0..<bytes.count)
+            bytes[index] ^= 1 << UInt8(prng.below(8))
             // An oversized length looks like a torn tail, in which case the replay ends early.
             let isFound: Bool
             do {
                 let (result, reader) = try replay(bytes)
                 isFound = reader.tornBytes > 0 && result.steps < RecordedNet.played.writers[0].steps
             } catch { isFound = error is RecordingError }
-            #expect(isFound, "byte \(place)")
+            #expect(isFound, "byte \(index)")
         }
     }
 
@@ -552,8 +553,8 @@ struct RecordingTests {
         let text = Array("content 3 4".utf8)
         var blocks = net.blocks[1]
         let number = try #require(blocks.lastIndex { find(text, in: $0) != nil })
-        let place = try #require(find(text, in: blocks[number]))
-        blocks[number][place] ^= 1
+        let index = try #require(find(text, in: blocks[number]))
+        blocks[number][index] ^= 1
         do {
             _ = try replay(net.part(1, of: 1, blocks))
             Issue.record("not found")
@@ -570,21 +571,21 @@ struct RecordingTests {
         let net = RecordedNet.played
         var out = Replay()
         #expect(throws: ReplayError.outOfOrder(after: 0)) {
-            try out.take(.event(.tick, at: .zero, effects: 0))
+            try out.apply(.event(.tick, at: .zero, effects: 0))
         }
         var started = Replay()
         #expect(throws: ReplayError.outOfOrder(after: 0)) {
-            try started.take(.configuration(net.nodes[0].configuration, now: .zero))
-            try started.take(
+            try started.apply(.configuration(net.nodes[0].configuration, now: .zero))
+            try started.apply(
                 .durable(HardState(), mayLackTail: false, snapshot: nil, chunks: 0, entries: 1))
-            try started.take(.started(digest: 0))
+            try started.apply(.started(digest: 0))
         }
         var gap = Replay()
         #expect(throws: ReplayError.outOfOrder(after: 0)) {
-            try gap.take(.configuration(net.nodes[0].configuration, now: .zero))
-            try gap.take(
+            try gap.apply(.configuration(net.nodes[0].configuration, now: .zero))
+            try gap.apply(
                 .durable(HardState(), mayLackTail: false, snapshot: nil, chunks: 0, entries: 1))
-            try gap.take(.entry(entry(2, 1)))
+            try gap.apply(.entry(entry(2, 1)))
         }
     }
 

@@ -27,9 +27,9 @@ struct ReplicatedStateTests {
         }
         #expect(one == two)
         // The indexes of memberships by room and by connection agree.
-        let seats = one.rooms.seats.map(\.key)
-        #expect(one.rooms.table.flatMap { one.rooms.seats(in: $0.key) }.sorted() == seats)
-        #expect(one.rooms.membershipCount == one.rooms.seats.reduce(0) { $0 + $1.value.count })
+        let keys = one.rooms.usersByKey.map(\.key)
+        #expect(one.rooms.table.flatMap { one.rooms.keys(in: $0.key) }.sorted() == keys)
+        #expect(one.rooms.membershipCount == one.rooms.usersByKey.reduce(0) { $0 + $1.value.count })
         var a = Digest()
         var b = Digest()
         one.digest(into: &a)
@@ -52,7 +52,7 @@ struct ReplicatedStateTests {
         for _ in 0..<3_000 {
             let payload = (0..<prng.int(in: 0..<40)).map { _ in UInt8(prng.below(256)) }
             for kind: EntryKind in [.noop, .command, .membership, .clusterVersion, .checkpoint] {
-                driver.apply(kind, payload.first == Command.form ? [7] + payload : payload)
+                driver.apply(kind, payload.first == Command.formatVersion ? [7] + payload : payload)
                 #expect(driver.effects == [])
             }
         }
@@ -64,18 +64,18 @@ struct ReplicatedStateTests {
     func malformed() {
         var driver = StateDriver()
         let session = driver.openNode()
-        let header: [UInt8] = [Command.form, UInt8(session.rawValue), 4, 1]
+        let header: [UInt8] = [Command.formatVersion, UInt8(session.rawValue), 4, 1]
         let refused = [StateEffect.outcome(session: session, sequence: 4, .refused(.malformed))]
         #expect(driver.apply(.command, header + [200]) == refused)
-        #expect(driver.run(session, 4, creation(1)) == refused)
+        #expect(driver.run(session, 4, createOperation(1)) == refused)
         #expect(driver.state.room(roomID(1)) == nil)
         #expect(driver.apply(.command, Array(header.prefix(3))) == [])
     }
 
     @Test("a service newer than the cluster version is refused by old and new members alike")
     func unknownService() {
-        let wish = LockWish(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
-        let lock = Operation.service(ServiceMessage(Locks.self, "a", command: .acquire(wish)))
+        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(9), wait: .zero)
+        let lock = Operation.service(ServiceMessage(Locks.self, "a", command: .acquire(options)))
         var driver = StateDriver()
         var old = driver
         old.state = ReplicatedState(newestVersion: NodeConfiguration.oldestVersion)
@@ -96,7 +96,7 @@ struct ReplicatedStateTests {
         let node = lost.openNode()
         lost.apply(.clusterVersion, ClusterVersionPayload(clusterVersion: 7).encoded())
         var restored = lost
-        restored.state = lost.state.refounded(by: [NodeID(1)], images: [])
+        restored.state = lost.state.restoredAsNewCluster(by: [NodeID(1)], images: [])
         guard case .sessionOpened(let old)? = lost.outcome(node, 1, .openClientSession),
             case .sessionOpened(let new)? = restored.outcome(node, 1, .openClientSession)
         else {
@@ -111,7 +111,7 @@ struct ReplicatedStateTests {
     func restoredByTwo() {
         let newest = NodeConfiguration.newestVersion
         let directories = [newest - 1, newest].map {
-            ReplicatedState(newestVersion: $0).newDirectory(of: NodeID(1))
+            ReplicatedState(newestVersion: $0).newIncarnation(of: NodeID(1))
         }
         #expect(directories[0] != directories[1])
     }
@@ -187,12 +187,12 @@ struct ReplicatedStateTests {
     func accounting() {
         var driver = StateDriver()
         let session = driver.openNode()
-        _ = driver.run(session, 1, creation(1))
+        _ = driver.run(session, 1, createOperation(1))
         _ = driver.run(session, 2, .keepAlive, below: 2)
         let before = driver.state.byteCount
-        _ = driver.run(session, 3, joining(1, "alice", 1), below: 3)
-        _ = driver.run(session, 4, joining(1, "alice", 2), below: 4)
-        _ = driver.run(session, 5, joining(1, "bob", 2), below: 5)
+        _ = driver.run(session, 3, joinOperation(1, "alice", 1), below: 3)
+        _ = driver.run(session, 4, joinOperation(1, "alice", 2), below: 4)
+        _ = driver.run(session, 5, joinOperation(1, "bob", 2), below: 5)
         #expect(driver.state.byteCount > before)
         for slot: UInt32 in 1...2 {
             _ = driver.run(

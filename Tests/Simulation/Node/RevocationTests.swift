@@ -17,11 +17,13 @@ struct RevocationTests {
 
     @Test("a revocation by time covers earlier tokens and those without iat, and is never weakened")
     mutating func byTime() throws {
-        func revoked() -> [Bool] { [nil, 100, 101].map { log.service.has(token(issued: $0)) } }
+        func revoked() -> [Bool] {
+            [nil, 100, 101].map { log.service.isRevoked(token(issued: $0)) }
+        }
         #expect(log.apply(.revokeIssued(before: time(100)), to: "web/ann") == .done)
         #expect(log.apply(.revokeIssued(before: time(50)), to: "web/ann") == .done)
         #expect(revoked() == [true, true, false])
-        #expect(!log.service.has(token("web", "ben", issued: 1)))
+        #expect(!log.service.isRevoked(token("web", "ben", issued: 1)))
         #expect(try log.service.restored() == log.service)
         #expect(log.apply(.revoke, to: "web/ann") == .done)
         #expect(log.apply(.revokeIssued(before: time(100)), to: "web/ann") == .done)
@@ -35,22 +37,22 @@ struct RevocationTests {
         arguments: ["https://a.org", "https://a.org/", "https://a.org/ann", "https://a.org//ann"])
     mutating func slashes(name: String) {
         #expect(log.apply(.revoke, to: name) == .done)
-        #expect(log.service.has(token("https://a.org/", issued: 1)))
-        #expect(!log.service.has(token("https://a.org.uk/", issued: 1)))
+        #expect(log.service.isRevoked(token("https://a.org/", issued: 1)))
+        #expect(!log.service.isRevoked(token("https://a.org.uk/", issued: 1)))
     }
 
     @Test("a full state accepts all revocation commands, and only revokeIssued needs version 11")
     func traits() {
         let commands: [RevocationCommand] = [.revoke, .allow, .revokeIssued(before: time(1))]
-        let facts = commands.map {
-            RequestFacts(ServiceMessage(Revocations.self, "web", command: $0))
+        let infos = commands.map {
+            RequestInfo(ServiceMessage(Revocations.self, "web", command: $0))
         }
-        #expect(facts.map(\.growth) == [.none, .none, .none])
-        #expect(facts.map(\.since) == [9, 9, 11])
+        #expect(infos.map(\.growth) == [.none, .none, .none])
+        #expect(infos.map(\.since) == [9, 9, 11])
     }
 
     @Test("without an issue time, snapshots and recordings keep the format of version 10")
-    func forms() throws {
+    func formats() throws {
         let at = ClusterTime(nanoseconds: 7)
         #expect(Revocation(at: at).encoded() == at.encoded())
         #expect(RevocationCommand.allow.encoded() == [1])

@@ -20,7 +20,7 @@ private struct Holds: Service {
 
     /// The command is the duration of the hold in seconds. The answer is its start time.
     mutating func apply(
-        _ seconds: UInt64, to key: String, _ entry: inout Applied
+        _ seconds: UInt64, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<ClusterTime> {
         guard held[key] == nil else {
             held[key]?.waiting.append(entry.ticket)
@@ -34,11 +34,11 @@ private struct Holds: Service {
         held[key]?.end ?? .zero
     }
 
-    mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout Applied) {
+    mutating func cancel(_ ticket: Ticket, of key: String, _ entry: inout AppliedEntry) {
         held[key]?.waiting.removeAll { $0 == ticket }
     }
 
-    mutating func expire(_ entry: inout Applied) {
+    mutating func expire(_ entry: inout AppliedEntry) {
         for key in held.keys.sorted() where held[key]!.end <= entry.stamp {
             guard let next = held[key]?.waiting.first else {
                 held[key] = nil
@@ -50,8 +50,8 @@ private struct Holds: Service {
         }
     }
 
-    static func isSound(_ command: UInt64, for key: String) -> Bool { command > 0 }
-    static func traits(of command: UInt64) -> CommandTraits { CommandTraits(patience: .seconds(1)) }
+    static func isValid(_ command: UInt64, for key: String) -> Bool { command > 0 }
+    static func traits(of command: UInt64) -> CommandTraits { CommandTraits(maxWait: .seconds(1)) }
 
     struct Parts: SnapshotParts {
         var keys: [String]
@@ -102,14 +102,14 @@ struct ServicesTests {
         #expect(throws: Refusal.malformed) {
             try services.apply(Self.hold("a", seconds: 5), &entry)
         }
-        #expect(!Services.traits(of: Self.hold("a", seconds: 5)).isSound)
+        #expect(!Services.traits(of: Self.hold("a", seconds: 5)).isValid)
         #expect(Services.since(Holds.number) == .max)
         #expect(both.since(Holds.number) == 7)
-        #expect(both.traits(of: Self.hold("a", seconds: 5)).isSound)
-        #expect(!both.traits(of: Self.hold("a", seconds: 0)).isSound)
+        #expect(both.traits(of: Self.hold("a", seconds: 5)).isValid)
+        #expect(!both.traits(of: Self.hold("a", seconds: 0)).isValid)
         var garbled = Self.write
         garbled.body = [9]
-        #expect(!both.traits(of: garbled).isSound)
+        #expect(!both.traits(of: garbled).isValid)
     }
 
     @Test("a hold expires on time, and the next waiter is answered")
@@ -122,8 +122,8 @@ struct ServicesTests {
             entry = applied(index)
             #expect(try services.apply(Self.hold("a", seconds: 5), &entry) == .waiting)
         }
-        let gone = Ticket(session: SessionID(1), sequence: 2)
-        services.cancel(gone, of: Holds.number, "a", &entry)
+        let canceled = Ticket(session: SessionID(1), sequence: 2)
+        services.cancel(canceled, of: Holds.number, "a", &entry)
         #expect(services.nextExpiry == .zero + .seconds(5))
         entry = applied(4, seconds: 6)
         services.expire(&entry)
@@ -150,9 +150,9 @@ struct ServicesTests {
         var entry = applied()
         let guarded = ServiceMessage(
             Registers.self, "k", command: .compareAndSet(expectedVersion: 1, value: [2]))
-        let whole = services.apply(Batch([Self.write, guarded]), &entry)
+        let complete = services.apply(Batch([Self.write, guarded]), &entry)
         #expect(
-            whole
+            complete
                 == .done([Self.write.answered(Self.written(1)), guarded.answered(Self.written(2))]))
         let before = services
         let mismatch = RegisterAnswer.mismatch(RegisterValue(value: [1], version: 3)).encoded()
@@ -170,35 +170,39 @@ struct ServicesTests {
     }
 
     @Test("a request's validity and traits are derived from all of its commands")
-    func facts() {
-        func facts(_ commands: [ServiceMessage], key: String? = nil) -> RequestFacts {
-            RequestFacts(ServiceMessage(Batch(commands, key: key)))
+    func info() {
+        func info(_ commands: [ServiceMessage], key: String? = nil) -> RequestInfo {
+            RequestInfo(ServiceMessage(Batch(commands, key: key)))
         }
-        func wish(wait: Int64) -> ServiceMessage {
+        func acquire(wait: Int64) -> ServiceMessage {
             .lock(
                 "a",
                 .acquire(
-                    LockWish(
+                    AcquireOptions(
                         owner: "ann", isShared: false, lease: .seconds(9), wait: .seconds(wait))))
         }
-        #expect(facts([Self.write]).fault == nil)
-        #expect(facts([]).fault == .invalidRequest)
-        #expect(facts([ServiceMessage(Batch([Self.write]))]).fault == .invalidRequest)
-        #expect(facts([Self.write, wish(wait: 1)]).fault == .invalidRequest)
-        let taking = facts([Self.write, wish(wait: 0)], key: "17")
-        #expect(taking.fault == nil && taking.gifts == [wish(wait: 0)] && taking.name == "17")
+        #expect(info([Self.write]).validationError == nil)
+        #expect(info([]).validationError == .invalidRequest)
+        #expect(info([ServiceMessage(Batch([Self.write]))]).validationError == .invalidRequest)
+        #expect(info([Self.write, acquire(wait: 1)]).validationError == .invalidRequest)
+        let taking = info([Self.write, acquire(wait: 0)], key: "17")
+        #expect(
+            taking.validationError == nil && taking.grants == [acquire(wait: 0)]
+                && taking.idempotencyKey == "17")
         #expect(taking.since == Locks.since && taking.growth == .full)
-        #expect(RequestFacts(wish(wait: 7)).patience == .seconds(7))
-        let many = Array(repeating: wish(wait: 0), count: Batch.mostGiving)
-        #expect(facts(many).fault == nil && facts(many + [wish(wait: 0)]).fault != nil)
+        #expect(RequestInfo(acquire(wait: 7)).maxWait == .seconds(7))
+        let many = Array(repeating: acquire(wait: 0), count: Batch.maxGrants)
+        #expect(
+            info(many).validationError == nil
+                && info(many + [acquire(wait: 0)]).validationError != nil)
     }
 
     @Test("the numbers of a later epoch exceed all numbers of earlier ones")
     func epochs() {
-        #expect(applied().number(after: 0) == 1 && applied().number(after: 7) == 8)
+        #expect(applied().nextNumber(after: 0) == 1 && applied().nextNumber(after: 7) == 8)
         let later = applied(3, epoch: 1)
-        #expect(later.number(after: 7) == 1 << 40 + 1)
-        #expect(later.number(after: 1 << 40 + 1) == 1 << 40 + 2)
+        #expect(later.nextNumber(after: 7) == 1 << 40 + 1)
+        #expect(later.nextNumber(after: 1 << 40 + 1) == 1 << 40 + 2)
         #expect(later.fence > applied(1 << 39).fence)
     }
 
@@ -211,7 +215,7 @@ struct ServicesTests {
         for version: UInt32 in [6, 7] {
             var parts = services.makeParts(version: version)
             var writer = SnapshotWriter()
-            writer.item { $0.write(kind: SnapshotReader.form, 0 as UInt64) }
+            writer.item { $0.write(kind: SnapshotReader.formatVersion, 0 as UInt64) }
             writer.item { $0.bytes = $0.bytes.prefix(1) + [UInt8](repeating: 0, count: 8) }
             while parts.writeNext(to: &writer) {}
             var reader = try SnapshotReader(writer.finish())
@@ -232,7 +236,7 @@ struct ServicesTests {
     }
 
     @Test("a service message has a readable description")
-    func texts() {
+    func descriptions() {
         #expect("\(Self.write)" == "register k: set(value: [1])")
         #expect(Holds.describe(Self.hold("a", seconds: 5)) == "hold a: 5")
         #expect("\(Self.hold("a", seconds: 5))" == "service 200, a: 1 bytes")

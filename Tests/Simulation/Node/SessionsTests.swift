@@ -87,8 +87,8 @@ struct SessionsTests {
     func superseded() {
         var driver = StateDriver()
         let old = driver.openNode()
-        _ = driver.run(old, 1, creation(1))
-        _ = driver.run(old, 2, joining(1, "alice"))
+        _ = driver.run(old, 1, createOperation(1))
+        _ = driver.run(old, 2, joinOperation(1, "alice"))
         let open = Operation.openNodeSession(
             node: NodeID(1), incarnation: Incarnation(100), boot: Boot(2), at: wall(9))
         let effects = driver.run(SessionID(0), 1, open)
@@ -142,8 +142,8 @@ struct SessionsTests {
         var driver = StateDriver()
         let first = driver.openNode(1)
         let second = driver.openNode(2)
-        _ = driver.run(second, 1, creation(1))
-        _ = driver.run(second, 2, joining(1, "bob"))
+        _ = driver.run(second, 1, createOperation(1))
+        _ = driver.run(second, 2, joinOperation(1, "bob"))
         driver.now = .zero + .seconds(14)
         _ = driver.run(first, 1, .keepAlive)
         #expect(driver.state.nextExpiry == .zero + .seconds(15))
@@ -192,17 +192,17 @@ struct SessionsTests {
             Issue.record("no session")
             return
         }
-        func wish(wait: Int64) -> Operation {
+        func acquire(wait: Int64) -> Operation {
             .service(
                 .lock(
                     "a",
                     .acquire(
-                        LockWish(
+                        AcquireOptions(
                             owner: "", isShared: false, lease: .seconds(300), wait: .seconds(wait)))
                 ))
         }
-        _ = driver.run(node, 2, wish(wait: 0))
-        _ = driver.run(client, 1, wish(wait: 90))
+        _ = driver.run(node, 2, acquire(wait: 0))
+        _ = driver.run(client, 1, acquire(wait: 90))
         driver.now = .zero + .seconds(60)
         _ = driver.run(SessionID(0), 1, .expireSessions(at: wall(5)))
         #expect((driver.state.session(client) != nil) == (version == 5))

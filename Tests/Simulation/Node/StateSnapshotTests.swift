@@ -45,10 +45,10 @@ struct StateSnapshotTests {
             _ = driver.run(session, sequence, operation, below: sequence)
         }
         for room: UInt64 in 1...3 {
-            run(creation(room))
-            run(joining(room, "alice"))
+            run(createOperation(room))
+            run(joinOperation(room, "alice"))
             for id: UInt64 in 1...200 {
-                run(saying(content, in: room, id: id, key: id % 3 == 0 ? "k\(id)" : nil))
+                run(sendOperation(content, in: room, id: id, key: id % 3 == 0 ? "k\(id)" : nil))
             }
         }
         for key in 0..<600 {
@@ -76,7 +76,8 @@ struct StateSnapshotTests {
         let copy = chunks.map { Array($0.map { $0 &+ 0 }) }
         guard let session = driver.state.nodeSession(of: NodeID(1)) else { return }
         for sequence: UInt64 in 5_000..<5_400 {
-            _ = driver.run(session, sequence, saying("more", id: sequence, key: "\(sequence)"))
+            _ = driver.run(
+                session, sequence, sendOperation("more", id: sequence, key: "\(sequence)"))
         }
         #expect(chunks == copy)
         #expect(before.snapshotChunks() == copy)
@@ -90,23 +91,23 @@ struct StateSnapshotTests {
         let session = try #require(before.nodeSession(of: NodeID(1)))
         var encoder = StateEncoder(before)
         var parts = 0
-        var most = 0
+        var maxWork = 0
         var isDone = false
         while !isDone {
             let work = encoder.work
             isDone = encoder.encode(for: 500)
-            most = max(most, encoder.work - work)
+            maxWork = max(maxWork, encoder.work - work)
             parts += 1
             let number = UInt64(5_000 + parts)
             let key = "key \(parts * 7 % 900)"
             _ = driver.run(session, number, .register(key: key, .set(value: [1])), below: number)
             _ = driver.run(
-                session, number + 100_000, saying("more", in: number % 3 + 1, id: number),
+                session, number + 100_000, sendOperation("more", in: number % 3 + 1, id: number),
                 below: number)
         }
         #expect(parts > 20)
         // A room is always encoded as a whole.
-        #expect(most < 30_000)
+        #expect(maxWork < 30_000)
         let chunks = encoder.finish()
         #expect(chunks == before.snapshotChunks())
         #expect(driver.state != before)
@@ -132,13 +133,13 @@ struct StateSnapshotTests {
         expectRefused(Array(chunks.dropLast()), "the last is missing")
         expectRefused(Array(chunks.dropFirst()), "the first is missing")
         expectRefused(chunks + [chunks[chunks.count - 1]], "one twice")
-        expectRefused(chunks + [[]], "an empty one more")
-        for place in chunks.indices {
+        expectRefused(chunks + [[]], "an extra empty one")
+        for index in chunks.indices {
             var changed = chunks
-            changed[place].removeLast()
-            expectRefused(changed, "chunk \(place) is cut")
-            changed[place] = chunks[place] + [0]
-            expectRefused(changed, "chunk \(place) is longer")
+            changed[index].removeLast()
+            expectRefused(changed, "chunk \(index) is cut")
+            changed[index] = chunks[index] + [0]
+            expectRefused(changed, "chunk \(index) is longer")
         }
     }
 

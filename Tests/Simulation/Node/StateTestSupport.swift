@@ -51,7 +51,7 @@ struct StateDriver {
     }
 
     /// Raises the cluster version.
-    mutating func speak(_ version: UInt32) {
+    mutating func setClusterVersion(_ version: UInt32) {
         apply(.clusterVersion, ClusterVersionPayload(clusterVersion: version).encoded())
     }
 
@@ -69,8 +69,8 @@ struct StateDriver {
 }
 
 /// The context for applying a command to a service directly, without a log.
-func applied(_ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0) -> Applied {
-    Applied(
+func applied(_ index: UInt64 = 1, seconds: Int64 = 0, epoch: UInt64 = 0) -> AppliedEntry {
+    AppliedEntry(
         index: LogIndex(index), stamp: .zero + .seconds(seconds), epoch: epoch,
         version: NodeConfiguration.newestVersion,
         ticket: Ticket(session: SessionID(1), sequence: index), limits: StateLimits(), effects: [],
@@ -83,7 +83,7 @@ struct ServiceLog<S: Service> {
     var index: UInt64 = 0
     var now: Int64 = 0
     /// Answers to commands that had to wait, by sequence number.
-    var late: [UInt64: S.Answer] = [:]
+    var lateAnswers: [UInt64: S.Answer] = [:]
 
     /// Returns nil if the command has to wait or is refused.
     mutating func apply(_ command: S.Command, to key: String = "a") -> S.Answer? {
@@ -103,12 +103,12 @@ struct ServiceLog<S: Service> {
         log { service, entry in service.cancel(ticket, of: key, &entry) }
     }
 
-    private mutating func log(_ change: (inout S, inout Applied) -> Void) {
+    private mutating func log(_ change: (inout S, inout AppliedEntry) -> Void) {
         index += 1
         var entry = applied(index, seconds: now)
         change(&service, &entry)
         for settled in entry.settled {
-            late[settled.ticket.sequence] = try? S.Answer(decoding: settled.answer)
+            lateAnswers[settled.ticket.sequence] = try? S.Answer(decoding: settled.answer)
         }
     }
 }
@@ -118,7 +118,7 @@ extension Service {
     func restored() throws -> Self {
         var parts = makeParts()
         var writer = SnapshotWriter()
-        writer.item { $0.write(byte: SnapshotReader.form) }
+        writer.item { $0.write(byte: SnapshotReader.formatVersion) }
         writer.item { $0.write(fixed64: 0) }
         var count = 0
         while parts.writeNext(to: &writer) { count += 1 }
@@ -132,9 +132,9 @@ extension Service {
             }
             return state
         }
-        for place in chunks[0].indices.dropFirst(9) {
+        for position in chunks[0].indices.dropFirst(9) {
             var damaged = chunks
-            damaged[0][place] ^= 0x55
+            damaged[0][position] ^= 0x55
             _ = try? read(damaged)
         }
         return try read(chunks)
@@ -155,7 +155,7 @@ func roomID(_ number: UInt64) -> UniqueID { UniqueID(high: number &* 0x9E37, low
 
 func connection(_ slot: UInt32) -> ConnectionID { ConnectionID(slot: slot, generation: 0) }
 
-func creation(_ number: UInt64, name: String? = nil) -> Operation {
+func createOperation(_ number: UInt64, name: String? = nil) -> Operation {
     .chat(
         .createRoom(
             RoomCreation(
@@ -163,15 +163,15 @@ func creation(_ number: UInt64, name: String? = nil) -> Operation {
                 description: "about \(number)", admin: NodeID(1), at: wall(1))))
 }
 
-func joining(_ room: UInt64, _ user: String, _ slot: UInt32 = 1) -> Operation {
+func joinOperation(_ room: UInt64, _ user: String, _ slot: UInt32 = 1) -> Operation {
     .chat(.join(room: roomID(room), user: user, connection: connection(slot), at: wall(2)))
 }
 
-func leaving(_ room: UInt64, _ user: String, _ slot: UInt32 = 1) -> Operation {
+func leaveOperation(_ room: UInt64, _ user: String, _ slot: UInt32 = 1) -> Operation {
     .chat(.leave(room: roomID(room), user: user, connection: connection(slot), at: wall(3)))
 }
 
-func saying(
+func sendOperation(
     _ content: String, in room: UInt64 = 1, as user: String = "alice", via slot: UInt32 = 1,
     id: UInt64 = 1, key: String? = nil
 ) -> Operation {
@@ -183,7 +183,7 @@ func saying(
             )))
 }
 
-func text(_ prng: inout Prng, upTo limit: Int = 20) -> String {
+func randomText(_ prng: inout Prng, upTo limit: Int = 20) -> String {
     let letters = ["a", "b", "ü", "e\u{301}", "漢", "🙂", "\u{0}"]
     return (0..<prng.int(in: 0..<limit)).map { _ in letters[prng.int(in: 0..<letters.count)] }
         .joined()
@@ -212,7 +212,7 @@ func randomOperation(_ prng: inout Prng) -> Operation {
                 room: roomID(room), transaction: roomID(prng.below(4)),
                 prng.chance(1, in: 2)
                     ? .commit(without: [ClusterName("c")])
-                    : .abort(by: ClusterName("b"), reason: text(&prng))))
+                    : .abort(by: ClusterName("b"), reason: randomText(&prng))))
     case 0: return .openClientSession
     case 1: return .keepAlive
     case 2: return .expireSessions(at: at)
@@ -221,7 +221,7 @@ func randomOperation(_ prng: inout Prng) -> Operation {
             .createRoom(
                 RoomCreation(
                     id: roomID(room), name: "room \(prng.below(4))", creator: user,
-                    description: text(&prng), admin: NodeID(UInt32(prng.below(4))), at: at)))
+                    description: randomText(&prng), admin: NodeID(UInt32(prng.below(4))), at: at)))
     case 4...11:
         return .chat(.join(room: roomID(room), user: user, connection: connection(slot), at: at))
     case 12:
@@ -236,18 +236,19 @@ func randomOperation(_ prng: inout Prng) -> Operation {
             .send(
                 MessageSubmission(
                     room: roomID(room), user: user, connection: connection(slot),
-                    id: UniqueID(drawing: &prng), content: text(&prng, upTo: 60),
+                    id: UniqueID(drawing: &prng), content: randomText(&prng, upTo: 60),
                     clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(6))" : nil, at: at)))
     case 32:
         return .openNodeSession(
             node: NodeID(UInt32(prng.below(4))), incarnation: Incarnation(prng.below(2)),
             boot: Boot(prng.below(5)), at: at)
     case 33:
-        return .register(key: text(&prng, upTo: 3), .set(value: [UInt8](text(&prng).utf8)))
+        return .register(
+            key: randomText(&prng, upTo: 3), .set(value: [UInt8](randomText(&prng).utf8)))
     default:
         return .register(
-            key: text(&prng, upTo: 3),
-            .compareAndSet(expectedVersion: prng.below(3), value: [UInt8](text(&prng).utf8)))
+            key: randomText(&prng, upTo: 3),
+            .compareAndSet(expectedVersion: prng.below(3), value: [UInt8](randomText(&prng).utf8)))
     }
 }
 
@@ -256,7 +257,7 @@ func randomFederationOperation(
 ) -> FederationOperation {
     let cluster = ClusterName(["b", "c"][prng.int(in: 0..<2)])
     let at = wall(5)
-    let place = CallPlace(
+    let position = CallPosition(
         caller: cluster, stream: prng.below(2), number: prng.chance(1, in: 2) ? 0 : prng.below(9))
     func message(_ sequence: UInt64) -> ChatMessage {
         ChatMessage(
@@ -264,20 +265,20 @@ func randomFederationOperation(
             at: at)
     }
     switch prng.below(18) {
-    case 0...1: return .join(place, room: room, user: user, at: at)
+    case 0...1: return .join(position, room: room, user: user, at: at)
     case 2:
         return .leave(
-            place, room: room, user: user, reason: LeaveReason(rawValue: UInt8(prng.below(4)))!,
+            position, room: room, user: user, reason: LeaveReason(rawValue: UInt8(prng.below(4)))!,
             at: at)
     case 3:
         return .send(
             from: cluster,
             MessageSubmission(
                 room: room, user: user, connection: connection(0), id: UniqueID(drawing: &prng),
-                content: text(&prng, upTo: 9),
+                content: randomText(&prng, upTo: 9),
                 clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(6))" : nil, at: at))
     case 4...5:
-        let known = prng.chance(1, in: 2) ? place : nil
+        let known = prng.chance(1, in: 2) ? position : nil
         return .message(known, room: room, message(1 + prng.below(9)))
     case 6:
         return .memberEvent(
@@ -349,9 +350,9 @@ struct RandomLog {
         let session = session(state)
         var operation = randomOperation(&prng)
         if index <= 3 || prng.chance(1, in: 60) {
-            operation = opening(UInt32(index <= 3 ? index : prng.below(4)))
+            operation = openSessionOperation(UInt32(index <= 3 ? index : prng.below(4)))
         } else if prng.chance(1, in: 2), let member = state.rooms.memberships(of: session).last {
-            operation = saying(member)
+            operation = sendOperation(member)
         } else if prng.chance(1, in: 20) {
             operation = .expireSessions(at: wall(6))
         }
@@ -367,18 +368,18 @@ struct RandomLog {
         return bytes
     }
 
-    private func opening(_ node: UInt32) -> Operation {
+    private func openSessionOperation(_ node: UInt32) -> Operation {
         .openNodeSession(
             node: NodeID(node), incarnation: Incarnation(0), boot: Boot(1 + index / 50), at: wall(1)
         )
     }
 
-    private mutating func saying(_ member: Membership) -> Operation {
+    private mutating func sendOperation(_ member: Membership) -> Operation {
         .chat(
             .send(
                 MessageSubmission(
                     room: member.room, user: member.user, connection: member.connection.connection,
-                    id: UniqueID(drawing: &prng), content: text(&prng, upTo: 60),
+                    id: UniqueID(drawing: &prng), content: randomText(&prng, upTo: 60),
                     clientMessageID: prng.chance(1, in: 2) ? "key \(prng.below(9))" : nil,
                     at: wall(5))))
     }

@@ -14,13 +14,13 @@ private func put(_ value: [UInt8], to key: String = "page", life: Interval? = ni
 }
 
 private func acquire(_ name: String, lease: Interval = .seconds(5)) -> ServiceMessage {
-    .lock(name, .acquire(LockWish(owner: "", isShared: false, lease: lease, wait: .zero)))
+    .lock(name, .acquire(AcquireOptions(owner: "", isShared: false, lease: lease, wait: .zero)))
 }
 
 private func receive(from queue: String = "jobs", wait: Interval = .zero) -> ServiceMessage {
-    var wish = QueueWish()
-    wish.wait = wait
-    return .queue(queue, .receive(wish))
+    var options = ReceiveOptions()
+    options.wait = wait
+    return .queue(queue, .receive(options))
 }
 
 @Suite("Validation of service requests")
@@ -40,9 +40,10 @@ struct ValidationTests {
             .image("a", .take),
         ])
     func refused(_ message: ServiceMessage) {
-        #expect(RequestFacts(message).fault == .invalidRequest)
+        #expect(RequestInfo(message).validationError == .invalidRequest)
         #expect(
-            RequestFacts(ServiceMessage(Batch([send("{}"), message]))).fault == .invalidRequest)
+            RequestInfo(ServiceMessage(Batch([send("{}"), message]))).validationError
+                == .invalidRequest)
     }
 
     @Test("older entries keep their results, and what they stored can be read and removed")
@@ -54,14 +55,14 @@ struct ValidationTests {
             receive(from: "a\nb"), .queue("a\nb", .purge), .cache("a\nb", .remove(ifVersion: nil)),
             .lock("a\nb", .release(fence: nil)), .cached("a\nb"),
         ] {
-            #expect(RequestFacts(message).fault == nil, "\(message)")
+            #expect(RequestInfo(message).validationError == nil, "\(message)")
         }
         #expect(try route(.delete, "/queue/a%0Ab").message == .queue("a\nb", .purge))
 
         let delivery = Delivery(
             receipt: QueueReceipt(message: 1, delivery: 2), count: 1, body: body)
-        let context = AnswerContext(
-            request: receive(), isAlone: false, leader: nil, live: [], index: 0)
+        let context = ResponseContext(
+            request: receive(), isLocalRead: false, leader: nil, live: [], index: 0)
         let job = ServiceMessage(Queues.self, "a", answer: .received([delivery]), toQuery: false)
         try reader.parse(QueueEdge.response(job, in: context).body)
         #expect(reader.bytes("message") == body)
@@ -104,7 +105,7 @@ struct ValidationTests {
     ) throws -> ServiceRequest {
         var request = HTTPRequest(method: method, target: target, body: Array(body.utf8))
         request.fields = fields
-        return try #require(try ServiceRoutes.ask(request, HTTPTarget(target), reader).asked)
+        return try #require(try ServiceRoutes.match(request, HTTPTarget(target), reader).request)
     }
 
     private func problem(
@@ -125,9 +126,9 @@ struct ValidationTests {
         #expect(problem(.delete, "/lock/a?token=1", fields: ["Lock-Token": "2"]).contains("differ"))
         #expect(problem(.get, "/lock/a?index=1&consistency=stale").contains("stale"))
         #expect(problem(.post, "/queue/a", #"{"a":"\udc00"}"#).contains("surrogate"))
-        #expect(try route(.post, "/lock/a?owner=").ignored == ["owner"])
-        #expect(try route(.get, "/cache/a?wait=5").ignored == ["wait"])
-        #expect(try route(.get, "/queue/a?wait=5&index=3").ignored == ["index"])
+        #expect(try route(.post, "/lock/a?owner=").unknownParameters == ["owner"])
+        #expect(try route(.get, "/cache/a?wait=5").unknownParameters == ["wait"])
+        #expect(try route(.get, "/queue/a?wait=5&index=3").unknownParameters == ["index"])
     }
 
     @Test("a media type is case-insensitive and may have parameters (RFC 9110, 8.3.1)")

@@ -6,14 +6,15 @@ struct WatchTests {
     private let lock = ServiceMessage.locks(.state, "a")
 
     private func acquire(_ owner: String, lease: Int64 = 30) -> ClientRequest {
-        let wish = LockWish(owner: owner, isShared: false, lease: .seconds(lease), wait: .zero)
-        return .service(.lock("a", .acquire(wish)), request: nil)
+        let options = AcquireOptions(
+            owner: owner, isShared: false, lease: .seconds(lease), wait: .zero)
+        return .service(.lock("a", .acquire(options)), request: nil)
     }
 
     /// The lock's owners according to each answer.
-    private func owners(_ heard: [NodeNet.Heard]) -> [[String]] {
-        heard.compactMap { heard in
-            guard case .told(.answered(let answer)) = heard,
+    private func owners(_ received: [NodeNet.Received]) -> [[String]] {
+        received.compactMap { received in
+            guard case .reply(.answered(let answer)) = received,
                 case .state(let view)? = answer.answer(of: Locks.self)
             else { return nil }
             return view.holders.map(\.owner)
@@ -26,33 +27,35 @@ struct WatchTests {
         let (watcher, other) = (net.connectClient(2), net.connectClient(3))
         func known() -> UInt64 { net[2].state.fingerprint(of: lock) }
         #expect(
-            owners(net.ask(2, watcher, .watch(lock, known: 1, wait: .seconds(60)))) == [[]],
-            "who knows something else is answered at once")
+            owners(net.send(2, watcher, .watch(lock, known: 1, wait: .seconds(60)))) == [[]],
+            "a stale fingerprint is answered immediately")
         #expect(
-            net.ask(2, watcher, .watch(lock, known: known(), wait: .seconds(60)), for: 5_000) == [])
-        _ = net.ask(3, other, acquire("ann", lease: 4))
-        #expect(owners(net.heard(2, watcher)) == [[], ["ann"]])
+            net.send(2, watcher, .watch(lock, known: known(), wait: .seconds(60)), for: 5_000) == []
+        )
+        _ = net.send(3, other, acquire("ann", lease: 4))
+        #expect(owners(net.received(2, watcher)) == [[], ["ann"]])
         // Neither the passing of time nor another lock counts as a change.
         #expect(
-            net.ask(2, watcher, .watch(lock, known: known(), wait: .seconds(60)), for: 2_000) == [])
-        _ = net.ask(3, other, .service(.lock("b", .release(fence: nil)), request: nil))
-        #expect(net.heard(2, watcher).count == 2)
+            net.send(2, watcher, .watch(lock, known: known(), wait: .seconds(60)), for: 2_000) == []
+        )
+        _ = net.send(3, other, .service(.lock("b", .release(fence: nil)), request: nil))
+        #expect(net.received(2, watcher).count == 2)
         net.run(3_000)
-        #expect(owners(net.heard(2, watcher)) == [[], ["ann"], []])
+        #expect(owners(net.received(2, watcher)) == [[], ["ann"], []])
         #expect(!net.hasSpun && net[2].core.watches.count == 0)
     }
 
     @Test("the remaining time of a lease decreases even when nobody writes")
     func timeLeft() {
         var net = NodeNet.newest()
-        _ = net.ask(3, net.connectClient(3), acquire("ann", lease: 30))
+        _ = net.send(3, net.connectClient(3), acquire("ann", lease: 30))
         net.run(2_500)
         for node: UInt32 in 1...3 {
-            let heard = net.ask(node, net.connectClient(node), .service(lock, request: nil))
-            guard case .told(.answered(let answer))? = heard.first,
+            let received = net.send(node, net.connectClient(node), .service(lock, request: nil))
+            guard case .reply(.answered(let answer))? = received.first,
                 case .state(let view)? = answer.answer(of: Locks.self)
             else {
-                Issue.record("\(heard)")
+                Issue.record("\(received)")
                 return
             }
             let left = view.holders[0].lease
@@ -61,19 +64,19 @@ struct WatchTests {
     }
 
     @Test("watches beyond the limit are refused, and other requests are still served")
-    func crowd() {
+    func watchLimit() {
         var net = NodeNet.newest()
         let known = net[1].state.fingerprint(of: lock)
         let watch = ClientRequest.watch(lock, known: known, wait: .seconds(60))
-        for _ in 0..<Waiting.limit { net.step(1, .request(net.connectClient(1), watch)) }
-        #expect(net[1].core.watches.count == Waiting.limit)
+        for _ in 0..<WaitingCommands.limit { net.step(1, .request(net.connectClient(1), watch)) }
+        #expect(net[1].core.watches.count == WaitingCommands.limit)
         let client = net.connectClient(1)
         let refused = ServerMessage.serviceFailed(
             service: lock.service, key: lock.key, .overloaded)
-        #expect(net.ask(1, client, watch) == [.told(refused)])
-        #expect(owners(net.ask(1, client, .service(lock, request: nil))) == [[]])
+        #expect(net.send(1, client, watch) == [.reply(refused)])
+        #expect(owners(net.send(1, client, .service(lock, request: nil))) == [[]])
         let room = ChatRequest.createRoom(name: "tea", creator: "ann", description: "")
-        guard case .message(.roomCreated)? = net.ask(1, client, room).first else {
+        guard case .chat(.roomCreated)? = net.send(1, client, room).first else {
             Issue.record("chat is refused")
             return
         }
@@ -85,18 +88,18 @@ struct WatchTests {
             $0.limits.pendingBytes = 1_000
         }
         let client = net.connectClient(1)
-        func wait(_ number: Int) -> [NodeNet.Heard] {
-            let wish = LockWish(
+        func wait(_ number: Int) -> [NodeNet.Received] {
+            let options = AcquireOptions(
                 owner: "\(number)", isShared: false, lease: .seconds(60), wait: .seconds(60))
-            return net.ask(1, client, .service(.lock("a", .acquire(wish)), request: nil))
+            return net.send(1, client, .service(.lock("a", .acquire(options)), request: nil))
         }
-        #expect(owners(net.ask(1, client, .service(lock, request: nil))) == [[]])
-        _ = net.ask(1, client, acquire("ann", lease: 60))
+        #expect(owners(net.send(1, client, .service(lock, request: nil))) == [[]])
+        _ = net.send(1, client, acquire("ann", lease: 60))
         var number = 0
         while number < 1_000, wait(number) == [] { number += 1 }
         #expect((2..<1_000).contains(number) && net[1].waitingBytes >= 1_000)
-        #expect(owners(net.ask(1, client, .service(lock, request: nil))) == [["ann"]])
-        #expect(net.ask(1, client, write("k", [1], as: nil)).count == 1)
+        #expect(owners(net.send(1, client, .service(lock, request: nil))) == [["ann"]])
+        #expect(net.send(1, client, write("k", [1], as: nil)).count == 1)
         net.step(1, .disconnected(client))
         net.run(1_000)
         #expect(net[1].waitingBytes == 0)
@@ -110,18 +113,18 @@ struct WatchTests {
         let (patient, gone, last) = (
             net.connectClient(1), net.connectClient(1), net.connectClient(1)
         )
-        _ = net.ask(1, patient, .watch(lock, known: known, wait: .seconds(2)), for: 1_900)
-        #expect(net.heard(1, patient) == [])
+        _ = net.send(1, patient, .watch(lock, known: known, wait: .seconds(2)), for: 1_900)
+        #expect(net.received(1, patient) == [])
         net.run(200)
-        #expect(owners(net.heard(1, patient)) == [[]])
-        _ = net.ask(1, gone, .watch(lock, known: known, wait: .seconds(60)))
+        #expect(owners(net.received(1, patient)) == [[]])
+        _ = net.send(1, gone, .watch(lock, known: known, wait: .seconds(60)))
         net.step(1, .disconnected(gone))
         #expect(net[1].core.watches.count == 0)
-        _ = net.ask(1, last, .watch(lock, known: known, wait: .seconds(60)))
+        _ = net.send(1, last, .watch(lock, known: known, wait: .seconds(60)))
         net.step(1, .drain)
         net.run(5_000)
-        #expect(owners(net.heard(1, last)) == [[]])
-        #expect(net.heard(1, last).last == .closed(.serviceRestart))
+        #expect(owners(net.received(1, last)) == [[]])
+        #expect(net.received(1, last).last == .closed(.serviceRestart))
     }
 
     @Test("waiters on a node that stays without a leader are closed once, so that they fail over")
@@ -131,21 +134,22 @@ struct WatchTests {
         let (holder, waiter, watcher) = (
             net.connectClient(net.leader), net.connectClient(cut), net.connectClient(cut)
         )
-        _ = net.ask(net.leader, holder, acquire("ann", lease: 600))
-        let wish = LockWish(owner: "bob", isShared: false, lease: .seconds(30), wait: .seconds(600))
-        #expect(net.ask(cut, waiter, .service(.lock("a", .acquire(wish)), request: nil)) == [])
+        _ = net.send(net.leader, holder, acquire("ann", lease: 600))
+        let options = AcquireOptions(
+            owner: "bob", isShared: false, lease: .seconds(30), wait: .seconds(600))
+        #expect(net.send(cut, waiter, .service(.lock("a", .acquire(options)), request: nil)) == [])
         let known = net[cut].state.fingerprint(of: lock)
-        #expect(net.ask(cut, watcher, .watch(lock, known: known, wait: .seconds(600))) == [])
+        #expect(net.send(cut, watcher, .watch(lock, known: known, wait: .seconds(600))) == [])
         net.isolate(cut)
         net.run(9_000)
-        #expect(net.heard(cut, waiter) == [] && net.heard(cut, watcher) == [])
+        #expect(net.received(cut, waiter) == [] && net.received(cut, watcher) == [])
         net.run(5_000)
-        #expect(net.heard(cut, waiter) == [.closed(.serviceRestart)])
-        #expect(net.heard(cut, watcher) == [.closed(.serviceRestart)])
+        #expect(net.received(cut, waiter) == [.closed(.serviceRestart)])
+        #expect(net.received(cut, watcher) == [.closed(.serviceRestart)])
         let next = net.connectClient(cut)
         #expect(
-            net.ask(cut, next, .watch(lock, known: known, wait: .seconds(600)), for: 5_000) == [])
+            net.send(cut, next, .watch(lock, known: known, wait: .seconds(600)), for: 5_000) == [])
         net.run(10_000)
-        #expect(net.heard(cut, next) == [.closed(.serviceRestart)])
+        #expect(net.received(cut, next) == [.closed(.serviceRestart)])
     }
 }

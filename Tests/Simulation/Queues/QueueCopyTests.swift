@@ -29,39 +29,39 @@ private struct ModelRedis {
     }
 
     private mutating func run(_ command: [[UInt8]]) -> RedisValue {
-        let words = command.map { String(decoding: $0, as: UTF8.self) }
-        let key = words.count > 1 ? words[1] : ""
+        let arguments = command.map { String(decoding: $0, as: UTF8.self) }
+        let key = arguments.count > 1 ? arguments[1] : ""
         var list = lists[key] ?? []
         var reply = RedisValue.text(Array("OK".utf8))
-        switch words[0] {
+        switch arguments[0] {
         case "SMEMBERS" where lists[key] != nil: return .error("WRONGTYPE")
         case "SMEMBERS":
             return .list((sets[key] ?? []).sorted().map { .text(Array($0.utf8)) })
-        case "SADD": sets[key, default: []].insert(words[2])
+        case "SADD": sets[key, default: []].insert(arguments[2])
         case "EVAL" where command[1] == QueueCopy.beginList:
             // The effect of the script. RedisCopyTests runs the real one.
-            if let other = lists.removeValue(forKey: words[3]) {
-                lists[words[3] + ":before-parley"] = other
+            if let other = lists.removeValue(forKey: arguments[3]) {
+                lists[arguments[3] + ":before-parley"] = other
             }
-            let name = words[4]
-            let isNew = sets[words[3], default: []].insert(name).inserted
+            let name = arguments[4]
+            let isNew = sets[arguments[3], default: []].insert(name).inserted
             let old = lists.removeValue(forKey: name)
             if isNew, let old { lists[name + ":before-parley"] = old }
             return .number(0)
-        case "SREM": sets[key]?.remove(words[2])
+        case "SREM": sets[key]?.remove(arguments[2])
         case "DEL": list = []
         case "LPUSH": for value in command[2...] { list.insert(value, at: 0) }
         case "LSET":
-            let place = Int(words[2])!
-            guard list.indices.contains(place) else { return .error("ERR index out of range") }
-            list[place] = command[3]
+            let position = Int(arguments[2])!
+            guard list.indices.contains(position) else { return .error("ERR index out of range") }
+            list[position] = command[3]
         case "LREM": list.removeAll { $0 == command[3] }
-        case "LTRIM": list = Array(list.dropLast(-Int(words[3])! - 1))
+        case "LTRIM": list = Array(list.dropLast(-Int(arguments[3])! - 1))
         case "LLEN": reply = .number(list.count)
         case "LRANGE":
-            let (first, last) = (list.count + Int(words[2])!, list.count + Int(words[3])!)
+            let (first, last) = (list.count + Int(arguments[2])!, list.count + Int(arguments[3])!)
             reply = .list(list.indices.filter { first <= $0 && $0 <= last }.map { .text(list[$0]) })
-        default: return .error("ERR unknown command \(words[0])")
+        default: return .error("ERR unknown command \(arguments[0])")
         }
         lists[key] = list.isEmpty ? nil : list
         return reply
@@ -69,7 +69,7 @@ private struct ModelRedis {
 }
 
 /// Three nodes that copy one set of queues to Redis, over connections that may break at any reply.
-private struct Stage {
+private struct CopyHarness {
     var redis = ModelRedis()
     var queues = Queues()
     var copies = (1...3).map { QueueCopy(node: NodeID($0)) }
@@ -98,27 +98,27 @@ private struct Stage {
             // Messages with equal contents must not be confused.
             _ = apply(.send(NewMessage(Array("m\(prng.int(in: 0..<3))".utf8))), to: name)
         case 5, 6:
-            var wish = QueueWish()
-            wish.count = prng.int(in: 1..<5)
-            guard case .received(let found)? = apply(.receive(wish), to: name) else { return }
+            var options = ReceiveOptions()
+            options.count = prng.int(in: 1..<5)
+            guard case .received(let found)? = apply(.receive(options), to: name) else { return }
             let done = found.map(\.receipt).filter { _ in prng.chance(2, in: 3) }
             if !done.isEmpty { _ = apply(.acknowledge(done), to: name) }
         default: if prng.chance(1, in: 8) { _ = apply(.purge, to: name) }
         }
     }
 
-    mutating func turn() {
+    mutating func tick() {
         now = now + .milliseconds(50)
-        for place in copies.indices where live.contains(NodeID(UInt32(place + 1))) {
-            step(place, .tick(QueueSight(queues, live: live)))
+        for position in copies.indices where live.contains(NodeID(UInt32(position + 1))) {
+            step(position, .tick(QueueCopyInput(queues, live: live)))
         }
     }
 
-    private mutating func step(_ place: Int, _ event: QueueCopy.Event) {
+    private mutating func step(_ position: Int, _ event: QueueCopy.Event) {
         var events = [event]
         while !events.isEmpty {
             var out = Outbox<QueueCopy.Effect>()
-            copies[place].step(events.removeFirst(), at: now, into: &out)
+            copies[position].step(events.removeFirst(), at: now, into: &out)
             sending: for effect in out.effects {
                 switch effect {
                 case .connect: events.append(.connected)
@@ -151,113 +151,115 @@ private struct Stage {
 struct QueueCopyTests {
     @Test("a list holds the messages of its queue, newest on the left")
     func followsTheQueue() {
-        var stage = Stage(seed: 1)
+        var harness = CopyHarness(seed: 1)
         for text in ["a", "b", "c", "d"] {
-            _ = stage.apply(.send(NewMessage(Array(text.utf8))), to: "jobs")
+            _ = harness.apply(.send(NewMessage(Array(text.utf8))), to: "jobs")
         }
-        for _ in 0..<5 { stage.turn() }
-        #expect(stage.redis.lists["jobs"] == ["d", "c", "b", "a"].map { Array($0.utf8) })
-        var wish = QueueWish()
-        wish.count = 2
-        guard case .received(let found)? = stage.apply(.receive(wish), to: "jobs") else {
+        for _ in 0..<5 { harness.tick() }
+        #expect(harness.redis.lists["jobs"] == ["d", "c", "b", "a"].map { Array($0.utf8) })
+        var options = ReceiveOptions()
+        options.count = 2
+        guard case .received(let found)? = harness.apply(.receive(options), to: "jobs") else {
             Issue.record("nothing to take")
             return
         }
-        _ = stage.apply(.acknowledge([found[1].receipt]), to: "jobs")
-        for _ in 0..<5 { stage.turn() }
-        #expect(stage.redis.lists["jobs"] == ["d", "c", "a"].map { Array($0.utf8) })
-        _ = stage.apply(.purge, to: "jobs")
-        for _ in 0..<5 { stage.turn() }
-        #expect(stage.redis.lists.isEmpty)
-        #expect(stage.redis.sets["parley:queues"] == [])
+        _ = harness.apply(.acknowledge([found[1].receipt]), to: "jobs")
+        for _ in 0..<5 { harness.tick() }
+        #expect(harness.redis.lists["jobs"] == ["d", "c", "a"].map { Array($0.utf8) })
+        _ = harness.apply(.purge, to: "jobs")
+        for _ in 0..<5 { harness.tick() }
+        #expect(harness.redis.lists.isEmpty)
+        #expect(harness.redis.sets["parley:queues"] == [])
     }
 
     @Test(
         "the copy converges after random changes, broken connections and node failures",
         arguments: 0..<60)
-    func isWholeInTheEnd(seed: UInt64) {
-        var stage = Stage(seed: seed)
-        stage.breaks = seed % 3 == 0 ? 0 : 40
+    func converges(seed: UInt64) {
+        var harness = CopyHarness(seed: seed)
+        harness.breaks = seed % 3 == 0 ? 0 : 40
         for round in 0..<400 {
-            stage.change()
-            if round % 3 == 0 { stage.turn() }
-            if round == 200 { stage.live = [NodeID(1), NodeID(3)] }
-            if round == 300 { stage.live = [NodeID(1), NodeID(2), NodeID(3)] }
+            harness.change()
+            if round % 3 == 0 { harness.tick() }
+            if round == 200 { harness.live = [NodeID(1), NodeID(3)] }
+            if round == 300 { harness.live = [NodeID(1), NodeID(2), NodeID(3)] }
         }
-        stage.breaks = 0
-        for _ in 0..<60 { stage.turn() }
-        #expect(stage.redis.lists == stage.expected)
-        #expect(stage.copies.allSatisfy { $0.complaint == nil && $0.completeAt != nil })
+        harness.breaks = 0
+        for _ in 0..<60 { harness.tick() }
+        #expect(harness.redis.lists == harness.expected)
+        #expect(harness.copies.allSatisfy { $0.lastError == nil && $0.completeAt != nil })
     }
 
     @Test("existing lists are preserved under backup names")
     func keepsWhatWasThere() {
-        var stage = Stage(seed: 1)
-        stage.redis.lists = ["jobs": [[1], [2]], "parley:queues": [[4]]]
-        _ = stage.apply(.send(NewMessage([3])), to: "jobs")
-        for _ in 0..<5 { stage.turn() }
+        var harness = CopyHarness(seed: 1)
+        harness.redis.lists = ["jobs": [[1], [2]], "parley:queues": [[4]]]
+        _ = harness.apply(.send(NewMessage([3])), to: "jobs")
+        for _ in 0..<5 { harness.tick() }
         #expect(
-            stage.redis.lists == [
+            harness.redis.lists == [
                 "jobs": [[3]], "jobs:before-parley": [[1], [2]],
                 "parley:queues:before-parley": [[4]],
             ])
     }
 
     @Test("a list deleted by another client is repaired within a minute")
-    func mendsWhatOthersDo() {
-        var stage = Stage(seed: 1)
-        _ = stage.apply(.send(NewMessage(Array("a".utf8))), to: "jobs")
-        for _ in 0..<5 { stage.turn() }
-        stage.redis.lists = [:]
-        for _ in 0..<1_200 { stage.turn() }
-        #expect(stage.redis.lists == stage.expected)
+    func repairsDeletedList() {
+        var harness = CopyHarness(seed: 1)
+        _ = harness.apply(.send(NewMessage(Array("a".utf8))), to: "jobs")
+        for _ in 0..<5 { harness.tick() }
+        harness.redis.lists = [:]
+        for _ in 0..<1_200 { harness.tick() }
+        #expect(harness.redis.lists == harness.expected)
     }
 
     @Test("contents changed by another client are repaired, even deep in a long list")
-    func mendsContents() {
-        var stage = Stage(seed: 1)
+    func repairsContents() {
+        var harness = CopyHarness(seed: 1)
         for byte in UInt8(1)...5 {
             let body = [UInt8](repeating: byte, count: 500_000)
-            _ = stage.apply(.send(NewMessage(body)), to: "long")
+            _ = harness.apply(.send(NewMessage(body)), to: "long")
         }
-        _ = stage.apply(.send(NewMessage(Array("a".utf8))), to: "short")
-        for _ in 0..<20 { stage.turn() }
-        #expect(stage.redis.lists == stage.expected)
-        stage.redis.lists["long"]?.swapAt(0, 1)
-        stage.redis.lists["short"] = [Array("b".utf8)]
+        _ = harness.apply(.send(NewMessage(Array("a".utf8))), to: "short")
+        for _ in 0..<20 { harness.tick() }
+        #expect(harness.redis.lists == harness.expected)
+        harness.redis.lists["long"]?.swapAt(0, 1)
+        harness.redis.lists["short"] = [Array("b".utf8)]
         // The copy verifies one part after 5 s, and then one every 30 s.
-        for _ in 0..<2_000 { stage.turn() }
-        #expect(stage.redis.lists == stage.expected)
+        for _ in 0..<2_000 { harness.tick() }
+        #expect(harness.redis.lists == harness.expected)
     }
 
     @Test("a reply timeout closes the connection, and the copy reconnects")
-    func givesUpOnSilence() {
+    func replyTimeout() {
         var copy = QueueCopy(node: NodeID(1), password: "secret")
-        let sight = QueueSight(Queues(), live: [NodeID(1)])
+        let input = QueueCopyInput(Queues(), live: [NodeID(1)])
         func step(_ event: QueueCopy.Event, _ seconds: Int64) -> [QueueCopy.Effect] {
             var out = Outbox<QueueCopy.Effect>()
             copy.step(event, at: .zero + .seconds(seconds), into: &out)
             return out.effects
         }
-        #expect(step(.tick(sight), 0) == [.connect])
-        let text = { (words: [String]) in QueueCopy.Effect.send(words.map { Array($0.utf8) }) }
+        #expect(step(.tick(input), 0) == [.connect])
+        let text = { (arguments: [String]) in
+            QueueCopy.Effect.send(arguments.map { Array($0.utf8) })
+        }
         #expect(
             step(.connected, 0) == [
                 text(["AUTH", "secret"]), text(["SMEMBERS", "parley:queues"]),
             ])
-        #expect(step(.tick(sight), 6) == [.close])
-        #expect(copy.complaint == "no answer in time" && !copy.isConnected)
-        #expect(step(.tick(sight), 8) == [.connect])
+        #expect(step(.tick(input), 6) == [.close])
+        #expect(copy.lastError == "no answer in time" && !copy.isConnected)
+        #expect(step(.tick(input), 8) == [.connect])
         #expect(step(.connected, 8).count == 2)
         #expect(step(.answered(.error("WRONGPASS")), 8) == [.close])
-        #expect(copy.complaint == "WRONGPASS")
+        #expect(copy.lastError == "WRONGPASS")
     }
 
     @Test("the copy disconnects from a replica, since the name may lead to the new master")
     func leavesReplica() {
         var copy = QueueCopy(node: NodeID(1), user: "parley", password: "secret")
         var out = Outbox<QueueCopy.Effect>()
-        copy.step(.tick(QueueSight(Queues(), live: [NodeID(1)])), at: .zero, into: &out)
+        copy.step(.tick(QueueCopyInput(Queues(), live: [NodeID(1)])), at: .zero, into: &out)
         copy.step(.connected, at: .zero, into: &out)
         let login = ["AUTH", "parley", "secret"].map { Array($0.utf8) }
         #expect(out.effects.prefix(2) == [.connect, .send(login)])
@@ -265,6 +267,6 @@ struct QueueCopyTests {
         let refusal = "READONLY You can't write against a read only replica."
         copy.step(.answered(.error(refusal)), at: .zero, into: &out)
         #expect(out.effects == [.close])
-        #expect(copy.complaint == refusal && !copy.isConnected)
+        #expect(copy.lastError == refusal && !copy.isConnected)
     }
 }

@@ -15,12 +15,12 @@ extension ServiceLog<Queues> {
         return apply(.send(message))
     }
 
-    mutating func take(_ count: Int = 1, wait: Int64 = 0, visible: Int64 = 10) -> QueueAnswer? {
-        var wish = QueueWish()
-        wish.count = count
-        wish.wait = .seconds(wait)
-        wish.visibility = .seconds(visible)
-        return apply(.receive(wish))
+    mutating func receive(_ count: Int = 1, wait: Int64 = 0, visible: Int64 = 10) -> QueueAnswer? {
+        var options = ReceiveOptions()
+        options.count = count
+        options.wait = .seconds(wait)
+        options.visibility = .seconds(visible)
+        return apply(.receive(options))
     }
 
     /// The contents of the messages in an answer.
@@ -28,7 +28,7 @@ extension ServiceLog<Queues> {
         guard let answer else { return [] }
         let message = ServiceMessage(Queues.self, "a", answer: answer, toQuery: false)
         guard
-            case .received(let found)? = service.complete(message, at: .zero).answer(
+            case .received(let found)? = service.finalize(message, at: .zero).answer(
                 of: Queues.self)
         else {
             return []
@@ -56,14 +56,14 @@ struct QueuesTests {
     func visibility() {
         var table = Table()
         #expect(table.send("x") == .sent(1, isRepeated: false))
-        let first = table.take()
+        let first = table.receive()
         #expect(first == .received([delivery(1, 2)]))
         #expect(table.texts(first) == ["x"])
-        #expect(table.take() == .empty)
+        #expect(table.receive() == .empty)
         #expect(table.service.nextExpiry == .zero + .seconds(10))
         table.expire(at: 10)
         #expect(table.texts(first) == [])
-        #expect(table.take() == .received([delivery(1, 3, count: 2)]))
+        #expect(table.receive() == .received([delivery(1, 3, count: 2)]))
         #expect(table.apply(.acknowledge([QueueReceipt(message: 1, delivery: 2)])) == .stale)
         #expect(
             table.apply(.acknowledge([QueueReceipt(message: 1, delivery: 3)])) == .acknowledged)
@@ -77,41 +77,41 @@ struct QueuesTests {
         table.send("two")
         table.send("late") { $0.delay = .seconds(5) }
         table.send("urgent") { $0.priority = 9 }
-        let first = table.take(10)
+        let first = table.receive(10)
         #expect(table.texts(first) == ["urgent", "one", "two"])
         table.expire(at: 5)
-        let second = table.take(10)
+        let second = table.receive(10)
         #expect(table.texts(second) == ["late"])
     }
 
     @Test("consumers wait in order, and each gets a different message")
     func waiting() {
         var table = Table()
-        #expect(table.take(wait: 5) == nil)
-        #expect(table.take(wait: 60) == nil)
-        #expect(table.take(wait: 60) == nil)
+        #expect(table.receive(wait: 5) == nil)
+        #expect(table.receive(wait: 60) == nil)
+        #expect(table.receive(wait: 60) == nil)
         table.cancel(2)
         table.expire(at: 5)
-        #expect(table.late == [1: .empty])
+        #expect(table.lateAnswers == [1: .empty])
         table.send("x")
-        #expect(table.texts(table.late[3]) == ["x"])
+        #expect(table.texts(table.lateAnswers[3]) == ["x"])
         #expect(table.view().waiting == 0)
     }
 
     @Test("a canceled delivery does not count as an attempt")
-    func unheard() {
+    func canceledDelivery() {
         var table = Table()
         table.send("x") { $0.attempts = 1 }
-        #expect(table.take() == .received([delivery(1, 2)]))
+        #expect(table.receive() == .received([delivery(1, 2)]))
         table.cancel(2)
-        #expect(table.take() == .received([delivery(1, 3)]))
+        #expect(table.receive() == .received([delivery(1, 3)]))
     }
 
     @Test("a message whose visibility was extended stays with its consumer on cancellation")
     func extended() {
         var table = Table()
         table.send("x")
-        _ = table.take()
+        _ = table.receive()
         let receipt = QueueReceipt(message: 1, delivery: 2)
         #expect(table.apply(.extend(receipt, .seconds(20))) == .extended)
         // The command may have been a batch that also received another message.
@@ -128,49 +128,49 @@ struct QueuesTests {
         let (ann, bob) = (net.connectClient(1), net.connectClient(3))
         let send = ServiceMessage.queue("a", .send(NewMessage(Array("{}".utf8))))
         let session = net.openSession(1, ann)
-        _ = net.ask(1, ann, .service(send, request: nil))
-        var wish = QueueWish()
-        let received = net.ask(3, bob, .service(.queue("a", .receive(wish)), request: nil))
-        guard case .told(.answered(let answer))? = received.first,
+        _ = net.send(1, ann, .service(send, request: nil))
+        var options = ReceiveOptions()
+        let received = net.send(3, bob, .service(.queue("a", .receive(options)), request: nil))
+        guard case .reply(.answered(let answer))? = received.first,
             case .received(let found)? = answer.answer(of: Queues.self)
         else {
             Issue.record("no message: \(received)")
             return
         }
-        func ask(_ command: ServiceMessage) -> [NodeNet.Heard] {
-            net.ask(3, bob, .service(ServiceMessage(Batch([command], key: "k")), request: nil))
+        func sendInBatch(_ command: ServiceMessage) -> [NodeNet.Received] {
+            net.send(3, bob, .service(ServiceMessage(Batch([command], key: "k")), request: nil))
         }
         let full = ServerMessage.serviceFailed(service: 0, key: "", .stateFull)
-        #expect(ask(send) == [.told(full)])
-        #expect(ask(.queue("a", .acknowledge(found.map(\.receipt)))) != [.told(full)])
+        #expect(sendInBatch(send) == [.reply(full)])
+        #expect(sendInBatch(.queue("a", .acknowledge(found.map(\.receipt)))) != [.reply(full)])
         #expect(net[3].state.services.state(of: Queues.self)?.count == 0)
         // A numbered request would keep waiting after its client disconnects, so it is refused.
-        wish.wait = .seconds(60)
-        let wait = ServiceMessage.queue("a", .receive(wish))
+        options.wait = .seconds(60)
+        let wait = ServiceMessage.queue("a", .receive(options))
         let number = RequestNumbering(session: session, sequence: 1, acknowledgedBelow: 1)
         let refused = ServerMessage.serviceFailed(service: Queues.number, key: "a", .stateFull)
-        #expect(net.ask(3, bob, .service(wait, request: number)) == [.told(refused)])
-        #expect(net.ask(3, bob, .service(wait, request: nil)) == [])
+        #expect(net.send(3, bob, .service(wait, request: number)) == [.reply(refused)])
+        #expect(net.send(3, bob, .service(wait, request: nil)) == [])
     }
 
     @Test("a message that exhausts its attempts is a dead letter until it is requeued")
     func deadLetters() {
         var table = Table()
         table.send("x") { $0.attempts = 2 }
-        _ = table.take()
+        _ = table.receive()
         #expect(
             table.apply(.giveBack(QueueReceipt(message: 1, delivery: 2), delay: .zero))
                 == .givenBack)
-        _ = table.take()
+        _ = table.receive()
         table.expire(at: 10)
-        #expect(table.take() == .empty)
+        #expect(table.receive() == .empty)
         #expect(table.view().dead == 1)
         var dead = delivery(1, 0, count: 2)
         dead.body = Array("x".utf8)
         #expect(
             table.service.answer(.dead(from: 0), of: "a", at: .zero) == .dead([dead], next: nil))
         #expect(table.apply(.revive) == .revived(1))
-        let again = table.take()
+        let again = table.receive()
         #expect(table.texts(again) == ["x"])
     }
 
@@ -179,7 +179,7 @@ struct QueuesTests {
         var table = Table()
         for _ in 0..<1_001 {
             _ = table.send("dies") { $0.attempts = 1 }
-            _ = table.take()
+            _ = table.receive()
         }
         table.expire(at: 40)
         table.expire(at: 40)
@@ -190,16 +190,16 @@ struct QueuesTests {
         #expect(table.apply(.purgeDead) == .purged(1))
         #expect(table.apply(.purgeDead) == .purged(0))
         #expect(table.service.deadCount == 0)
-        let rest = table.take()
+        let rest = table.receive()
         #expect(table.texts(rest) == ["lives"])
     }
 
     @Test("purging dead letters requires cluster version 10, also in a batch")
     func deadPurgedSince() {
         let purge = ServiceMessage.queue("a", .purgeDead)
-        #expect(RequestFacts(purge).since == 10)
-        #expect(RequestFacts(ServiceMessage(Batch([.queue("a", .revive), purge]))).since == 10)
-        #expect(RequestFacts(.queue("a", .purge)).since == 3)
+        #expect(RequestInfo(purge).since == 10)
+        #expect(RequestInfo(ServiceMessage(Batch([.queue("a", .revive), purge]))).since == 10)
+        #expect(RequestInfo(.queue("a", .purge)).since == 3)
     }
 
     @Test("keys deduplicate for five minutes, a full queue refuses, and a purge keeps waiters")
@@ -209,17 +209,17 @@ struct QueuesTests {
         #expect(table.send("x") { $0.key = "k" } == .sent(1, isRepeated: true))
         #expect(table.send("y") { $0.limit = 1 } == .full(1))
         #expect(table.apply(.purge) == .purged(1))
-        #expect(table.take(wait: 600) == nil)
+        #expect(table.receive(wait: 600) == nil)
         #expect(table.apply(.purge) == .purged(0))
         #expect(table.view().waiting == 1)
         table.expire(at: 300)
         #expect(table.send("x") { $0.key = "k" } == .sent(3, isRepeated: false))
-        #expect(table.texts(table.late[5]) == ["x"])
-        let unsound: [(inout NewMessage) -> Void] = [
+        #expect(table.texts(table.lateAnswers[5]) == ["x"])
+        let invalidChanges: [(inout NewMessage) -> Void] = [
             { $0.priority = 10 }, { $0.attempts = 0 }, { $0.delay = .seconds(-1) },
             { $0.limit = 0 },
         ]
-        for change in unsound { #expect(table.send("x", change) == nil) }
+        for change in invalidChanges { #expect(table.send("x", change) == nil) }
     }
 
     @Test("a snapshot restores every message, consumer and key")
@@ -228,10 +228,10 @@ struct QueuesTests {
         table.send("x") { $0.key = "k" }
         table.send("y") { $0.delay = .seconds(50) }
         table.send("z") { $0.attempts = 1 }
-        _ = table.take(2)
+        _ = table.receive(2)
         table.expire(at: 10)
-        _ = table.take(wait: 60)
-        _ = table.take(wait: 60)
+        _ = table.receive(wait: 60)
+        _ = table.receive(wait: 60)
         _ = table.apply(.send(NewMessage([1])), to: "b")
         let restored = try table.service.restored()
         #expect(restored == table.service)

@@ -24,26 +24,26 @@ struct LogDamageTests {
     @Test("a flipped bit below the synced offset is refused; one above it truncates the tail")
     func flips() throws {
         let (disk, writer, _) = try filled()
-        let whole = try disk.recover(segmentLimit: 900)
+        let intact = try disk.recover(segmentLimit: 900)
         #expect(writer.end.segment == 2)
         for file in ["log-0000000000000001", "log-0000000000000002"] {
             let bytes = disk.read(file)!
             let limit =
                 file == DataFile.logName(2) ? writer.durable.offset : bytes.count
-            for place in bytes.indices {
+            for offset in bytes.indices {
                 var damaged = disk
                 var content = bytes
-                content[place] ^= 1 << UInt8(place % 8)
+                content[offset] ^= 1 << UInt8(offset % 8)
                 damaged.overwrite(file, content)
-                if place < limit {
-                    #expect(throws: RecoveryError.self, "\(file) \(place)") {
+                if offset < limit {
+                    #expect(throws: RecoveryError.self, "\(file) \(offset)") {
                         try damaged.recover(segmentLimit: 900)
                     }
                 } else {
                     let cut = try damaged.recover(segmentLimit: 900)
                     let kept = cut.durable.entries.count
                     #expect(cut.tornTail && kept >= 12 && kept < 14)
-                    #expect(cut.durable.entries[...] == whole.durable.entries[..<kept])
+                    #expect(cut.durable.entries[...] == intact.durable.entries[..<kept])
                 }
             }
         }
@@ -52,9 +52,9 @@ struct LogDamageTests {
     @Test(
         "a truncated tail loses only unsynced batches; a truncated old segment is refused"
     )
-    func cuts() throws {
+    func truncations() throws {
         let (disk, writer, synced) = try filled()
-        let whole = try disk.recover(segmentLimit: 900)
+        let intact = try disk.recover(segmentLimit: 900)
         let last = DataFile.logName(2)
         let bytes = disk.read(last)!
         for length in writer.durable.offset..<bytes.count {
@@ -63,7 +63,7 @@ struct LogDamageTests {
             let recovered = try cut.start(segmentLimit: 900)
             let kept = recovered.durable.entries.count
             #expect(recovered.durable.hardState == synced.hardState)
-            #expect(kept >= 12 && recovered.durable.entries[...] == whole.durable.entries[..<kept])
+            #expect(kept >= 12 && recovered.durable.entries[...] == intact.durable.entries[..<kept])
             // The tail is removed permanently, so the next start has nothing to truncate.
             #expect(try cut.recover().tornTail == false)
         }
@@ -134,7 +134,7 @@ struct LogDamageTests {
             LogWrite(hardState: HardState(term: Term(1), vote: NodeID(2))))
         disk.commit(&writer, LogWrite(entries: [logEntry(1)]))
         var bytes = disk.read(DataFile.logName(1))!
-        for place in first..<first + 22 { bytes.swapAt(place, place + 22) }
+        for offset in first..<first + 22 { bytes.swapAt(offset, offset + 22) }
         disk.overwrite(DataFile.logName(1), bytes)
         #expect(
             throws: RecoveryError.corrupt(
@@ -168,7 +168,7 @@ struct LogDamageTests {
     }
 
     @Test("a partly created segment is removed, but one with a synced batch is not")
-    func halfBegun() throws {
+    func partialSegment() throws {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start(segmentLimit: 200).writer
         disk.commit(&writer, LogWrite(entries: [logEntry(1, bytes: 100)]))
@@ -209,10 +209,10 @@ struct LogDamageTests {
         #expect(writer.guarded.offset == content)
         #expect(writer.seal() == [])
         #expect(try disk.recover().durable.entries == [logEntry(1)])
-        for place in 0..<content {
+        for offset in 0..<content {
             var damaged = disk
             var bytes = disk.read(DataFile.logName(1))!
-            bytes[place] ^= 0x10
+            bytes[offset] ^= 0x10
             damaged.overwrite(DataFile.logName(1), bytes)
             #expect(throws: RecoveryError.self) { try damaged.recover() }
         }
@@ -227,12 +227,12 @@ struct LogDamageTests {
             let name = disk.names[prng.int(in: 0..<disk.names.count)]
             var bytes = disk.read(name)!
             for _ in 0...prng.int(in: 0..<8) {
-                let place = prng.int(in: 0..<bytes.count)
-                let length = prng.int(in: 0..<min(40, bytes.count - place)) + 1
+                let offset = prng.int(in: 0..<bytes.count)
+                let length = prng.int(in: 0..<min(40, bytes.count - offset)) + 1
                 switch prng.below(3) {
-                case 0: for at in place..<place + length { bytes[at] = 0xFF }
-                case 1: bytes.removeSubrange(place..<place + length)
-                default: for at in place..<place + length { bytes[at] = UInt8(prng.below(256)) }
+                case 0: for at in offset..<offset + length { bytes[at] = 0xFF }
+                case 1: bytes.removeSubrange(offset..<offset + length)
+                default: for at in offset..<offset + length { bytes[at] = UInt8(prng.below(256)) }
                 }
                 if bytes.isEmpty { break }
             }

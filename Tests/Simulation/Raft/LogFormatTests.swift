@@ -171,8 +171,8 @@ struct LogFormatTests {
         var bytes = disk.read(log)!
         bytes[8] = 2
         let crc = CRC32C.extend(0, bytes, in: 0..<logHeaderSize - 4)
-        for place in 0..<4 {
-            bytes[logHeaderSize - 4 + place] = UInt8(crc >> (8 * UInt32(place)) & 0xFF)
+        for offset in 0..<4 {
+            bytes[logHeaderSize - 4 + offset] = UInt8(crc >> (8 * UInt32(offset)) & 0xFF)
         }
         disk.overwrite(log, bytes)
         #expect(throws: RecoveryError.unsupportedVersion(file: log, version: 2)) {
@@ -187,11 +187,11 @@ struct LogFormatTests {
         var disk = LogTestDisk.formatted()
         var writer = try disk.start().writer
         let kinds: [EntryKind] = [.noop, .command, .membership, .clusterVersion, .checkpoint]
-        let mixed = kinds.enumerated().map { place, kind in
+        let mixed = kinds.enumerated().map { offset, kind in
             Entry(
-                index: LogIndex(UInt64(place) + 1), term: Term(3),
+                index: LogIndex(UInt64(offset) + 1), term: Term(3),
                 stamp: ClusterTime(nanoseconds: -5), kind: kind,
-                payload: [UInt8](repeating: 7, count: place * 100))
+                payload: [UInt8](repeating: 7, count: offset * 100))
         }
         disk.commit(
             &writer,
@@ -343,12 +343,12 @@ struct LogFormatTests {
         #expect(
             try Snapshot(decoding: bytes, file: file, incarnation: LogTestDisk.incarnation)
                 == snapshot)
-        for place in bytes.indices {
+        for offset in bytes.indices {
             var damaged = bytes
-            damaged[place] ^= 1 << UInt8(place & 7)
+            damaged[offset] ^= 1 << UInt8(offset & 7)
             disk.overwrite(file, damaged)
             #expect(throws: RecoveryError.self) { try disk.recover() }
-            disk.overwrite(file, Array(bytes[..<place]))
+            disk.overwrite(file, Array(bytes[..<offset]))
             #expect(throws: RecoveryError.self) { try disk.recover() }
         }
         disk.overwrite(file, bytes + [0])
@@ -360,14 +360,14 @@ struct LogFormatTests {
 
     @Test("a number that could overflow when incremented is treated as damage, and does not trap")
     func overflow() throws {
-        let least = LogFormat.numberLimit
+        let tooLarge = LogFormat.numberLimit
         let identity = DirectoryIdentity(
-            incarnation: LogTestDisk.incarnation, node: NodeID(1), boot: Boot(least))
+            incarnation: LogTestDisk.incarnation, node: NodeID(1), boot: Boot(tooLarge))
         #expect(
             throws: RecoveryError.corrupt(file: "identity", offset: 0, reason: .malformed)
         ) { try DirectoryIdentity(decoding: identity.encoded()) }
 
-        for point in [point(least, 1), point(1, least)] {
+        for point in [point(tooLarge, 1), point(1, tooLarge)] {
             let header = SegmentHeader(
                 incarnation: LogTestDisk.incarnation, segment: 1, boot: Boot(1),
                 tail: LogTail(end: point), previousLength: 0)
@@ -376,8 +376,8 @@ struct LogFormatTests {
             }
         }
         for write in [
-            LogWrite(hardState: hardState(least)), LogWrite(startAfter: point(least, 1)),
-            LogWrite(startAfter: point(1, least)), LogWrite(entries: [entry(1, least)]),
+            LogWrite(hardState: hardState(tooLarge)), LogWrite(startAfter: point(tooLarge, 1)),
+            LogWrite(startAfter: point(1, tooLarge)), LogWrite(entries: [entry(1, tooLarge)]),
         ] {
             var disk = LogTestDisk.formatted()
             var writer = try disk.start().writer

@@ -16,10 +16,10 @@ struct LogTailTests {
         return (disk, start..<writer.end.offset)
     }
 
-    private func damaged(_ disk: LogTestDisk, at place: Int) -> LogTestDisk {
+    private func damaged(_ disk: LogTestDisk, at offset: Int) -> LogTestDisk {
         var damaged = disk
         var bytes = disk.read(DataFile.logName(1))!
-        bytes[place] ^= 16
+        bytes[offset] ^= 16
         damaged.overwrite(DataFile.logName(1), bytes)
         return damaged
     }
@@ -27,12 +27,12 @@ struct LogTailTests {
     @Test("a flipped bit in the last synced batch truncates it and flags the tail as lost")
     func flipped() throws {
         let (disk, last) = try filled()
-        for place in last {
+        for offset in last {
             // The sync mark shows that the batch was synced, whether or not the machine has
             // rebooted.
             for machine in [7, 8] as [UInt64] {
-                let found = try damaged(disk, at: place).recover(
-                    machine: machine, lostTail: .askMembers)
+                let found = try damaged(disk, at: offset).recover(
+                    machine: machine, lostTail: .repairFromPeers)
                 #expect(found.durable.entries == [logEntry(1), logEntry(2)])
                 #expect(found.tornTail && found.durable.mayLackTail)
             }
@@ -56,13 +56,13 @@ struct LogTailTests {
     func torn() throws {
         var disk = try filled().disk
         disk.perform(.append(DataFile.logName(1), [1, 2, 3]))
-        let exact = try disk.recover(machine: 7, lostTail: .askMembers)
+        let exact = try disk.recover(machine: 7, lostTail: .repairFromPeers)
         #expect(exact.tornTail && !exact.durable.mayLackTail)
         // A node may be configured as a single node although its cluster has grown.
         #expect(try disk.recover(machine: 8, lostTail: .refuse).durable.mayLackTail)
-        let old = try disk.recover(machine: 8, lostTail: .askMembers)
+        let old = try disk.recover(machine: 8, lostTail: .repairFromPeers)
         #expect(old.tornTail && old.durable.mayLackTail)
-        #expect(try disk.recover(machine: nil, lostTail: .askMembers).durable.mayLackTail)
+        #expect(try disk.recover(machine: nil, lostTail: .repairFromPeers).durable.mayLackTail)
         #expect(old.durable.entries.count == 3)
     }
 
@@ -70,23 +70,23 @@ struct LogTailTests {
     func remembered() throws {
         let (disk, last) = try filled()
         var bad = damaged(disk, at: last.lowerBound)
-        var writer = try bad.start(machine: 7, lostTail: .askMembers).writer
+        var writer = try bad.start(machine: 7, lostTail: .repairFromPeers).writer
         bad.commit(&writer, LogWrite(entries: [logEntry(3)]))
-        #expect(try bad.recover(machine: 7, lostTail: .askMembers).durable.mayLackTail)
-        #expect(try bad.recover(machine: 8, lostTail: .askMembers).durable.mayLackTail)
+        #expect(try bad.recover(machine: 7, lostTail: .repairFromPeers).durable.mayLackTail)
+        #expect(try bad.recover(machine: 8, lostTail: .repairFromPeers).durable.mayLackTail)
         bad.commit(&writer, LogWrite(endsRepair: true))
-        #expect(try !bad.recover(machine: 7, lostTail: .askMembers).durable.mayLackTail)
+        #expect(try !bad.recover(machine: 7, lostTail: .repairFromPeers).durable.mayLackTail)
     }
 
     @Test("a crash during such a recovery does not make the log look complete")
     func interrupted() throws {
         let (disk, last) = try filled()
         let bad = damaged(disk, at: last.lowerBound)
-        let steps = try bad.recover(machine: 7, lostTail: .askMembers).operations
+        let steps = try bad.recover(machine: 7, lostTail: .repairFromPeers).operations
         for count in steps.indices {
             var interrupted = bad
             interrupted.perform(Array(steps[..<count]))
-            let again = try interrupted.recover(machine: 7, lostTail: .askMembers)
+            let again = try interrupted.recover(machine: 7, lostTail: .repairFromPeers)
             #expect(again.durable.mayLackTail, "after \(count) steps")
         }
     }
@@ -100,7 +100,7 @@ struct LogTailTests {
         #expect(
             throws: RecoveryError.corrupt(
                 file: DataFile.logName(1), offset: last.lowerBound, reason: .shortened)
-        ) { try short.recover(machine: 7, lostTail: .askMembers) }
+        ) { try short.recover(machine: 7, lostTail: .repairFromPeers) }
     }
 
     @Test("damage to a vote is refused, even in the last synced batch")
@@ -109,9 +109,9 @@ struct LogTailTests {
         var writer = try disk.start(machine: 7).writer
         let start = writer.end.offset
         disk.commit(&writer, LogWrite(hardState: HardState(term: Term(5), vote: NodeID(3))))
-        for place in start..<start + 60 {
+        for offset in start..<start + 60 {
             #expect(throws: RecoveryError.self) {
-                try damaged(disk, at: place).recover(machine: 8, lostTail: .askMembers)
+                try damaged(disk, at: offset).recover(machine: 8, lostTail: .repairFromPeers)
             }
         }
     }

@@ -14,9 +14,9 @@ struct LogTestDisk {
     /// The file names as of the last directory sync.
     private var durableNames: Set<String> = []
     /// Directory changes since the last directory sync, in order.
-    private var nameChanges: [FileOperation] = []
+    private var directoryChanges: [FileOperation] = []
     /// Files that were deleted or replaced by a rename, and that a crash may bring back.
-    private var graveyard: [String: File] = [:]
+    private var unlinked: [String: File] = [:]
     static let sector = 512
 
     var names: [String] { files.keys.sorted() }
@@ -40,9 +40,9 @@ struct LogTestDisk {
     mutating func perform(_ operation: FileOperation) {
         switch operation {
         case .create(let name):
-            let stale = files[name]?.stale ?? graveyard[name]?.stale ?? []
+            let stale = files[name]?.stale ?? unlinked[name]?.stale ?? []
             files[name] = File(stale: stale)
-            nameChanges.append(operation)
+            directoryChanges.append(operation)
         case .append(let name, let bytes):
             precondition(files[name] != nil, "\(name) does not exist")
             files[name]!.current += bytes
@@ -50,22 +50,22 @@ struct LogTestDisk {
             files[name]!.current.replaceSubrange(0..<bytes.count, with: bytes)
         case .truncate(let name, let length):
             var file = files[name]!
-            file.stale = LogTestDisk.lay(file.current, over: file.stale)
+            file.stale = LogTestDisk.overlay(file.current, over: file.stale)
             file.current.removeLast(file.current.count - length)
             files[name] = file
         case .sync(let name):
             files[name]!.durable = files[name]!.current
-            files[name]!.stale = LogTestDisk.lay(files[name]!.current, over: files[name]!.stale)
+            files[name]!.stale = LogTestDisk.overlay(files[name]!.current, over: files[name]!.stale)
         case .rename(let from, let to):
-            if let old = files[to] { graveyard[to] = old }
+            if let old = files[to] { unlinked[to] = old }
             files[to] = files.removeValue(forKey: from)
-            nameChanges.append(operation)
+            directoryChanges.append(operation)
         case .delete(let name):
-            graveyard[name] = files.removeValue(forKey: name)
-            nameChanges.append(operation)
+            unlinked[name] = files.removeValue(forKey: name)
+            directoryChanges.append(operation)
         case .syncDirectory:
             durableNames = Set(files.keys)
-            nameChanges = []
+            directoryChanges = []
         }
     }
 
@@ -73,53 +73,53 @@ struct LogTestDisk {
     /// directory changes survives. Any deletion may survive, because not every file system orders
     /// them.
     mutating func crash(_ prng: inout Prng) {
-        let kept = nameChanges.isEmpty ? 0 : prng.int(in: 0..<nameChanges.count + 1)
-        for change in nameChanges[kept...].reversed() {
+        let kept = directoryChanges.isEmpty ? 0 : prng.int(in: 0..<directoryChanges.count + 1)
+        for change in directoryChanges[kept...].reversed() {
             switch change {
             case .create(let name): files[name] = nil
             case .rename(let from, let to):
                 files[from] = files[to]
-                files[to] = graveyard[to]
+                files[to] = unlinked[to]
             case .delete(let name):
-                if prng.chance(1, in: 2) { files[name] = graveyard[name] }
+                if prng.chance(1, in: 2) { files[name] = unlinked[name] }
             case .append, .overwrite, .truncate, .sync, .syncDirectory: break
             }
         }
         for name in names { files[name] = LogTestDisk.crashed(files[name]!, &prng) }
         durableNames = Set(files.keys)
-        nameChanges = []
+        directoryChanges = []
     }
 
     private static func crashed(_ file: File, _ prng: inout Prng) -> File {
         let lower = min(file.durable.count, file.current.count)
         let upper = max(file.durable.count, file.current.count)
         let length = prng.chance(1, in: 3) ? upper : lower + prng.int(in: 0..<upper - lower + 1)
-        let mood = prng.below(4)
+        let mode = prng.below(4)
         var result = [UInt8](repeating: 0, count: length)
         var start = 0
         while start < length {
             let end = min(start + sector, length)
             let source: [UInt8]
-            switch mood == 3 ? prng.below(3) : mood {
+            switch mode == 3 ? prng.below(3) : mode {
             case 0: source = file.current
             case 1: source = file.durable
             default: source = file.stale
             }
-            for place in start..<end {
-                if place < lower && file.durable[place] == file.current[place] {
-                    result[place] = file.durable[place]
-                } else if place < source.count {
-                    result[place] = source[place]
+            for offset in start..<end {
+                if offset < lower && file.durable[offset] == file.current[offset] {
+                    result[offset] = file.durable[offset]
+                } else if offset < source.count {
+                    result[offset] = source[offset]
                 }
             }
             start = end
         }
         // Only content that reached the disk can reappear.
-        let stale = lay(file.durable, over: file.stale)
-        return File(current: result, durable: result, stale: lay(result, over: stale))
+        let stale = overlay(file.durable, over: file.stale)
+        return File(current: result, durable: result, stale: overlay(result, over: stale))
     }
 
-    private static func lay(_ top: [UInt8], over bottom: [UInt8]) -> [UInt8] {
+    private static func overlay(_ top: [UInt8], over bottom: [UInt8]) -> [UInt8] {
         bottom.count > top.count ? top + bottom[top.count...] : top
     }
 }
@@ -136,8 +136,8 @@ extension LogTestDisk {
 
     /// Recovers the directory and performs the resulting file operations.
     mutating func start(
-        segmentLimit: Int = 1 << 20, machine: UInt64? = nil, lostTail: LostTail = .accept
-    ) throws -> Recovered {
+        segmentLimit: Int = 1 << 20, machine: UInt64? = nil, lostTail: LostTailPolicy = .accept
+    ) throws -> RecoveryResult {
         let recovered = try recover(
             segmentLimit: segmentLimit, machine: machine, lostTail: lostTail)
         perform(recovered.operations)
@@ -146,8 +146,8 @@ extension LogTestDisk {
 
     /// Recovers the directory without changing it.
     func recover(
-        segmentLimit: Int = 1 << 20, machine: UInt64? = nil, lostTail: LostTail = .accept
-    ) throws -> Recovered {
+        segmentLimit: Int = 1 << 20, machine: UInt64? = nil, lostTail: LostTailPolicy = .accept
+    ) throws -> RecoveryResult {
         let recovered = try DataDirectory.recover(
             names: names, incarnation: LogTestDisk.incarnation, node: LogTestDisk.node,
             segmentLimit: segmentLimit, machine: machine.map { MachineBoot($0) },

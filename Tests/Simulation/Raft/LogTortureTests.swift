@@ -156,22 +156,22 @@ struct LogTortureTests {
 
         /// Runs one boot, from recovery until the power fails. Returns false if the recovered state
         /// matches no expected one.
-        mutating func live() throws -> Bool {
+        mutating func runBoot() throws -> Bool {
             let limit = 400 << prng.int(in: 0..<6)
             let recovered = try disk.recover(segmentLimit: limit)
             if recovered.tornTail { tornTails += 1 }
             let candidates =
                 states.isEmpty ? [LogModel()] : Array(states[max(syncedCount - 1, 0)...])
-            var match: (model: LogModel, place: Int)?
-            for (place, model) in candidates.enumerated().reversed() {
+            var match: (model: LogModel, offset: Int)?
+            for (offset, model) in candidates.enumerated().reversed() {
                 for snapshot in snapshots where match == nil {
                     if model.durable(with: snapshot) == recovered.durable {
-                        match = (model, place)
+                        match = (model, offset)
                     }
                 }
             }
             guard let match else { return false }
-            lostBatches += candidates.count - 1 - match.place
+            lostBatches += candidates.count - 1 - match.offset
             snapshots = [recovered.durable.snapshot]
             var next = LogModel()
             next.hardState = recovered.durable.hardState
@@ -182,14 +182,14 @@ struct LogTortureTests {
             var writer = recovered.writer
             guard perform(recovered.operations) else { return true }
             for _ in 0..<prng.int(in: 0..<40) {
-                let goesOn: Bool
+                let isRunning: Bool
                 switch prng.below(10) {
-                case 0: goesOn = snapshot(&writer)
-                case 1...3: goesOn = sync(&writer)
-                case 4: goesOn = perform(writer.seal())
-                default: goesOn = append(&writer)
+                case 0: isRunning = snapshot(&writer)
+                case 1...3: isRunning = sync(&writer)
+                case 4: isRunning = perform(writer.seal())
+                default: isRunning = append(&writer)
                 }
-                guard goesOn else { break }
+                guard isRunning else { break }
             }
             return true
         }
@@ -200,9 +200,9 @@ struct LogTortureTests {
         var totals = (crashes: 0, torn: 0, lost: 0, compactions: 0)
         for seed in 0..<100 as Range<UInt64> {
             var run = Run(prng: Prng(seed: seed))
-            for life in 0..<12 {
-                let held = try run.live()
-                #expect(held, "seed \(seed), life \(life)")
+            for boot in 0..<12 {
+                let held = try run.runBoot()
+                #expect(held, "seed \(seed), life \(boot)")
                 guard held else { return }
                 run.disk.crash(&run.prng)
                 run.crashes += 1
@@ -223,25 +223,25 @@ struct LogTortureTests {
         for seed in 1_000..<1_200 as Range<UInt64> {
             var run = Run(prng: Prng(seed: seed))
             for _ in 0..<3 {
-                _ = try run.live()
+                _ = try run.runBoot()
                 run.disk.crash(&run.prng)
             }
-            let whole = try run.disk.start()
+            let intact = try run.disk.start()
             for _ in 0..<60 {
                 let names = run.disk.names
                 let name = names[run.prng.int(in: 0..<names.count)]
                 guard var bytes = run.disk.read(name), !bytes.isEmpty else { continue }
-                let place = run.prng.int(in: 0..<bytes.count)
-                bytes[place] ^= UInt8(run.prng.below(255)) + 1
+                let offset = run.prng.int(in: 0..<bytes.count)
+                bytes[offset] ^= UInt8(run.prng.below(255)) + 1
                 var damaged = run.disk
                 damaged.overwrite(name, bytes)
                 guard case .log(let segment) = DataFile(name: name) else { continue }
-                let position = LogPosition(segment: segment, offset: place)
+                let position = LogPosition(segment: segment, offset: offset)
                 do {
                     let recovered = try damaged.recover()
-                    #expect(position >= whole.writer.guarded, "seed \(seed): \(name) \(place)")
+                    #expect(position >= intact.writer.guarded, "seed \(seed): \(name) \(offset)")
                     let kept = recovered.durable.entries
-                    let isPrefix = kept[...] == whole.durable.entries.prefix(kept.count)
+                    let isPrefix = kept[...] == intact.durable.entries.prefix(kept.count)
                     #expect(isPrefix || recovered.tornTail)
                 } catch is RecoveryError {
                     refused += 1

@@ -65,7 +65,7 @@ struct PeerFaultTests {
     }
 
     @Test("a node reports a faulty peer and keeps running")
-    func noted() {
+    func reported() {
         var net = NodeNet.ready()
         let (leader, peer) = (net.leader, net.followers[0])
         let term = net[leader].raft.term
@@ -79,7 +79,7 @@ struct PeerFaultTests {
     }
 
     @Test("a snapshot chunk with a later term than its message is malformed")
-    func laterPart() {
+    func laterChunk() {
         let forged = message(3, chunk(snapshot(point(9, 4)), 0))
         var failure: DecodeError?
         do throws(DecodeError) {
@@ -91,7 +91,7 @@ struct PeerFaultTests {
     }
 
     @Test("a mislabeled snapshot halts the node instead of trapping")
-    func mislabelledSnapshot() {
+    func mislabeledSnapshot() {
         var net = NodeNet.ready()
         let id = net.followers[0]
         let last = net[id].raft.log.last

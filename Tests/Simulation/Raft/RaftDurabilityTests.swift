@@ -120,7 +120,7 @@ struct RaftDurabilityTests {
     @Test("a candidate extends its election timeout by the time taken to persist its vote")
     func slowVote() {
         var solo = Solo(term: 1, terms: [1])
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         _ = solo.receive(2, 2, .preVoteResponse(granted: true))
         let due = solo.raft.electionDeadline
         solo.wait(300)
@@ -152,7 +152,7 @@ struct RaftDurabilityTests {
         #expect(solo.raft.electionDeadline > solo.now)
         _ = solo.persisted()
         #expect(
-            solo.untilDeadline() == [
+            solo.tickAtDeadline() == [
                 sent(2, 3, preVoteRequest(point(3, 2))), sent(3, 3, preVoteRequest(point(3, 2))),
             ])
         #expect(solo.marks.contains(.steppedDownOnStalledDisk))
@@ -175,7 +175,7 @@ struct RaftDurabilityTests {
     }
 
     @Test("a leader that steps down still writes its batched entries")
-    func gatheredIsWritten() {
+    func batchedEntriesAreWritten() {
         var solo = Solo(term: 1, terms: [1])
         solo.becomeSettledLeader()
         _ = solo.step(.propose(.command, payload: [1]))

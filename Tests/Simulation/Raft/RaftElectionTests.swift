@@ -19,7 +19,7 @@ struct RaftElectionTests {
         solo.now = solo.raft.electionDeadline - Interval(nanoseconds: 1)
         #expect(solo.tick() == [])
         #expect(
-            solo.untilDeadline() == [
+            solo.tickAtDeadline() == [
                 sent(2, 2, preVoteRequest(last)), sent(3, 2, preVoteRequest(last)),
             ])
         #expect(solo.raft.term == Term(1) && solo.raft.role == .preCandidate)
@@ -42,7 +42,7 @@ struct RaftElectionTests {
     @Test("a candidate persists term and vote in one write before it requests votes (Raft 5.2)")
     func campaign() {
         var solo = follower()
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         #expect(
             solo.receive(2, 2, .preVoteResponse(granted: true)) == [
                 persist(1, hardState: hardState(2, 1))
@@ -64,7 +64,7 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .leader && solo.raft.leader == node(1))
         let noop = entry(4, 2, .noop)
         #expect(
-            solo.untilDeadline() == [
+            solo.tickAtDeadline() == [
                 persist(2, [noop]),
                 sent(2, 2, append(after: last, commit: 1, [noop])),
                 sent(3, 2, append(after: last, commit: 1, [noop])),
@@ -75,11 +75,11 @@ struct RaftElectionTests {
     @Test("a single member elects itself once its vote is durable, and not before")
     func alone() {
         var solo = Solo(of: [1], term: 1, terms: [1])
-        #expect(solo.untilDeadline() == [persist(1, hardState: hardState(2, 1))])
+        #expect(solo.tickAtDeadline() == [persist(1, hardState: hardState(2, 1))])
         #expect(solo.raft.role == .candidate)
         #expect(solo.persisted() == [])
         #expect(solo.raft.role == .leader)
-        #expect(solo.untilDeadline() == [persist(2, [entry(2, 2, .noop)])])
+        #expect(solo.tickAtDeadline() == [persist(2, [entry(2, 2, .noop)])])
         #expect(solo.persisted() == [])
         #expect(solo.raft.commitIndex == index(2))
     }
@@ -87,7 +87,7 @@ struct RaftElectionTests {
     @Test("a candidate's own vote does not count before it is durable")
     func ownVoteDurable() {
         var solo = follower()
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         _ = solo.receive(2, 2, .preVoteResponse(granted: true))
         #expect(solo.receive(2, 2, .voteResponse(granted: true)) == [])
         #expect(solo.raft.role == .candidate)
@@ -263,7 +263,7 @@ struct RaftElectionTests {
     @Test("a pre-candidate learns a higher term from a refusal (etcd raft 8525)")
     func preVoteHigherTerm() {
         var solo = follower()
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         #expect(
             solo.receive(2, 7, .preVoteResponse(granted: false)) == [
                 persist(1, hardState: hardState(7))
@@ -271,14 +271,14 @@ struct RaftElectionTests {
         #expect(solo.raft.role == .follower && solo.raft.term == Term(7))
         #expect(
             solo.persisted() == [])
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         #expect(solo.raft.role == .preCandidate && solo.raft.term == Term(7))
     }
 
     @Test("a pre-vote granted for a different term does not count")
     func preVoteWrongTerm() {
         var solo = follower()
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         #expect(solo.receive(2, 5, .preVoteResponse(granted: true)) == [])
         #expect(solo.receive(3, 1, .preVoteResponse(granted: true)) == [])
         #expect(solo.raft.role == .preCandidate && solo.raft.term == Term(1))
@@ -315,7 +315,7 @@ struct RaftElectionTests {
     // MARK: Terms
 
     @Test("a leader of an earlier term is told the current term (thesis 6.2.3, planted 34)")
-    func oldLeaderTold() {
+    func staleLeader() {
         var solo = follower(term: 5)
         let answer = [sent(2, 5, .heartbeatResponse(round: 0))]
         let due = solo.raft.electionDeadline
@@ -402,7 +402,7 @@ struct RaftElectionTests {
         solo.becomeSettledLeader()
         _ = solo.step(.propose(.command, payload: [1]))
         #expect(solo.step(.transfer(node(2))) == [])
-        _ = solo.untilDeadline()
+        _ = solo.tickAtDeadline()
         #expect(solo.receive(2, 2, matched(5)).contains(sent(2, 2, .timeoutNow)))
         #expect(solo.marks.contains(.transferStarted))
     }
@@ -475,7 +475,7 @@ struct RaftElectionTests {
 
     @Test(
         "messages from itself or other groups are ignored; an unknown member may lead (thesis 4.1)")
-    func strangers() {
+    func unexpectedSenders() {
         var solo = follower()
         let before = solo.raft
         #expect(solo.receive(1, 99, heartbeat()) == [])

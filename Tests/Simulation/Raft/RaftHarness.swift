@@ -109,7 +109,7 @@ struct Solo {
     mutating func tick() -> [Raft.Effect] { step(.tick) }
 
     /// Advances time to the deadline and ticks.
-    mutating func untilDeadline() -> [Raft.Effect] {
+    mutating func tickAtDeadline() -> [Raft.Effect] {
         if let deadline = raft.deadline { now = max(now, deadline) }
         return step(.tick)
     }
@@ -177,7 +177,7 @@ func persist(
 
 /// Members 1...n on one clock, with instant disks and links that the test can cut.
 struct RaftNet {
-    struct Letter {
+    struct Envelope {
         var from: NodeID
         var to: NodeID
         var message: RaftMessage
@@ -186,7 +186,7 @@ struct RaftNet {
     var members: [Raft]
     var disks: [DurableState]
     var now = Instant.zero
-    var letters: [Letter] = []
+    var inFlight: [Envelope] = []
     /// Directed links that are cut.
     var cuts: [(NodeID, NodeID)] = []
     /// The results of each member's reads.
@@ -227,22 +227,22 @@ struct RaftNet {
 
     mutating func step(_ id: UInt32, _ event: Raft.Event) {
         var out = Outbox<Raft.Effect>()
-        let place = Int(id) - 1
-        members[place].step(event, at: now, into: &out)
+        let slot = Int(id) - 1
+        members[slot].step(event, at: now, into: &out)
         for effect in out.effects {
             switch effect {
             case .send(let to, let message):
                 if !cuts.contains(where: { $0 == node(id) && $1 == to }) {
-                    letters.append(Letter(from: node(id), to: to, message: message))
+                    inFlight.append(Envelope(from: node(id), to: to, message: message))
                 }
             case .persist(let write, let token):
-                disks[place].apply(write)
+                disks[slot].apply(write)
                 step(id, .persisted(token))
             case .saveSnapshot(let snapshot, let token):
-                disks[place].snapshot = snapshot
-                disks[place].entries.removeAll { $0.index <= snapshot.point.index }
+                disks[slot].snapshot = snapshot
+                disks[slot].entries.removeAll { $0.index <= snapshot.point.index }
                 step(id, .snapshotSaved(token))
-            case .readReady, .readFailed: reads[place].append(effect)
+            case .readReady, .readFailed: reads[slot].append(effect)
             case .compactLog, .restore, .contradicted, .entriesLost, .repaired, .peerFaulty: break
             }
         }
@@ -251,20 +251,20 @@ struct RaftNet {
     /// Delivers all messages in flight, and those that they cause, without advancing time.
     mutating func deliver() {
         var limit = 10_000
-        while !letters.isEmpty, limit > 0 {
+        while !inFlight.isEmpty, limit > 0 {
             limit -= 1
-            let letter = letters.removeFirst()
-            step(letter.to.rawValue, .message(letter.from, letter.message))
+            let envelope = inFlight.removeFirst()
+            step(envelope.to.rawValue, .message(envelope.from, envelope.message))
             tickDue()
         }
     }
 
     private mutating func tickDue() {
-        for place in members.indices {
+        for slot in members.indices {
             var limit = 8
-            while let deadline = members[place].deadline, deadline <= now, limit > 0 {
+            while let deadline = members[slot].deadline, deadline <= now, limit > 0 {
                 limit -= 1
-                step(UInt32(place + 1), .tick)
+                step(UInt32(slot + 1), .tick)
             }
         }
     }
@@ -285,13 +285,13 @@ struct RaftNet {
 
     /// Crashes a member and restarts it from its disk.
     mutating func restart(_ id: UInt32) {
-        let place = Int(id) - 1
-        boots[place] += 1
-        letters.removeAll { $0.from == node(id) || $0.to == node(id) }
-        members[place] = Raft(
-            id: node(id), boot: Boot(boots[place]), voters: members[place].quorum.voters,
-            durable: disks[place], configuration: configuration, stampFloor: .zero,
-            seed: UInt64(id) * 1_000 + boots[place], now: now)
+        let slot = Int(id) - 1
+        boots[slot] += 1
+        inFlight.removeAll { $0.from == node(id) || $0.to == node(id) }
+        members[slot] = Raft(
+            id: node(id), boot: Boot(boots[slot]), voters: members[slot].quorum.voters,
+            durable: disks[slot], configuration: configuration, stampFloor: .zero,
+            seed: UInt64(id) * 1_000 + boots[slot], now: now)
     }
 
     func payloads(_ id: UInt32) -> [[UInt8]] {

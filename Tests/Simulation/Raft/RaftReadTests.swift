@@ -166,7 +166,7 @@ struct RaftReadTests {
             if voters.count == 5 { _ = solo.receive(2, 2, .heartbeatResponse(round: sequence)) }
         }
         #expect(solo.raft.deadline == silence)
-        #expect(solo.untilDeadline() == reads.map { .readFailed($0) })
+        #expect(solo.tickAtDeadline() == reads.map { .readFailed($0) })
         #expect(solo.raft.role == .follower)
         #expect(solo.marks.contains(.steppedDownWithoutQuorum))
     }
@@ -174,7 +174,7 @@ struct RaftReadTests {
     @Test("a single member never steps down")
     func aloneForLong() {
         var solo = leader(of: [1])
-        for _ in 0..<100 { #expect(solo.untilDeadline() == []) }
+        for _ in 0..<100 { #expect(solo.tickAtDeadline() == []) }
         #expect(solo.raft.role == .leader && solo.now > .zero + .seconds(5))
     }
 

@@ -49,19 +49,21 @@ struct RaftRepairTests {
     }
 
     @Test("a peer that is also in repair counts only once all peers have reported")
-    func heardInRepair() {
+    func peerInRepair() {
         var solo = damaged(of: [1, 2, 3, 4, 5])
-        func ask(_ sender: UInt32, _ term: UInt64, _ last: SnapshotPoint, inRepair: Bool) -> Bool {
+        func requestVote(_ sender: UInt32, _ term: UInt64, _ last: SnapshotPoint, inRepair: Bool)
+            -> Bool
+        {
             let request = VoteRequest(last: last, transfer: false, isInRepair: inRepair)
             _ = solo.receive(sender, term, .voteRequest(request))
             return solo.persisted() == [sent(sender, term, .voteResponse(granted: true))]
         }
         // Members 2, 3 and 5 acknowledged the fifth entry, which is damaged on 2 and 3.
-        #expect(!ask(1, 2, point(4, 1), inRepair: false))
-        #expect(!ask(4, 3, point(4, 1), inRepair: false))
-        #expect(!ask(3, 4, point(4, 1), inRepair: true))
+        #expect(!requestVote(1, 2, point(4, 1), inRepair: false))
+        #expect(!requestVote(4, 3, point(4, 1), inRepair: false))
+        #expect(!requestVote(3, 4, point(4, 1), inRepair: true))
         #expect(solo.raft.unheardForRepair == [node(5)])
-        #expect(ask(5, 5, point(5, 1), inRepair: false))
+        #expect(requestVote(5, 5, point(5, 1), inRepair: false))
     }
 
     @Test("a member in repair does not count its own vote, so it needs those of both peers")

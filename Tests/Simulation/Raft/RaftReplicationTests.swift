@@ -150,9 +150,9 @@ struct RaftFollowerTests {
         var solo = Solo(term: 5, terms: [1, 1, 3, 3])
         _ = solo.receive(2, 5, append(after: point(4, 3), commit: 4))
         // The disks of members 2 and 3 were rolled back to two entries, and member 3 was elected.
-        let made = [entry(3, 6, .noop)]
+        let conflicting = [entry(3, 6, .noop)]
         #expect(
-            solo.receive(3, 6, append(after: point(2, 1), commit: 2, made)) == [
+            solo.receive(3, 6, append(after: point(2, 1), commit: 2, conflicting)) == [
                 .contradicted(by: node(3), at: index(3)), persist(1, hardState: hardState(6)),
             ])
         _ = solo.persisted()
@@ -398,9 +398,9 @@ struct RaftLeaderTests {
         #expect(solo.tick().count == 1)
         // A member with a hung disk answers heartbeats but not appends, so the leader probes with
         // an empty append.
-        let question = sent(2, 2, append(after: point(3, 1), commit: 1))
+        let emptyAppend = sent(2, 2, append(after: point(3, 1), commit: 1))
         for _ in 0..<3 {
-            #expect(solo.receive(2, 2, .heartbeatResponse(round: 0)) == [question])
+            #expect(solo.receive(2, 2, .heartbeatResponse(round: 0)) == [emptyAppend])
         }
         let rest = Array(solo.raft.log.slice(from: index(4), maximumBytes: .max))
         #expect(rest.count == 2)
@@ -477,7 +477,7 @@ struct RaftLeaderTests {
     }
 
     @Test("a new commit index is sent with the next append, or in an empty one")
-    func tellsCommit() {
+    func sendsCommit() {
         var solo = leader()
         #expect(
             solo.receive(2, 2, matched(4)) == [sent(2, 2, append(after: point(4, 2), commit: 4))])

@@ -73,16 +73,16 @@ struct RaftSnapshotTests {
     @Test("a snapshot is fetched chunk by chunk, saved, installed, then acknowledged (Raft 7)")
     func install() {
         var solo = Solo(term: 1, terms: [1])
-        let whole = snapshot(point(9, 1), chunks: 2)
+        let complete = snapshot(point(9, 1), chunks: 2)
         #expect(
-            solo.receive(2, 1, chunk(whole, 0)) == [
+            solo.receive(2, 1, chunk(complete, 0)) == [
                 sent(2, 1, .snapshotResponse(.wants(number: 1, of: index(9))))
             ])
-        #expect(solo.receive(2, 1, chunk(whole, 1)) == [.saveSnapshot(whole, token(1))])
+        #expect(solo.receive(2, 1, chunk(complete, 1)) == [.saveSnapshot(complete, token(1))])
         #expect(solo.raft.commitIndex == index(1))
         #expect(
             solo.step(.snapshotSaved(token(1))) == [
-                .restore(whole), .compactLog(through: index(9)),
+                .restore(complete), .compactLog(through: index(9)),
                 persist(1, startAfter: point(9, 1)),
             ])
         #expect(solo.raft.commitIndex == index(9) && solo.raft.log == RaftLog(start: point(9, 1)))
@@ -123,17 +123,17 @@ struct RaftSnapshotTests {
     }
 
     @Test("an out-of-order or duplicate chunk makes the follower request the expected one")
-    func partsOutOfOrder() {
+    func chunksOutOfOrder() {
         var solo = Solo(term: 1, terms: [1])
-        let whole = snapshot(point(9, 1), chunks: 3)
+        let complete = snapshot(point(9, 1), chunks: 3)
         let wantsFirst = sent(2, 1, .snapshotResponse(.wants(number: 0, of: index(9))))
         let wantsSecond = sent(2, 1, .snapshotResponse(.wants(number: 1, of: index(9))))
-        #expect(solo.receive(2, 1, chunk(whole, 2)) == [wantsFirst])
-        #expect(solo.receive(2, 1, chunk(whole, 0)) == [wantsSecond])
-        #expect(solo.receive(2, 1, chunk(whole, 0)) == [wantsSecond])
-        _ = solo.receive(2, 1, chunk(whole, 1))
-        #expect(solo.receive(2, 1, chunk(whole, 2)) == [.saveSnapshot(whole, token(1))])
-        #expect(solo.receive(2, 1, chunk(whole, 2)) == [])
+        #expect(solo.receive(2, 1, chunk(complete, 2)) == [wantsFirst])
+        #expect(solo.receive(2, 1, chunk(complete, 0)) == [wantsSecond])
+        #expect(solo.receive(2, 1, chunk(complete, 0)) == [wantsSecond])
+        _ = solo.receive(2, 1, chunk(complete, 1))
+        #expect(solo.receive(2, 1, chunk(complete, 2)) == [.saveSnapshot(complete, token(1))])
+        #expect(solo.receive(2, 1, chunk(complete, 2)) == [])
     }
 
     @Test("a chunk of a different snapshot restarts the transfer")
@@ -172,7 +172,7 @@ struct RaftSnapshotTests {
     }
 
     @Test("a partly received snapshot is discarded once the log is committed up to it")
-    func partsOvertaken() {
+    func chunksOvertaken() {
         var solo = Solo(term: 1, terms: [1])
         _ = solo.receive(2, 1, chunk(snapshot(point(3, 1), chunks: 2), 0))
         _ = solo.receive(
@@ -185,8 +185,8 @@ struct RaftSnapshotTests {
     @Test("a log that overtakes a snapshot while it is being saved is kept (planted 23)")
     func overtaken() {
         var solo = Solo(term: 1, terms: [1])
-        let whole = snapshot(point(3, 1))
-        _ = solo.receive(2, 1, chunk(whole, 0))
+        let complete = snapshot(point(3, 1))
+        _ = solo.receive(2, 1, chunk(complete, 0))
         _ = solo.receive(
             2, 1, append(after: point(1, 1), commit: 1, entries(from: 2, terms: [1, 1, 1])))
         _ = solo.persisted()
@@ -196,7 +196,7 @@ struct RaftSnapshotTests {
             ])
         #expect(solo.raft.log.lastIndex == index(4) && solo.raft.commitIndex == index(3))
         var other = Solo(term: 1, terms: [1])
-        _ = other.receive(2, 1, chunk(whole, 0))
+        _ = other.receive(2, 1, chunk(complete, 0))
         _ = other.receive(
             2, 1, append(after: point(1, 1), commit: 4, entries(from: 2, terms: [1, 1, 1])))
         _ = other.persisted()
@@ -210,11 +210,11 @@ struct RaftSnapshotTests {
     @Test("a conflicting log is replaced by a leader's snapshot (Raft 7)")
     func conflicting() {
         var solo = Solo(term: 2, terms: [1, 1, 2, 2, 2])
-        let whole = snapshot(point(4, 3))
-        _ = solo.receive(2, 3, chunk(whole, 0))
+        let complete = snapshot(point(4, 3))
+        _ = solo.receive(2, 3, chunk(complete, 0))
         #expect(
             solo.step(.snapshotSaved(token(1))) == [
-                .restore(whole), .compactLog(through: index(4)),
+                .restore(complete), .compactLog(through: index(4)),
                 persist(2, startAfter: point(4, 3)),
             ])
         #expect(solo.raft.log.last == point(4, 3))
@@ -239,11 +239,11 @@ struct RaftSnapshotTests {
     @Test("a follower that needs compacted entries gets the snapshot in chunks (Raft 7)")
     func send() {
         var solo = leader()
-        let whole = solo.raft.snapshot!
-        #expect(begin(&solo) == [sent(2, 3, chunk(whole, 0))])
+        let complete = solo.raft.snapshot!
+        #expect(begin(&solo) == [sent(2, 3, chunk(complete, 0))])
         #expect(
             solo.receive(2, 3, .snapshotResponse(.wants(number: 1, of: index(5)))) == [
-                sent(2, 3, chunk(whole, 1))
+                sent(2, 3, chunk(complete, 1))
             ])
         let own = Array(solo.raft.log.slice(from: index(6), maximumBytes: .max))
         #expect(
@@ -266,12 +266,13 @@ struct RaftSnapshotTests {
     @Test("a chunk is resent when its response is overdue, and not earlier")
     func resend() {
         var solo = leader()
-        let whole = solo.raft.snapshot!
+        let complete = solo.raft.snapshot!
         _ = begin(&solo)
         solo.wait(399)
         #expect(solo.receive(2, 3, .heartbeatResponse(round: 0)) == [])
         solo.wait(1)
-        #expect(solo.receive(2, 3, .heartbeatResponse(round: 0)) == [sent(2, 3, chunk(whole, 0))])
+        #expect(
+            solo.receive(2, 3, .heartbeatResponse(round: 0)) == [sent(2, 3, chunk(complete, 0))])
         #expect(solo.marks.contains(.snapshotChunkResent))
     }
 
@@ -279,22 +280,22 @@ struct RaftSnapshotTests {
     func noDoubling() {
         var solo = Solo(term: 2, snapshot: snapshot(point(5, 2), chunks: 4))
         solo.becomeLeader()
-        let whole = solo.raft.snapshot!
+        let complete = solo.raft.snapshot!
         _ = begin(&solo)
         let wants = RaftMessage.Body.snapshotResponse(.wants(number: 1, of: index(5)))
-        #expect(solo.receive(2, 3, wants) == [sent(2, 3, chunk(whole, 1))])
+        #expect(solo.receive(2, 3, wants) == [sent(2, 3, chunk(complete, 1))])
         #expect(solo.receive(2, 3, wants) == [])
     }
 
     @Test("the transfer restarts if the follower crashes during it")
     func followerCrashed() {
         var solo = leader()
-        let whole = solo.raft.snapshot!
+        let complete = solo.raft.snapshot!
         _ = begin(&solo)
         _ = solo.receive(2, 3, .snapshotResponse(.wants(number: 1, of: index(5))))
         #expect(
             solo.receive(2, 3, .snapshotResponse(.wants(number: 0, of: index(5)))) == [
-                sent(2, 3, chunk(whole, 0))
+                sent(2, 3, chunk(complete, 0))
             ])
     }
 

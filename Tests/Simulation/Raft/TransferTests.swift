@@ -5,16 +5,16 @@ import Testing
 /// Leadership transfers requested by an operator, in the simulated world.
 @Suite("Leadership transfer")
 struct TransferTests {
-    private func disappointments(_ text: String) throws -> [String] {
+    private func unmetExpectations(_ text: String) throws -> [String] {
         var run = ScenarioRun(try Scenario.parse(text), codecs: chatCodecs)
         _ = run.run()
-        return run.disappointments
+        return run.unmetExpectations
     }
 
     @Test("leadership moves to the named node under client load")
     func named() throws {
         #expect(
-            try disappointments(
+            try unmetExpectations(
                 """
                 nodes 3
                 seed 1
@@ -30,9 +30,9 @@ struct TransferTests {
     }
 
     @Test("a transfer to an unreachable node times out, and the leader stays (planted 35)")
-    func givenUp() throws {
+    func timedOut() throws {
         #expect(
-            try disappointments(
+            try unmetExpectations(
                 """
                 nodes 3
                 seed 1
@@ -60,9 +60,9 @@ struct TransferTests {
         let scenario = try Scenario.parse(text)
         #expect(scenario.text == text + "\n")
         #expect(
-            scenario.plan.strikes == [
-                Strike(at: .seconds(4), .transfer(to: nil)),
-                Strike(at: .seconds(5), .transfer(to: 2)),
+            scenario.plan.faults == [
+                PlannedFault(at: .seconds(4), .transfer(to: nil)),
+                PlannedFault(at: .seconds(5), .transfer(to: 2)),
             ])
         var run = ScenarioRun(scenario)
         #expect(run.run().statistics.faults[Int(Fault.transfer.rawValue)] == 2)

@@ -44,12 +44,12 @@ struct RegistersTests {
     @Test("a value beyond the limit is refused, and changes nothing")
     func limit() throws {
         var registers = Registers()
-        let most = [UInt8](repeating: 1, count: Registers.registerLimit - 3)
-        let written = try Self.apply(.set(value: most), to: "key", of: &registers)
+        let largest = [UInt8](repeating: 1, count: Registers.registerLimit - 3)
+        let written = try Self.apply(.set(value: largest), to: "key", of: &registers)
         #expect(written == .written(version: 1))
         let before = registers
         #expect(throws: Refusal.malformed) {
-            try Self.apply(.set(value: most + [1]), to: "key", of: &registers)
+            try Self.apply(.set(value: largest + [1]), to: "key", of: &registers)
         }
         #expect(registers == before)
     }

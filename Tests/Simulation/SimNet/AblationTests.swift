@@ -10,7 +10,7 @@ private let two = NodeID(2)
 private let client = ConnectionID(slot: 1, generation: 0)
 
 /// The name of the checker that fires in `body`; nil if none does.
-private func fired(
+private func failedChecker(
     _ checkers: Checkers = Checkers(), _ body: (inout Checkers) throws(Violation) -> Void
 ) -> String? {
     var checkers = checkers
@@ -29,33 +29,33 @@ struct AblationTests {
         var wanted = Ablation()
         wanted.leaveOut(.partition)
         for seed in 0..<40 as Range<UInt64> {
-            let whole = Options.draw(mix: .swarm, seed: seed, duration: .seconds(60))
-            var options = whole
+            let original = Options.draw(mix: .swarm, seed: seed, duration: .seconds(60))
+            var options = original
             options.leaveOut(wanted)
-            let plan = Plan.draw(whole, seed: seed)
+            let plan = Plan.draw(original, seed: seed)
             let left = Plan.draw(options, seed: seed)
-            #expect(left.ending == plan.ending)
+            #expect(left.finalPhase == plan.finalPhase)
             // Every remaining fault was in the original plan, in the same order.
-            var rest = plan.strikes[...]
-            for strike in left.strikes {
-                guard let place = rest.firstIndex(of: strike) else {
-                    Issue.record("seed \(seed): \(strike.text) is new")
+            var rest = plan.faults[...]
+            for planned in left.faults {
+                guard let index = rest.firstIndex(of: planned) else {
+                    Issue.record("seed \(seed): \(planned.text) is new")
                     break
                 }
-                rest = rest[(place + 1)...]
+                rest = rest[(index + 1)...]
             }
             #expect(
-                !left.strikes.contains { if case .partition = $0.act { true } else { false } })
+                !left.faults.contains { if case .partition = $0.action { true } else { false } })
         }
     }
 
     @Test(
         "an excluded fault never occurs",
         arguments: Fault.allCases.filter { !$0.isConsequence })
-    func nothingStrikes(fault: Fault) {
+    func faultIsExcluded(fault: Fault) {
         var ablation = Ablation()
         ablation.leaveOut(fault)
-        #expect(ablation.faults == [fault] && ablation.lacks(fault))
+        #expect(ablation.faults == [fault] && ablation.excludes(fault))
         for seed in 0..<6 as Range<UInt64> {
             var options = Options.draw(mix: .swarm, seed: seed, duration: .seconds(20))
             options[.crash] = .seconds(2)
@@ -80,22 +80,22 @@ struct AblationTests {
 
     @Test("a muted checker reports nothing and does not mask other checkers")
     func mutedCheckers() {
-        let leader = FakeReplica.with([1]).but {
+        let leader = FakeReplica.with([1]).modified {
             $0.role = .leader; $0.term = Term(4)
         }
         func twoLeaders(_ checkers: inout Checkers) throws(Violation) {
-            try checkers.look(at: leader, one, [])
-            try checkers.look(at: leader, two, [])
+            try checkers.checkStep(of: leader, one, [])
+            try checkers.checkStep(of: leader, two, [])
         }
         func shorter(_ checkers: inout Checkers) throws(Violation) {
             try twoLeaders(&checkers)
-            try checkers.look(at: leader.but { $0.last = .zero }, two, [])
+            try checkers.checkStep(of: leader.modified { $0.last = .zero }, two, [])
         }
-        #expect(fired(Checkers(), shorter) == "election-safety")
-        let deaf = Checkers(muted: ["election-safety"])
-        #expect(deaf.isMuted("election-safety") && !deaf.isMuted("term-and-vote"))
-        #expect(fired(deaf, twoLeaders) == nil)
-        #expect(fired(deaf, shorter) == "leader-append-only")
+        #expect(failedChecker(Checkers(), shorter) == "election-safety")
+        let muted = Checkers(muted: ["election-safety"])
+        #expect(muted.isMuted("election-safety") && !muted.isMuted("term-and-vote"))
+        #expect(failedChecker(muted, twoLeaders) == nil)
+        #expect(failedChecker(muted, shorter) == "leader-append-only")
         var ablation = Ablation()
         let takesChat = ablation.leaveOut(checker: "chat")
         let takesNobody = ablation.leaveOut(checker: "nobody")
@@ -107,13 +107,13 @@ struct AblationTests {
 struct DirectCheckerTests {
     @Test("committing up to an entry of an earlier term is detected (figure 8, planted 11)")
     func earlierTerm() {
-        let leader = FakeReplica.with([1, 2, 4]).but {
+        let leader = FakeReplica.with([1, 2, 4]).modified {
             $0.role = .leader; $0.term = Term(4); $0.commit = LogIndex(1)
         }
         func commits(_ index: UInt64) -> String? {
-            fired(Checkers(muted: ["committed-durable"])) { checkers throws(Violation) in
-                try checkers.look(at: leader, one, [])
-                try checkers.look(at: leader.but { $0.commit = LogIndex(index) }, one, [])
+            failedChecker(Checkers(muted: ["committed-durable"])) { checkers throws(Violation) in
+                try checkers.checkStep(of: leader, one, [])
+                try checkers.checkStep(of: leader.modified { $0.commit = LogIndex(index) }, one, [])
             }
         }
         #expect(commits(2) == "leader-completeness")
@@ -122,14 +122,14 @@ struct DirectCheckerTests {
 
     @Test("cluster time that is ahead of the fastest clock is detected (planted 53)")
     func clusterTime() throws {
-        var checker = ClusterTimeBound(drift: 10_000)
+        var checker = ClusterTimeChecker(drift: 10_000)
         let now = Instant.zero + .seconds(10)
         func stamp(_ milliseconds: Int64) -> ClusterTime { .zero + .milliseconds(milliseconds) }
         try checker.applied(one, stamp(0), at: now)
         try checker.applied(one, stamp(10_100), at: now)
         do throws(Violation) {
             try checker.applied(one, stamp(10_102), at: now)
-            Issue.record("a stamp over the bound is let pass")
+            Issue.record("a stamp over the bound was accepted")
         } catch {
             #expect(error.checker == "cluster-time")
         }
@@ -140,37 +140,37 @@ struct DirectCheckerTests {
     func freshReads() throws {
         let read = NodeEvent.request(client, .readRegister(key: "r"))
         let value = ServerMessage.registerValue(key: "r", RegisterValue())
-        var checker = FreshReads()
-        checker.told(one, read, committed: LogIndex(5))
-        try checker.answers(one, client, value, from: LogIndex(5))
+        var checker = FreshReadChecker()
+        checker.willStep(one, read, committed: LogIndex(5))
+        try checker.answered(one, client, value, from: LogIndex(5))
         #expect(checker.exercised == 1)
 
-        checker.told(one, read, committed: LogIndex(9))
+        checker.willStep(one, read, committed: LogIndex(9))
         var stale = checker
         do throws(Violation) {
-            try stale.answers(one, client, value, from: LogIndex(8))
-            Issue.record("an answer from an old state is let pass")
+            try stale.answered(one, client, value, from: LogIndex(8))
+            Issue.record("an answer from a stale state was accepted")
         } catch {
             #expect(error.checker == "fresh-reads")
         }
         // An answer is not checked if this connection has no pending read, or the node has crashed.
-        try checker.answers(two, client, value, from: .zero)
-        checker.told(one, .disconnected(client), committed: LogIndex(9))
-        try checker.answers(one, client, value, from: .zero)
-        checker.told(one, read, committed: LogIndex(9))
+        try checker.answered(two, client, value, from: .zero)
+        checker.willStep(one, .disconnected(client), committed: LogIndex(9))
+        try checker.answered(one, client, value, from: .zero)
+        checker.willStep(one, read, committed: LogIndex(9))
         checker.crashed(one)
-        try checker.answers(one, client, value, from: .zero)
+        try checker.answered(one, client, value, from: .zero)
         #expect(checker.exercised == 1)
     }
 
     @Test("with several pending reads, an answer is checked against the oldest")
     func severalReads() throws {
         let read = NodeEvent.request(client, .chat(.listRooms))
-        var checker = FreshReads()
-        checker.told(one, read, committed: LogIndex(3))
-        checker.told(one, read, committed: LogIndex(7))
-        try checker.answers(one, client, .chat(.roomsList([])), from: LogIndex(7))
-        try checker.answers(one, client, .chat(.roomsList([])), from: LogIndex(3))
+        var checker = FreshReadChecker()
+        checker.willStep(one, read, committed: LogIndex(3))
+        checker.willStep(one, read, committed: LogIndex(7))
+        try checker.answered(one, client, .chat(.roomsList([])), from: LogIndex(7))
+        try checker.answered(one, client, .chat(.roomsList([])), from: LogIndex(3))
         #expect(checker.exercised == 2)
     }
 }

@@ -87,14 +87,14 @@ import Testing
         #expect(outcome.futures == 2 + 2 * 3)
         // Nine runs, which share as much as they can.
         var plain = World(seed: 5, duration: .seconds(20))
-        let whole = plain.run().statistics.events
-        #expect(outcome.events > whole)
-        #expect(outcome.events < 9 * whole)
+        let total = plain.run().statistics.events
+        #expect(outcome.events > total)
+        #expect(outcome.events < 9 * total)
         #expect(outcome.digest == brancher.run(World(seed: 5, duration: .seconds(20))).digest)
     }
 
     @Test("a future that does not reach the next branch point in time is abandoned")
-    func impatience() {
+    func timeLimit() {
         let points: [BranchPoint] = [.time(.seconds(5)), .time(.seconds(15))]
         let world = World(seed: 5, duration: .seconds(30))
         let patient = Brancher(points: points, futures: [4]).run(world)
@@ -113,9 +113,9 @@ import Testing
         var first: Plan?
         for future in 0..<200 as Range<UInt64> {
             let plan = Plan.future(future, of: options, seed: 1, after: at, at: 0)
-            if plan.strikes.contains(where: { $0.at < at + .milliseconds(100) }) { soon += 1 }
-            #expect(plan.strikes.allSatisfy { $0.at > at })
-            #expect(plan.strikes.map(\.at) == plan.strikes.map(\.at).sorted())
+            if plan.faults.contains(where: { $0.at < at + .milliseconds(100) }) { soon += 1 }
+            #expect(plan.faults.allSatisfy { $0.at > at })
+            #expect(plan.faults.map(\.at) == plan.faults.map(\.at).sorted())
             if future == 0 { first = plan }
         }
         #expect(soon > 60)
@@ -123,18 +123,18 @@ import Testing
     }
 
     @Test("each future is reported before it runs, so that one that traps can be identified")
-    func futuresAreTold() {
-        var told: [Scenario] = []
+    func futuresAreReported() {
+        var reported: [Scenario] = []
         let brancher = Brancher(points: [.time(.seconds(5))], futures: [3])
         let outcome = brancher.run(World(seed: 5, duration: .seconds(25))) { scenario, _ in
-            told.append(scenario)
+            reported.append(scenario)
         }
         // The original run, three futures, and the original run again.
-        #expect(told.count == 5)
+        #expect(reported.count == 5)
         #expect(outcome.futures == 3)
-        let reseeded = told.filter { scenario in
-            scenario.plan.strikes.contains {
-                if case .reseed = $0.act { true } else { false }
+        let reseeded = reported.filter { scenario in
+            scenario.plan.faults.contains {
+                if case .reseed = $0.action { true } else { false }
             }
         }
         #expect(reseeded.count == 3)

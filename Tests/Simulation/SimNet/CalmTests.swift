@@ -24,7 +24,7 @@ struct CalmTests {
             body: .heartbeat(commit: .zero, round: 1))
         world.step(leader, .peer(world.nodes[other].configuration.id, .raft(later)))
         guard case .violated(let violation)? = world.verdict else {
-            Issue.record("the run goes on")
+            Issue.record("no violation was reported")
             return
         }
         #expect(violation.checker == "calm")
@@ -51,30 +51,33 @@ struct CalmTests {
 
     @Test("cluster time must advance with the clock for as long as one node leads")
     func clusterTime() throws {
-        var checker = ClusterTimeBound(drift: 10_000)
+        var checker = ClusterTimeChecker(drift: 10_000)
         func entry(_ index: UInt64, _ term: UInt64, _ milliseconds: Int64) -> Entry {
             Entry(
                 index: LogIndex(index), term: Term(term),
                 stamp: .zero + .milliseconds(milliseconds), kind: .noop, payload: [])
         }
         func at(_ seconds: Int64) -> Instant { .zero + .seconds(seconds) }
-        try checker.made(NodeID(1), entry(1, 1, 0), at: at(1))
-        try checker.made(NodeID(1), entry(2, 1, 9_900), at: at(11))
+        try checker.appended(NodeID(1), entry(1, 1, 0), at: at(1))
+        try checker.appended(NodeID(1), entry(2, 1, 9_900), at: at(11))
         // There was no leader for a minute.
-        try checker.made(NodeID(2), entry(3, 2, 9_900), at: at(71))
+        try checker.appended(NodeID(2), entry(3, 2, 9_900), at: at(71))
         #expect(throws: Violation.self) {
-            try checker.made(NodeID(2), entry(4, 2, 10_000), at: at(75))
+            try checker.appended(NodeID(2), entry(4, 2, 10_000), at: at(75))
         }
     }
 
     @Test("a run whose time stalls is detected")
     func endless() {
-        var pace = Pace()
-        let verdicts = (0..<Pace.span).map { _ in pace.isLost(at: 7) }
+        var detector = StallDetector()
+        let verdicts = (0..<StallDetector.windowSize).map { _ in detector.isStalled(at: 7) }
         #expect(verdicts.dropLast().allSatisfy { !$0 } && verdicts.last == true)
-        let step = Pace.least.nanoseconds / Int64(Pace.span) + 1
-        var moving = Pace()
-        #expect((1...Int64(Pace.span) * 3).allSatisfy { !moving.isLost(at: $0 * step) })
+        let step = StallDetector.minDuration.nanoseconds / Int64(StallDetector.windowSize) + 1
+        var moving = StallDetector()
+        #expect(
+            (1...Int64(StallDetector.windowSize) * 3).allSatisfy {
+                !moving.isStalled(at: $0 * step)
+            })
     }
 
     @Test("every scenario option gets a non-default value in some run")
@@ -83,11 +86,11 @@ struct CalmTests {
             Options.draw(mix: .swarm, seed: $0, duration: .seconds(60))
         }
         let plain = Options(mix: .swarm)
-        let settled = [
+        let fixed = [
             "settling", "liveness-bound", "operations", "crowd", "garbage", "changes-members",
             "stretch", "image-disk",
         ]
-        for field in OptionField.all where !settled.contains(field.name) {
+        for field in OptionField.all where !fixed.contains(field.name) {
             #expect(drawn.contains { !field.isEqual($0, plain) }, "\(field.name)")
         }
     }

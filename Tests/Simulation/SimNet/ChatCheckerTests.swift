@@ -31,10 +31,10 @@ private func acknowledged(_ sequence: UInt64, _ name: String, id: UInt64? = nil)
 }
 
 /// True if the checker accepts what the clients saw, in this order.
-private func isGood(_ story: [(Int, Observation)]) -> Bool {
+private func passes(_ history: [(Int, Observation)]) -> Bool {
     var chat = ChatChecker()
     do {
-        for (client, observation) in story {
+        for (client, observation) in history {
             try chat.observed(ClientID(client), observation, at: .zero)
         }
         return true
@@ -53,7 +53,7 @@ struct ChatCheckerTests {
     @Test("a single order seen by all clients, across a reconnect, is not a violation")
     func goodHistory() {
         #expect(
-            isGood(
+            passes(
                 opening + [
                     (0, received(1, "a")), (0, acknowledged(1, "a")), (1, received(1, "a")),
                     (0, received(2, "c")), (1, .detached), (1, joined(from: 2, since: 1)),
@@ -64,60 +64,60 @@ struct ChatCheckerTests {
 
     @Test("a gap, a duplicate and a reordering are detected")
     func brokenSequences() {
-        #expect(!isGood(opening + [(0, received(2, "a"))]))
-        #expect(!isGood(opening + [(0, received(1, "a")), (0, received(1, "a"))]))
-        #expect(!isGood(opening + [(0, received(1, "a")), (0, received(3, "b"))]))
+        #expect(!passes(opening + [(0, received(2, "a"))]))
+        #expect(!passes(opening + [(0, received(1, "a")), (0, received(1, "a"))]))
+        #expect(!passes(opening + [(0, received(1, "a")), (0, received(3, "b"))]))
         #expect(
-            !isGood(
+            !passes(
                 opening + [(0, received(1, "a")), (0, received(2, "b")), (0, received(1, "a"))]))
     }
 
     @Test("two clients that see different orders are detected")
     func twoOrders() {
-        #expect(!isGood(opening + [(0, received(1, "a")), (1, received(1, "b"))]))
-        #expect(!isGood(opening + [(0, received(1, "a")), (1, received(1, "a", id: 8))]))
+        #expect(!passes(opening + [(0, received(1, "a")), (1, received(1, "b"))]))
+        #expect(!passes(opening + [(0, received(1, "a")), (1, received(1, "a", id: 8))]))
     }
 
     @Test("a message with two sequence numbers is detected")
     func oneMessageTwice() {
-        #expect(!isGood(opening + [(0, received(1, "a")), (0, received(2, "a"))]))
-        #expect(!isGood(opening + [(0, received(1, "a")), (0, acknowledged(2, "a"))]))
-        #expect(!isGood(opening + [(0, acknowledged(1, "a")), (0, acknowledged(2, "a"))]))
+        #expect(!passes(opening + [(0, received(1, "a")), (0, received(2, "a"))]))
+        #expect(!passes(opening + [(0, received(1, "a")), (0, acknowledged(2, "a"))]))
+        #expect(!passes(opening + [(0, acknowledged(1, "a")), (0, acknowledged(2, "a"))]))
     }
 
     @Test("an acknowledged sequence number that is reused for another message is detected")
     func reusedNumber() {
-        #expect(!isGood(opening + [(0, acknowledged(1, "a")), (1, received(1, "b"))]))
-        #expect(!isGood(opening + [(0, acknowledged(1, "a")), (0, acknowledged(1, "b"))]))
-        #expect(!isGood(opening + [(0, acknowledged(1, "a", id: 5)), (1, received(1, "a"))]))
+        #expect(!passes(opening + [(0, acknowledged(1, "a")), (1, received(1, "b"))]))
+        #expect(!passes(opening + [(0, acknowledged(1, "a")), (0, acknowledged(1, "b"))]))
+        #expect(!passes(opening + [(0, acknowledged(1, "a", id: 5)), (1, received(1, "a"))]))
     }
 
     @Test("a rejoin that skips messages after `since` is detected, unless the node reports it")
     func skippedOnRejoin() {
         let start = opening + [(0, received(1, "a")), (0, .detached)]
-        #expect(!isGood(start + [(0, joined(from: 3, since: 1))]))
-        #expect(!isGood(start + [(0, joined(from: 1, since: 1))]))
-        #expect(isGood(start + [(0, joined(from: 3, complete: false, since: 1))]))
-        #expect(!isGood(start + [(0, joined(from: 2, complete: false, since: 1))]))
+        #expect(!passes(start + [(0, joined(from: 3, since: 1))]))
+        #expect(!passes(start + [(0, joined(from: 1, since: 1))]))
+        #expect(passes(start + [(0, joined(from: 3, complete: false, since: 1))]))
+        #expect(!passes(start + [(0, joined(from: 2, complete: false, since: 1))]))
     }
 
     @Test("refusing a message that is already in the room is detected")
-    func toldUnsent() {
+    func refusedButStored() {
         let refused = Observation.refused(room: room, clientMessageID: "a")
-        #expect(!isGood(opening + [(1, received(1, "a")), (0, refused)]))
-        #expect(isGood(opening + [(0, refused), (1, received(1, "a"))]))
+        #expect(!passes(opening + [(1, received(1, "a")), (0, refused)]))
+        #expect(passes(opening + [(0, refused), (1, received(1, "a"))]))
     }
 
     @Test("a message to a client that has not joined, or has detached, is detected")
     func receivedOutside() {
-        #expect(!isGood([(0, submitted("a")), (0, received(1, "a"))]))
-        #expect(!isGood(opening + [(0, .detached), (0, received(1, "a"))]))
+        #expect(!passes([(0, submitted("a")), (0, received(1, "a"))]))
+        #expect(!passes(opening + [(0, .detached), (0, received(1, "a"))]))
     }
 
     @Test("receiving or acknowledging a message that nobody submitted is detected")
     func unsent() {
-        #expect(!isGood(opening + [(0, received(1, "z"))]))
-        #expect(!isGood(opening + [(0, acknowledged(1, "z"))]))
+        #expect(!passes(opening + [(0, received(1, "z"))]))
+        #expect(!passes(opening + [(0, acknowledged(1, "z"))]))
     }
 
     @Test("a history that lost an acknowledged message is detected, but a trimmed one is not")
@@ -128,15 +128,15 @@ struct ChatCheckerTests {
         {
             try chat.observed(ClientID(client), observation, at: .zero)
         }
-        func isKept(_ kept: KeptHistory?) -> Bool {
+        func isKept(_ kept: RetainedHistory?) -> Bool {
             (try? chat.compare(of: NodeID(1)) { _ in kept }) != nil
         }
-        #expect(isKept(KeptHistory(first: 1, messages: [message(1, "a"), message(2, "b")])))
-        #expect(isKept(KeptHistory(first: 2, messages: [message(2, "b")])))
-        #expect(isKept(KeptHistory(first: 3, messages: [])))
-        #expect(!isKept(KeptHistory(first: 1, messages: [message(1, "a")])))
-        #expect(!isKept(KeptHistory(first: 1, messages: [message(1, "a"), message(2, "c")])))
-        #expect(!isKept(KeptHistory(first: 1, messages: [message(1, "b"), message(2, "b")])))
+        #expect(isKept(RetainedHistory(first: 1, messages: [message(1, "a"), message(2, "b")])))
+        #expect(isKept(RetainedHistory(first: 2, messages: [message(2, "b")])))
+        #expect(isKept(RetainedHistory(first: 3, messages: [])))
+        #expect(!isKept(RetainedHistory(first: 1, messages: [message(1, "a")])))
+        #expect(!isKept(RetainedHistory(first: 1, messages: [message(1, "a"), message(2, "c")])))
+        #expect(!isKept(RetainedHistory(first: 1, messages: [message(1, "b"), message(2, "b")])))
         #expect(!isKept(nil))
     }
 }

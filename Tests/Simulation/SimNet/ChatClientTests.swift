@@ -10,7 +10,7 @@ import Testing
 struct ChatClientTests {
     /// How often a client sent a message as a non-member, expecting a refusal, to a room that it
     /// had tried to join.
-    private struct Intrusions: Equatable {
+    private struct NonMemberSends: Equatable {
         /// On the connection with the failed join.
         var here = 0
         /// On a later connection.
@@ -18,14 +18,14 @@ struct ChatClientTests {
     }
 
     /// Runs a client for 30 seconds. Its joins fail with `error`, and it sometimes reconnects.
-    private func intrusions(after error: RequestError, seed: UInt64) -> Intrusions {
+    private func nonMemberSends(after error: RequestError, seed: UInt64) -> NonMemberSends {
         let room = UniqueID(high: 1, low: seed)
         var settings = ChatClient.Settings()
-        settings.rude = 1_000
-        settings.hop = 0
+        settings.invalidChance = 1_000
+        settings.reconnectChance = 0
         var client = ChatClient(
             id: ClientID(0), nodes: [NodeID(1)], settings: settings, prng: Prng(seed: seed))
-        var found = Intrusions()
+        var found = NonMemberSends()
         var hasFailedHere = false
         var events: [ClientEvent] = []
         var now = Instant.zero
@@ -64,25 +64,25 @@ struct ChatClientTests {
                 }
             }
         }
-        #expect(client.surprise == nil)
+        #expect(client.unexpectedAnswer == nil)
         return found
     }
 
     @Test("a client does not expect a refusal if its join may have succeeded")
     func unknownJoins() {
-        var unknown = Intrusions()
-        var unavailable = Intrusions()
+        var unknown = NonMemberSends()
+        var unavailable = NonMemberSends()
         for seed in 1...20 as ClosedRange<UInt64> {
-            let one = intrusions(after: .outcomeUnknown, seed: seed)
-            let other = intrusions(after: .unavailable, seed: seed)
+            let one = nonMemberSends(after: .outcomeUnknown, seed: seed)
+            let other = nonMemberSends(after: .unavailable, seed: seed)
             unknown.here += one.here
             unknown.later += one.later
             unavailable.here += other.here
             unavailable.later += other.later
         }
         #expect(unknown.here == 0)
-        #expect(unknown.later > 0, "a new connection is a stranger again")
-        #expect(unavailable.here > 0, "a join that was never proposed leaves a stranger")
+        #expect(unknown.later > 0, "a new connection is not a member")
+        #expect(unavailable.here > 0, "a join that was never proposed has no effect")
     }
 
     @Test("a run in which a client wrongly expected a refusal passes (seed 4908, shrunk)")
@@ -106,6 +106,6 @@ struct ChatClientTests {
             """)
         var run = ScenarioRun(scenario, codecs: chatCodecs)
         #expect(run.run().verdict == .held)
-        #expect(run.disappointments == [])
+        #expect(run.unmetExpectations == [])
     }
 }

@@ -8,12 +8,12 @@ import Testing
 
 /// A replica in any state that a test needs, including invalid ones.
 struct FakeReplica: Replica {
-    var glance = Glance()
+    var summary = ReplicaSummary()
     var voters = [NodeID(1), NodeID(2), NodeID(3)]
     var entries: [Entry] = []
 
     func term(at index: LogIndex) -> Term? {
-        index == glance.start.index ? glance.start.term : entry(at: index)?.term
+        index == summary.start.index ? summary.start.term : entry(at: index)?.term
     }
 
     func entry(at index: LogIndex) -> Entry? { entries.first { $0.index == index } }
@@ -26,22 +26,22 @@ struct FakeReplica: Replica {
                 index: LogIndex(UInt64(position + 1)), term: Term(term), stamp: .zero,
                 kind: .command, payload: [content])
         }
-        replica.glance.last = SnapshotPoint(
+        replica.summary.last = SnapshotPoint(
             index: LogIndex(UInt64(terms.count)), term: Term(terms.last ?? 0))
-        replica.glance.term = Term(terms.last ?? 0)
+        replica.summary.term = Term(terms.last ?? 0)
         return replica
     }
 
     /// A copy with a modified summary.
-    func but(_ change: (inout Glance) -> Void) -> FakeReplica {
+    func modified(_ change: (inout ReplicaSummary) -> Void) -> FakeReplica {
         var copy = self
-        change(&copy.glance)
+        change(&copy.summary)
         return copy
     }
 
     /// A copy that is a leader.
     func leading(durable: UInt64, commit: UInt64) -> FakeReplica {
-        but {
+        modified {
             $0.role = .leader
             $0.durable = LogIndex(durable)
             $0.commit = LogIndex(commit)
@@ -66,7 +66,7 @@ private func persist(_ entries: [Entry]) -> NodeEffect {
 }
 
 /// The name of the checker that fires in `body`; nil if none does.
-private func fired(_ body: (inout Checkers) throws -> Void) -> String? {
+private func failedChecker(_ body: (inout Checkers) throws -> Void) -> String? {
     var checkers = Checkers()
     do {
         try body(&checkers)
@@ -88,35 +88,35 @@ struct CheckerTests {
     func goodHistory() throws {
         var checkers = Checkers()
         let log = FakeReplica.with([1, 2, 2])
-        try checkers.look(
-            at: log.but {
+        try checkers.checkStep(
+            of: log.modified {
                 $0.role = .candidate; $0.vote = one
             }, one,
             [
                 .send(two, raft(2, .voteRequest(VoteRequest(last: .zero, transfer: false))))
             ])
-        try checkers.look(
-            at: log.but { $0.vote = one }, two,
+        try checkers.checkStep(
+            of: log.modified { $0.vote = one }, two,
             [
                 .send(one, raft(2, .voteResponse(granted: true)))
             ])
-        let leader = log.but {
+        let leader = log.modified {
             $0.role = .leader; $0.vote = one
         }
-        try checkers.look(at: leader, one, [persist(log.entries)])
-        let durable = leader.but { $0.durable = LogIndex(3) }
-        try checkers.look(at: durable, one, [])
-        try checkers.look(
-            at: log.but { $0.vote = one }, two,
+        try checkers.checkStep(of: leader, one, [persist(log.entries)])
+        let durable = leader.modified { $0.durable = LogIndex(3) }
+        try checkers.checkStep(of: durable, one, [])
+        try checkers.checkStep(
+            of: log.modified { $0.vote = one }, two,
             [persist(log.entries), matched(3, to: one, in: 2)])
         let committed = LogIndex(3)
-        try checkers.look(at: durable.but { $0.commit = committed }, one, [])
-        try checkers.look(
-            at: log.but {
+        try checkers.checkStep(of: durable.modified { $0.commit = committed }, one, [])
+        try checkers.checkStep(
+            of: log.modified {
                 $0.commit = committed; $0.vote = one
             }, two, [])
         checkers.crashed(two)
-        try checkers.cameBack(two, log.but { $0.vote = one })
+        try checkers.checkRestart(two, log.modified { $0.vote = one })
         #expect(checkers.lastCommitted == committed)
         for name in [
             "election-safety", "term-and-vote", "leader-append-only", "log-matching",
@@ -128,59 +128,61 @@ struct CheckerTests {
 
     @Test("two leaders in one term are detected (Raft 5.2)")
     func twoLeaders() {
-        let leader = FakeReplica.with([1]).but {
+        let leader = FakeReplica.with([1]).modified {
             $0.role = .leader; $0.term = Term(4)
         }
         #expect(
-            fired {
-                try $0.look(at: leader, one, [])
-                try $0.look(at: leader, two, [])
+            failedChecker {
+                try $0.checkStep(of: leader, one, [])
+                try $0.checkStep(of: leader, two, [])
             } == "election-safety")
     }
 
     @Test("a node that leads its old term after a restart is detected")
     func leaderOfOldTerm() {
-        let leader = FakeReplica.with([1]).but {
+        let leader = FakeReplica.with([1]).modified {
             $0.role = .leader; $0.term = Term(4)
         }
         #expect(
-            fired {
-                try $0.look(at: leader, one, [])
+            failedChecker {
+                try $0.checkStep(of: leader, one, [])
                 $0.crashed(one)
-                try $0.cameBack(
+                try $0.checkRestart(
                     one,
-                    leader.but {
+                    leader.modified {
                         $0.role = .follower; $0.boot = Boot(2)
                     })
-                try $0.look(at: leader.but { $0.boot = Boot(2) }, one, [])
+                try $0.checkStep(of: leader.modified { $0.boot = Boot(2) }, one, [])
             } == "election-safety")
     }
 
     @Test("a second vote in one term is detected, even across a restart (Raft 5.2)")
     func secondVote() {
-        let voter = FakeReplica.with([1]).but { $0.term = Term(3) }
+        let voter = FakeReplica.with([1]).modified { $0.term = Term(3) }
         #expect(
-            fired {
-                try $0.look(at: voter, three, [.send(one, raft(3, .voteResponse(granted: true)))])
-                try $0.look(at: voter, three, [.send(two, raft(3, .voteResponse(granted: true)))])
+            failedChecker {
+                try $0.checkStep(
+                    of: voter, three, [.send(one, raft(3, .voteResponse(granted: true)))])
+                try $0.checkStep(
+                    of: voter, three, [.send(two, raft(3, .voteResponse(granted: true)))])
             } == "term-and-vote")
         #expect(
-            fired {
-                try $0.look(
-                    at: voter.but { $0.vote = one }, three,
+            failedChecker {
+                try $0.checkStep(
+                    of: voter.modified { $0.vote = one }, three,
                     [.send(one, raft(3, .voteResponse(granted: true)))])
                 $0.crashed(three)
-                try $0.cameBack(three, voter)
+                try $0.checkRestart(three, voter)
             } == "term-and-vote")
     }
 
     @Test("a vote that is erased by a step-down within its term is detected")
     func erasedVote() {
-        let voter = FakeReplica.with([1]).but { $0.term = Term(3) }
+        let voter = FakeReplica.with([1]).modified { $0.term = Term(3) }
         #expect(
-            fired {
-                try $0.look(at: voter.but { $0.vote = one }, three, [])
-                try $0.look(at: voter, three, [])
+            failedChecker {
+                try $0.checkStep(of: voter.modified { $0.vote = one }, three, [])
+                try $0.checkStep(of: voter, three, [])
             } == "term-and-vote")
     }
 
@@ -188,46 +190,47 @@ struct CheckerTests {
     func termGoesBack() {
         let node = FakeReplica.with([1])
         #expect(
-            fired {
-                try $0.look(at: node.but { $0.term = Term(3) }, one, [])
-                try $0.look(at: node.but { $0.term = Term(2) }, one, [])
+            failedChecker {
+                try $0.checkStep(of: node.modified { $0.term = Term(3) }, one, [])
+                try $0.checkStep(of: node.modified { $0.term = Term(2) }, one, [])
             } == "term-and-vote")
         #expect(
-            fired {
-                try $0.look(at: node.but { $0.term = Term(3) }, one, [matched(1, to: two, in: 3)])
+            failedChecker {
+                try $0.checkStep(
+                    of: node.modified { $0.term = Term(3) }, one, [matched(1, to: two, in: 3)])
                 $0.crashed(one)
-                try $0.cameBack(one, node.but { $0.term = Term(2) })
+                try $0.checkRestart(one, node.modified { $0.term = Term(2) })
             } == "term-and-vote")
     }
 
     @Test("a wiped node that votes under its old ID is detected")
     func wipedVoter() {
-        let node = FakeReplica.with([1]).but { $0.incarnation = Incarnation(7) }
-        let wiped = FakeReplica().but { $0.incarnation = Incarnation(8) }
+        let node = FakeReplica.with([1]).modified { $0.incarnation = Incarnation(7) }
+        let wiped = FakeReplica().modified { $0.incarnation = Incarnation(8) }
         #expect(
-            fired {
-                try $0.look(at: node, one, [matched(1, to: two, in: 1)])
+            failedChecker {
+                try $0.checkStep(of: node, one, [matched(1, to: two, in: 1)])
                 $0.crashed(one)
-                try $0.cameBack(one, wiped)
-                try $0.look(
-                    at: wiped.but { $0.term = Term(5) }, one,
+                try $0.checkRestart(one, wiped)
+                try $0.checkStep(
+                    of: wiped.modified { $0.term = Term(5) }, one,
                     [.send(two, raft(5, .voteResponse(granted: true)))])
             } == "term-and-vote")
     }
 
     @Test("a leader that truncates or overwrites its log is detected (Raft 5.3)")
     func leaderRewrites() {
-        let leader = FakeReplica.with([1, 2, 2]).but { $0.role = .leader }
-        let shorter = FakeReplica.with([1, 2]).but { $0.role = .leader }
+        let leader = FakeReplica.with([1, 2, 2]).modified { $0.role = .leader }
+        let shorter = FakeReplica.with([1, 2]).modified { $0.role = .leader }
         var replaced = leader
         replaced.entries[2] = Entry(
             index: LogIndex(3), term: Term(1), stamp: .zero, kind: .noop, payload: [])
-        replaced.glance.last.term = Term(1)
+        replaced.summary.last.term = Term(1)
         for wrong in [shorter, replaced] {
             #expect(
-                fired {
-                    try $0.look(at: leader, one, [])
-                    try $0.look(at: wrong, one, [])
+                failedChecker {
+                    try $0.checkStep(of: leader, one, [])
+                    try $0.checkStep(of: wrong, one, [])
                 } == "leader-append-only")
         }
     }
@@ -237,21 +240,21 @@ struct CheckerTests {
         let log = FakeReplica.with([1, 1, 2])
         for other in [FakeReplica.with([1, 1, 2], content: 9), FakeReplica.with([1, 2, 2])] {
             #expect(
-                fired {
-                    try $0.look(at: log, one, [persist(log.entries)])
-                    try $0.look(at: other, two, [persist(other.entries)])
+                failedChecker {
+                    try $0.checkStep(of: log, one, [persist(log.entries)])
+                    try $0.checkStep(of: other, two, [persist(other.entries)])
                 } == "log-matching")
         }
     }
 
     @Test("an entry that is recovered with different content is detected")
-    func rottenEntry() {
+    func corruptedEntry() {
         let log = FakeReplica.with([1, 1])
         #expect(
-            fired {
-                try $0.look(at: log, one, [persist(log.entries)])
+            failedChecker {
+                try $0.checkStep(of: log, one, [persist(log.entries)])
                 $0.crashed(one)
-                try $0.cameBack(one, FakeReplica.with([1, 1], content: 3))
+                try $0.checkRestart(one, FakeReplica.with([1, 1], content: 3))
             } == "log-matching")
     }
 
@@ -260,16 +263,17 @@ struct CheckerTests {
         let log = FakeReplica.with([1, 2, 2])
         let old = FakeReplica.with([1])
         func history(_ checkers: inout Checkers, leadsIn term: UInt64) throws {
-            try checkers.look(at: log, one, [persist(log.entries)])
-            try checkers.look(at: log, two, [persist(log.entries), matched(3, to: one, in: 2)])
-            try checkers.look(at: log.leading(durable: 3, commit: 3), one, [])
-            try checkers.look(
-                at: old.but {
+            try checkers.checkStep(of: log, one, [persist(log.entries)])
+            try checkers.checkStep(
+                of: log, two, [persist(log.entries), matched(3, to: one, in: 2)])
+            try checkers.checkStep(of: log.leading(durable: 3, commit: 3), one, [])
+            try checkers.checkStep(
+                of: old.modified {
                     $0.role = .leader; $0.term = Term(term)
                 }, three, [])
         }
-        #expect(fired { try history(&$0, leadsIn: 3) } == "leader-completeness")
-        #expect(fired { try history(&$0, leadsIn: 1) } == nil)
+        #expect(failedChecker { try history(&$0, leadsIn: 3) } == "leader-completeness")
+        #expect(failedChecker { try history(&$0, leadsIn: 1) } == nil)
     }
 
     @Test("different entries committed at one index are detected (Raft 5.4.3)")
@@ -277,12 +281,13 @@ struct CheckerTests {
         let log = FakeReplica.with([1, 2])
         let other = FakeReplica.with([1, 1])
         #expect(
-            fired {
+            failedChecker {
                 for id in [two, three] {
-                    try $0.look(at: log, id, [persist(log.entries), matched(2, to: one, in: 2)])
+                    try $0.checkStep(
+                        of: log, id, [persist(log.entries), matched(2, to: one, in: 2)])
                 }
-                try $0.look(at: log.but { $0.commit = LogIndex(2) }, one, [])
-                try $0.look(at: other.but { $0.commit = LogIndex(2) }, NodeID(4), [])
+                try $0.checkStep(of: log.modified { $0.commit = LogIndex(2) }, one, [])
+                try $0.checkStep(of: other.modified { $0.commit = LogIndex(2) }, NodeID(4), [])
             } == "state-machine-safety")
     }
 
@@ -290,12 +295,14 @@ struct CheckerTests {
     func commitGoesBack() {
         let log = FakeReplica.with([1])
         #expect(
-            fired {
-                try $0.look(at: log.but { $0.commit = LogIndex(1) }, one, [])
-                try $0.look(at: log, one, [])
+            failedChecker {
+                try $0.checkStep(of: log.modified { $0.commit = LogIndex(1) }, one, [])
+                try $0.checkStep(of: log, one, [])
             } == "state-machine-safety")
         #expect(
-            fired { try $0.look(at: log.but { $0.applied = LogIndex(1) }, one, []) }
+            failedChecker {
+                try $0.checkStep(of: log.modified { $0.applied = LogIndex(1) }, one, [])
+            }
                 == "state-machine-safety")
     }
 
@@ -305,10 +312,10 @@ struct CheckerTests {
         for point in [(1, 2), (5, 1)] as [(UInt64, UInt64)] {
             let start = SnapshotPoint(index: LogIndex(point.0), term: Term(point.1))
             #expect(
-                fired {
-                    try $0.look(at: log.but { $0.commit = LogIndex(1) }, one, [])
-                    try $0.look(
-                        at: FakeReplica().but {
+                failedChecker {
+                    try $0.checkStep(of: log.modified { $0.commit = LogIndex(1) }, one, [])
+                    try $0.checkStep(
+                        of: FakeReplica().modified {
                             $0.start = start
                             $0.last = start
                             $0.commit = start.index
@@ -321,8 +328,8 @@ struct CheckerTests {
     func commitWithoutMajority() {
         let log = FakeReplica.with([1, 1])
         #expect(
-            fired {
-                try $0.look(at: log.leading(durable: 2, commit: 2), one, [])
+            failedChecker {
+                try $0.checkStep(of: log.leading(durable: 2, commit: 2), one, [])
             } == "committed-durable")
     }
 
@@ -330,10 +337,10 @@ struct CheckerTests {
     func lostEntry() {
         let log = FakeReplica.with([1, 1])
         #expect(
-            fired {
-                try $0.look(at: log, two, [matched(2, to: one, in: 1)])
+            failedChecker {
+                try $0.checkStep(of: log, two, [matched(2, to: one, in: 1)])
                 $0.crashed(two)
-                try $0.cameBack(two, FakeReplica.with([1]))
+                try $0.checkRestart(two, FakeReplica.with([1]))
             } == "committed-durable")
     }
 
@@ -342,26 +349,27 @@ struct CheckerTests {
         let log = FakeReplica.with([1, 1, 1])
         let after = FakeReplica.with([1, 2])
         func history(_ checkers: inout Checkers, committed: UInt64) throws {
-            try checkers.look(at: log, one, [persist(log.entries)])
-            try checkers.look(at: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
-            try checkers.look(at: log.leading(durable: 3, commit: committed), one, [])
-            try checkers.look(at: after, two, [persist([after.entries[1]])])
+            try checkers.checkStep(of: log, one, [persist(log.entries)])
+            try checkers.checkStep(
+                of: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
+            try checkers.checkStep(of: log.leading(durable: 3, commit: committed), one, [])
+            try checkers.checkStep(of: after, two, [persist([after.entries[1]])])
             checkers.crashed(two)
-            try checkers.cameBack(two, after)
+            try checkers.checkRestart(two, after)
         }
-        #expect(fired { try history(&$0, committed: 1) } == nil)
-        #expect(fired { try history(&$0, committed: 3) } == "committed-durable")
+        #expect(failedChecker { try history(&$0, committed: 1) } == nil)
+        #expect(failedChecker { try history(&$0, committed: 3) } == "committed-durable")
     }
 
     @Test("truncating committed and acknowledged entries is detected immediately")
     func cutLog() {
         let log = FakeReplica.with([1, 1, 1])
         #expect(
-            fired {
-                try $0.look(at: log, one, [persist(log.entries)])
-                try $0.look(at: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
-                try $0.look(at: log.leading(durable: 3, commit: 3), one, [])
-                try $0.look(at: FakeReplica.with([1, 1]), two, [])
+            failedChecker {
+                try $0.checkStep(of: log, one, [persist(log.entries)])
+                try $0.checkStep(of: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
+                try $0.checkStep(of: log.leading(durable: 3, commit: 3), one, [])
+                try $0.checkStep(of: FakeReplica.with([1, 1]), two, [])
             } == "committed-durable")
     }
 
@@ -370,21 +378,22 @@ struct CheckerTests {
         let stale = FakeReplica.with([1, 1])
         let log = FakeReplica.with([1, 2])
         #expect(
-            fired {
-                try $0.look(
-                    at: stale.but {
+            failedChecker {
+                try $0.checkStep(
+                    of: stale.modified {
                         $0.role = .leader
                         $0.durable = LogIndex(2)
                     }, two, [persist(stale.entries)])
                 $0.crashed(two)
                 for id in [one, three] {
-                    try $0.look(at: log, id, [persist(log.entries), matched(2, to: one, in: 2)])
+                    try $0.checkStep(
+                        of: log, id, [persist(log.entries), matched(2, to: one, in: 2)])
                 }
-                try $0.look(at: log.but { $0.commit = LogIndex(2) }, one, [])
-                try $0.cameBack(two, stale)
-                try $0.look(at: log, two, [persist([log.entries[1]])])
+                try $0.checkStep(of: log.modified { $0.commit = LogIndex(2) }, one, [])
+                try $0.checkRestart(two, stale)
+                try $0.checkStep(of: log, two, [persist([log.entries[1]])])
                 $0.crashed(two)
-                try $0.cameBack(two, log)
+                try $0.checkRestart(two, log)
             } == nil)
     }
 
@@ -393,19 +402,21 @@ struct CheckerTests {
         let stale = FakeReplica.with([1, 1])
         let log = FakeReplica.with([1, 2])
         #expect(
-            fired {
-                try $0.look(at: stale, two, [persist(stale.entries), matched(2, to: one, in: 1)])
+            failedChecker {
+                try $0.checkStep(
+                    of: stale, two, [persist(stale.entries), matched(2, to: one, in: 1)])
                 $0.crashed(two)
-                try $0.cameBack(two, stale.but { $0.isInRepair = true })
+                try $0.checkRestart(two, stale.modified { $0.isInRepair = true })
                 for id in [one, three] {
-                    try $0.look(at: log, id, [persist(log.entries), matched(2, to: one, in: 2)])
+                    try $0.checkStep(
+                        of: log, id, [persist(log.entries), matched(2, to: one, in: 2)])
                 }
-                try $0.look(at: log.but { $0.commit = LogIndex(2) }, one, [])
+                try $0.checkStep(of: log.modified { $0.commit = LogIndex(2) }, one, [])
                 // This write does not reach the disk.
-                try $0.look(
-                    at: log.but { $0.isInRepair = true }, two, [persist([log.entries[1]])])
+                try $0.checkStep(
+                    of: log.modified { $0.isInRepair = true }, two, [persist([log.entries[1]])])
                 $0.crashed(two)
-                try $0.cameBack(two, stale)
+                try $0.checkRestart(two, stale)
             } == nil)
     }
 
@@ -413,11 +424,11 @@ struct CheckerTests {
     func staleAppendTruncates() {
         let log = FakeReplica.with([1, 1, 1])
         #expect(
-            fired {
-                try $0.look(at: log, one, [persist(log.entries)])
-                try $0.look(at: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
-                try $0.look(at: log.leading(durable: 3, commit: 3), one, [])
-                try $0.look(at: FakeReplica.with([1, 1]), two, [persist([log.entries[1]])])
+            failedChecker {
+                try $0.checkStep(of: log, one, [persist(log.entries)])
+                try $0.checkStep(of: log, two, [persist(log.entries), matched(3, to: one, in: 1)])
+                try $0.checkStep(of: log.leading(durable: 3, commit: 3), one, [])
+                try $0.checkStep(of: FakeReplica.with([1, 1]), two, [persist([log.entries[1]])])
             } == "committed-durable")
     }
 
@@ -426,27 +437,29 @@ struct CheckerTests {
         let stale = FakeReplica.with([1, 1])
         let log = FakeReplica.with([1, 2])
         #expect(
-            fired {
-                try $0.look(at: stale, two, [persist(stale.entries), matched(2, to: one, in: 1)])
-                try $0.look(at: log.leading(durable: 2, commit: 2), one, [persist(log.entries)])
+            failedChecker {
+                try $0.checkStep(
+                    of: stale, two, [persist(stale.entries), matched(2, to: one, in: 1)])
+                try $0.checkStep(
+                    of: log.leading(durable: 2, commit: 2), one, [persist(log.entries)])
             } == "committed-durable")
     }
 
     @Test("a wiped node is not required to keep what it had acknowledged")
     func wipedNode() {
-        let log = FakeReplica.with([1, 1]).but { $0.incarnation = Incarnation(7) }
+        let log = FakeReplica.with([1, 1]).modified { $0.incarnation = Incarnation(7) }
         #expect(
-            fired {
-                try $0.cameBack(two, log)
-                try $0.look(at: log, two, [matched(2, to: one, in: 1)])
+            failedChecker {
+                try $0.checkRestart(two, log)
+                try $0.checkStep(of: log, two, [matched(2, to: one, in: 1)])
                 $0.crashed(two)
-                try $0.cameBack(two, FakeReplica().but { $0.incarnation = Incarnation(8) })
+                try $0.checkRestart(two, FakeReplica().modified { $0.incarnation = Incarnation(8) })
             } == nil)
     }
 
     @Test("replicas with the same applied index but different states are detected")
     func differentStates() throws {
-        var agreement = StateAgreement()
+        var agreement = StateAgreementChecker()
         try agreement.applied(one, upTo: LogIndex(4), 77)
         try agreement.applied(two, upTo: LogIndex(5), 78)
         try agreement.applied(two, upTo: LogIndex(4), 77)
@@ -456,7 +469,7 @@ struct CheckerTests {
 
     @Test("a value over its bound is detected")
     func overBound() throws {
-        var memory = Memory()
+        var memory = MemoryChecker()
         try memory.compare(one, "a queue", 10, limit: 10)
         #expect(
             throws: Violation("memory", "node1 has a queue of 11, over the bound of 10")

@@ -25,7 +25,7 @@ import Testing
         for _ in 0..<2 {
             var search = Explorer(election())
             let result = search.run()
-            #expect(result.ending == .complete)
+            #expect(result.stopReason == .complete)
             #expect(result.violation == nil)
             #expect(result.counts.levels == ExploreTests.electionLevels)
             #expect(result.counts.transitions == ExploreTests.electionTransitions)
@@ -44,7 +44,7 @@ import Testing
         var all = Explorer(plain)
         var few = Explorer(election())
         let (allResult, fewResult) = (all.run(), few.run())
-        #expect(allResult.ending == .complete)
+        #expect(allResult.stopReason == .complete)
         #expect(fewResult.counts.states < allResult.counts.states)
         #expect(fewResult.counts.states * 6 >= allResult.counts.states)
         #expect(fewResult.counts.depth == allResult.counts.depth)
@@ -55,26 +55,28 @@ import Testing
         let configuration = ExploreConfiguration.named[number]
         var search = Explorer(configuration)
         let result = search.run { $0.states < 20_000 }
-        #expect(result.ending == .stopped)
+        #expect(result.stopReason == .stopped)
         #expect(result.violation == nil)
-        #expect(result.counts.healed > 0)
+        #expect(result.counts.livenessChecks > 0)
     }
 
     @Test("the start states of the named searches are reachable and live", arguments: 0..<5)
     func namedStartsPlay(number: Int) {
         let configuration = ExploreConfiguration.named[number]
         for start in configuration.starts {
-            var stage = Stage(NodeTable(configuration))
-            let isPlayed = stage.play(start)
+            var player = StepPlayer(NodeTable(configuration))
+            let isPlayed = player.play(start)
             #expect(isPlayed)
-            #expect(stage.violation == nil)
-            var healer = Healer(configuration)
-            #expect(heal(stage, &healer) == nil)
+            #expect(player.violation == nil)
+            var livenessChecker = LivenessChecker(configuration)
+            #expect(checkLiveness(player, &livenessChecker) == nil)
         }
     }
 
-    private func heal(_ stage: Stage, _ healer: inout Healer) -> Violation? {
-        healer.heal(nodes: stage.nodes, flight: stage.flight, of: stage.table)
+    private func checkLiveness(_ player: StepPlayer, _ livenessChecker: inout LivenessChecker)
+        -> Violation?
+    {
+        livenessChecker.check(nodes: player.nodes, inFlight: player.inFlight, of: player.table)
     }
 
     @Test("there are five named searches")
@@ -89,9 +91,9 @@ import Testing
     @Test("a search stops at its memory bound and reports it")
     func memoryIsBounded() {
         var configuration = election(timeouts: 2)
-        configuration.memory = 1 << 20
+        configuration.maxMemoryBytes = 1 << 20
         var search = Explorer(configuration)
-        #expect(search.run().ending == .memory)
+        #expect(search.run().stopReason == .memory)
     }
 
     // MARK: Deduplication
@@ -102,16 +104,16 @@ import Testing
     func deduplicationIsSound(crashes: Int, duplicates: Int, depth: Int) {
         var configuration = election(
             timeouts: 2, crashes: crashes, duplicates: duplicates, depth: depth)
-        configuration.forgetsStale = false
+        configuration.dropsStaleMessages = false
         var search = Explorer(configuration)
-        search.keepsPrints = true
+        search.keepsFingerprints = true
         let result = search.run()
         #expect(result.violation == nil)
-        var plain = PlainSearch(configuration)
+        var plain = NaiveSearch(configuration)
         plain.run()
-        #expect(Set(search.prints).count == search.prints.count)
-        #expect(Set(search.prints) == plain.prints)
-        #expect(plain.visits > search.prints.count)
+        #expect(Set(search.fingerprints).count == search.fingerprints.count)
+        #expect(Set(search.fingerprints) == plain.fingerprints)
+        #expect(plain.visits > search.fingerprints.count)
         #expect(plain.violations == 0)
     }
 
@@ -126,7 +128,7 @@ import Testing
         let result = search.run()
         let violation = try #require(result.violation)
         #expect(violation.checker == ExploreChecker.termAndVote.rawValue)
-        #expect(result.ending == .violated)
+        #expect(result.stopReason == .violated)
         let path = try #require(search.shortest)
         #expect(path.actions.count == result.length)
         #expect(replay(path.actions, search) == violation)
@@ -138,7 +140,7 @@ import Testing
         var configuration = election(timeouts: 2, crashes: 1)
         configuration.forgetsVotes = true
         configuration.livenessSample = 0
-        configuration.without = [.termAndVote, .durableClaims]
+        configuration.disabledCheckers = [.termAndVote, .durableClaims]
         var search = Explorer(configuration)
         let violation = try #require(search.run().violation)
         #expect(violation.checker == ExploreChecker.electionSafety.rawValue)
@@ -149,19 +151,19 @@ import Testing
     /// Replays the actions directly on the nodes. Returns the violation of the last action, if any.
     private func replay(_ actions: [ActionCode], _ search: Explorer) -> Violation? {
         let configuration = search.configuration
-        let stage = Stage(NodeTable(configuration))
-        var nodes = stage.nodes.map { stage.table.nodes[Int($0)] }
+        let player = StepPlayer(NodeTable(configuration))
+        var nodes = player.nodes.map { player.table.nodes[Int($0)] }
         var flight: [UInt64] = []
-        let names = stage.table.renamings[0]
+        let names = player.table.renamings[0]
         var violation: Violation?
         for action in actions {
             #expect(violation == nil)
             var packet: Packet?
             if action.kind.hasMessage {
                 let arriving = search.table.packets[Int(action.argument)]
-                let place = flight.firstIndex(of: arriving.abstractDigest(names: names))
-                #expect(place != nil)
-                if let place, action.kind != .duplicate { flight.remove(at: place) }
+                let index = flight.firstIndex(of: arriving.abstractDigest(names: names))
+                #expect(index != nil)
+                if let index, action.kind != .duplicate { flight.remove(at: index) }
                 packet = arriving
             }
             let outcome = nodes[action.member].perform(action, packet, configuration)
@@ -174,38 +176,39 @@ import Testing
     @Test("once faults stop, a cluster elects a leader and commits, even after a lost election")
     func healedWorldServes() {
         let configuration = election()
-        var stage = Stage(NodeTable(configuration))
-        let isPlayed = stage.play(ExploreStart([.act(.timeout, 1), .lose, .act(.timeout, 2)]))
+        var player = StepPlayer(NodeTable(configuration))
+        let isPlayed = player.play(ExploreStart([.act(.timeout, 1), .lose, .act(.timeout, 2)]))
         #expect(isPlayed)
-        var healer = Healer(configuration)
-        #expect(heal(stage, &healer) == nil)
+        var livenessChecker = LivenessChecker(configuration)
+        #expect(checkLiveness(player, &livenessChecker) == nil)
         // Known states are not searched again.
-        #expect(heal(stage, &healer) == nil)
+        #expect(checkLiveness(player, &livenessChecker) == nil)
     }
 
     @Test("a world in which nobody can be elected fails the liveness check")
     func deadWorldIsStuck() throws {
         let configuration = election()
-        let stage = Stage(NodeTable(configuration))
+        let player = StepPlayer(NodeTable(configuration))
         // No node may reach a later term, so none can be elected.
-        var healer = Healer(configuration, term: 1)
-        let violation = try #require(heal(stage, &healer))
+        var livenessChecker = LivenessChecker(configuration, term: 1)
+        let violation = try #require(checkLiveness(player, &livenessChecker))
         #expect(violation.checker == ExploreChecker.liveness.rawValue)
-        #expect(violation.message.hasPrefix("a healed world does not commit a command: node1 "))
+        #expect(
+            violation.message.hasPrefix("no command is committed after the faults stop: node1 "))
     }
 
     @Test("pruned states are counted per bound")
     func cutsAreCounted() {
         var flight = election(timeouts: 2)
-        flight.bounds.flight = 2
+        flight.bounds.inFlight = 2
         var term = election(timeouts: 2)
         term.bounds.term = 1
         var first = Explorer(flight)
         var second = Explorer(term)
         let (byFlight, byTerm) = (first.run().counts, second.run().counts)
-        #expect(byFlight.cutByFlight > 0 && byFlight.cutByTerm == 0)
-        #expect(byTerm.cutByTerm > 0 && byTerm.cutByFlight == 0)
-        #expect(byFlight.healed == byFlight.states)
+        #expect(byFlight.prunedByInFlight > 0 && byFlight.prunedByTerm == 0)
+        #expect(byTerm.prunedByTerm > 0 && byTerm.prunedByInFlight == 0)
+        #expect(byFlight.livenessChecks == byFlight.states)
     }
 
     // MARK: Data structures
@@ -258,10 +261,10 @@ import Testing
 
 /// The same search as `Explorer` without optimizations: it copies the nodes, steps them along every
 /// path, and revisits states that it has seen before.
-struct PlainSearch {
+struct NaiveSearch {
     private struct State {
         var nodes: [LocalNode]
-        var flight: [Packet]
+        var inFlight: [Packet]
         var used: UInt32 = 0
 
         func count(_ budget: ExploreBudget) -> Int { Int(used / budget.unit % 16) }
@@ -269,7 +272,7 @@ struct PlainSearch {
 
     let configuration: ExploreConfiguration
     private let renamings: [[UInt32]]
-    private(set) var prints: Set<UInt64> = []
+    private(set) var fingerprints: Set<UInt64> = []
     private(set) var visits = 0
     private(set) var violations = 0
 
@@ -279,48 +282,49 @@ struct PlainSearch {
     }
 
     mutating func run() {
-        var stage = Stage(NodeTable(configuration))
-        let isPlayed = stage.play(configuration.starts[0])
+        var player = StepPlayer(NodeTable(configuration))
+        let isPlayed = player.play(configuration.starts[0])
         #expect(isPlayed)
-        let nodes = stage.nodes.map { stage.table.nodes[Int($0)] }
-        visit(State(nodes: nodes, flight: stage.flight.map { stage.table.packets[Int($0)] }), 0)
+        let nodes = player.nodes.map { player.table.nodes[Int($0)] }
+        visit(
+            State(nodes: nodes, inFlight: player.inFlight.map { player.table.packets[Int($0)] }), 0)
     }
 
     private mutating func visit(_ state: State, _ depth: Int) {
         visits += 1
-        prints.insert(fingerprint(state))
+        fingerprints.insert(fingerprint(state))
         guard depth < configuration.bounds.depth else { return }
-        for place in state.flight.indices {
-            let packet = state.flight[place]
+        for index in state.inFlight.indices {
+            let packet = state.inFlight[index]
             let member = Int(packet.recipient.rawValue) - 1
             var rest = state
-            rest.flight.remove(at: place)
-            go(rest, ActionCode(.deliver, member), packet, depth)
+            rest.inFlight.remove(at: index)
+            apply(rest, ActionCode(.deliver, member), packet, depth)
             let node = state.nodes[member]
             switch packet.message.body {
             case .preVoteRequest, .voteRequest:
                 if node.raft.followsLiveLeader(at: node.now) {
-                    go(rest, ActionCode(.deliverLate, member), packet, depth)
+                    apply(rest, ActionCode(.deliverLate, member), packet, depth)
                 }
             default: break
             }
             spend(.duplicates, configuration.bounds.duplicates, state) {
-                $0.go($1, ActionCode(.duplicate, member), packet, depth)
+                $0.apply($1, ActionCode(.duplicate, member), packet, depth)
             }
         }
-        for member in state.nodes.indices { act(member, state, depth) }
+        for member in state.nodes.indices { tryMemberActions(member, state, depth) }
     }
 
-    private mutating func act(_ member: Int, _ state: State, _ depth: Int) {
+    private mutating func tryMemberActions(_ member: Int, _ state: State, _ depth: Int) {
         let bounds = configuration.bounds
         let writes = state.nodes[member].disk.writes.count
-        if writes > 0 { go(state, ActionCode(.persist, member), nil, depth) }
+        if writes > 0 { apply(state, ActionCode(.persist, member), nil, depth) }
         spend(.timeouts, bounds.timeouts, state) {
-            $0.go($1, ActionCode(.timeout, member), nil, depth)
+            $0.apply($1, ActionCode(.timeout, member), nil, depth)
         }
         spend(.crashes, bounds.crashes, state) {
             for kept in 0...writes {
-                $0.go($1, ActionCode(.crash, member, UInt32(kept << 1)), nil, depth)
+                $0.apply($1, ActionCode(.crash, member, UInt32(kept << 1)), nil, depth)
             }
         }
     }
@@ -328,35 +332,35 @@ struct PlainSearch {
     /// Calls `go` with one more unit of the budget used, unless the budget is exhausted.
     private mutating func spend(
         _ budget: ExploreBudget, _ bound: Int, _ state: State,
-        _ go: (inout PlainSearch, State) -> Void
+        _ apply: (inout NaiveSearch, State) -> Void
     ) {
         guard state.count(budget) < bound else { return }
         var next = state
         next.used += budget.unit
-        go(&self, next)
+        apply(&self, next)
     }
 
-    private mutating func go(
+    private mutating func apply(
         _ state: State, _ action: ActionCode, _ packet: Packet?, _ depth: Int
     ) {
         var next = state
         let outcome = next.nodes[action.member].perform(action, packet, configuration)
         if outcome.violation != nil { violations += 1 }
-        guard !outcome.isBeyond else { return }
-        next.flight += outcome.sends
-        guard next.flight.count <= configuration.bounds.flight else { return }
+        guard !outcome.exceedsBounds else { return }
+        next.inFlight += outcome.sends
+        guard next.inFlight.count <= configuration.bounds.inFlight else { return }
         visit(next, depth + 1)
     }
 
     private func fingerprint(_ state: State) -> UInt64 {
-        var least = UInt64.max
+        var minimum = UInt64.max
         for names in renamings {
             var sum: UInt64 = 0
             for node in state.nodes { sum &+= node.abstractDigest(names: names) }
-            for packet in state.flight { sum &+= packet.abstractDigest(names: names) }
-            least = min(least, sum)
+            for packet in state.inFlight { sum &+= packet.abstractDigest(names: names) }
+            minimum = min(minimum, sum)
         }
-        var digest = Digest(least)
+        var digest = Digest(minimum)
         digest.combine(UInt64(state.used))
         return digest.value
     }

@@ -7,11 +7,11 @@ import Testing
 /// A simulated world continues from recorded nodes.
 @Suite("Futures of recorded nodes")
 struct FlightTests {
-    private static let recordings: [[RecordedItem]] = (0..<3).map { place in
+    private static let recordings: [[RecordedItem]] = (0..<3).map { index in
         var reader = RecordingReader()
         var items: [RecordedItem] = []
         do {
-            try reader.open(part: RecordedNet.played.recording(place))
+            try reader.open(part: RecordedNet.played.recording(index))
             while let item = try reader.next() { items.append(item) }
         } catch {
             preconditionFailure("\(error)")
@@ -27,9 +27,9 @@ struct FlightTests {
         return (began.max()!, RecordedNet.played.now)
     }()
 
-    private func flight(_ place: Int, until moment: Instant) throws -> FlightNode {
+    private func flight(_ index: Int, until moment: Instant) throws -> FlightNode {
         var flight = FlightNode()
-        for item in FlightTests.recordings[place] {
+        for item in FlightTests.recordings[index] {
             if case .event(_, let time, _) = item, time > moment { break }
             try flight.take(item)
         }

@@ -38,22 +38,22 @@ import Testing
     func countsAgree(seed: UInt64) throws {
         for mix in [Mix.swarm, .bytes] {
             let world = recorded(seed, mix: mix)
-            let book = try #require(world.recorder)
-            #expect(book.steps == world.statistics.events)
-            #expect(book.messages.count { $0.isCopy } == count(world, .messageDuplicated))
-            let lost = book.messages.count {
+            let recorder = try #require(world.recorder)
+            #expect(recorder.steps == world.statistics.events)
+            #expect(recorder.messages.count { $0.isCopy } == count(world, .messageDuplicated))
+            let lost = recorder.messages.count {
                 $0.fate == .lost && $0.from < world.hosts.count && $0.to < world.hosts.count
             }
             #expect(lost == count(world, .messageLost))
             for fault in [Fault.crash, .restart, .partition, .pause, .diskStall, .wallJump] {
-                let seen = book.moments.filter {
-                    $0.kind == .fault && book.strings[Int($0.text)] == "\(fault)"
+                let seen = recorder.moments.filter {
+                    $0.kind == .fault && recorder.strings[Int($0.text)] == "\(fault)"
                 }
                 #expect(seen.reduce(0) { $0 + Int($1.value) } == count(world, fault))
             }
             for mark in Mark.allCases {
-                let seen = book.moments.filter {
-                    $0.kind == .mark && book.strings[Int($0.text)] == "\(mark)"
+                let seen = recorder.moments.filter {
+                    $0.kind == .mark && recorder.strings[Int($0.text)] == "\(mark)"
                 }
                 let total = seen.reduce(0) { $0 + $1.value }
                 #expect(total == world.statistics.marks[Int(mark.rawValue)])
@@ -73,21 +73,24 @@ import Testing
                 let words = line.split(separator: " ")
                 return words.count > 3 && words[1].hasPrefix("node") && words[2] == "from"
             }
-            let book = try #require(world.recorder)
+            let recorder = try #require(world.recorder)
             let isOfPeers = { (message: Recorder.Message) in
-                message.from < book.nodes && message.to < book.nodes
+                message.from < recorder.nodes && message.to < recorder.nodes
             }
             // A forged message is created at its receiver, so it is never in flight.
             let forged = world.statistics.faults[Int(Fault.messageForged.rawValue)]
-            let arrived = book.messages.count { isOfPeers($0) && $0.fate == .arrived }
+            let arrived = recorder.messages.count { isOfPeers($0) && $0.fate == .arrived }
             #expect(arrived == steps - Int(forged))
-            #expect(book.messages.allSatisfy { $0.ended == -1 || $0.ended >= $0.sent })
-            #expect(zip(book.messages, book.messages.dropFirst()).allSatisfy { $0.sent <= $1.sent })
+            #expect(recorder.messages.allSatisfy { $0.ended == -1 || $0.ended >= $0.sent })
+            #expect(
+                zip(recorder.messages, recorder.messages.dropFirst()).allSatisfy {
+                    $0.sent <= $1.sent
+                })
         }
     }
 
     @Test("the history has every operation that the clients recorded")
-    func historyIsWhole() throws {
+    func historyIsComplete() throws {
         let world = recorded(3, mix: .calm)
         let operations = try #require(world.recorder).operations.all
         #expect(operations.count > 30)
@@ -98,24 +101,24 @@ import Testing
     }
 
     @Test("the last spans of a calm run match the final roles, terms and commit indexes")
-    func spansTellTheEnd() throws {
+    func finalSpans() throws {
         let world = recorded(3, mix: .calm)
-        let book = try #require(world.recorder)
+        let recorder = try #require(world.recorder)
         for (host, node) in world.nodes.enumerated() {
-            let last = try #require(book.spans.last { $0.host == host })
+            let last = try #require(recorder.spans.last { $0.host == host })
             #expect(last.status == 0)
             #expect(last.role == node.raft.role)
             #expect(last.term == node.raft.term.rawValue)
-            let committed = book.progress.last { $0.host == host && !$0.isApply }
+            let committed = recorder.progress.last { $0.host == host && !$0.isApply }
             #expect(committed?.index == node.raft.commitIndex.rawValue)
         }
-        #expect(book.bars == [])
+        #expect(recorder.bars == [])
     }
 
     @Test("the report data is valid and complete JSON", arguments: [0, 1, 4] as [UInt64])
     func dataIsJSON(seed: UInt64) throws {
         let world = recorded(seed)
-        let book = try #require(world.recorder)
+        let recorder = try #require(world.recorder)
         var data = ReportData(world, command: "replay", commit: "none")
         let reader = JSONReader(maximumBytes: 1 << 26)
         try reader.parse(data.json())
@@ -123,11 +126,11 @@ import Testing
         #expect(reader.int64("events") == Int64(world.statistics.events))
         #expect(reader.string("seed") == "\(seed)")
         for column in ["t", "d", "p", "k", "r", "s"] as [StaticString] {
-            #expect(reader.count("messages", column) == book.messages.count)
+            #expect(reader.count("messages", column) == recorder.messages.count)
         }
-        #expect(reader.count("spans") == book.spans.count)
-        #expect(reader.count("operations") == book.operations.all.count)
-        #expect((reader.count("strings") ?? 0) >= book.strings.count)
+        #expect(reader.count("spans") == recorder.spans.count)
+        #expect(reader.count("operations") == recorder.operations.all.count)
+        #expect((reader.count("strings") ?? 0) >= recorder.strings.count)
     }
 
     @Test("strings are escaped so that they cannot close the enclosing script element")

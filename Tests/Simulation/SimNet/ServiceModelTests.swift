@@ -4,104 +4,106 @@ import Testing
 
 @testable import SimModels
 
-extension ToldStage {
+extension ModelHarness {
     /// Two clients use each service once or twice, and query it.
     mutating func useServices() throws(Violation) {
         let (ann, bob) = (try connect(1), try connect(2))
-        let wish = LockWish(owner: "ann", isShared: false, lease: .seconds(9), wait: .zero)
-        let patient = LockWish(owner: "bob", isShared: false, lease: .seconds(9), wait: .seconds(5))
-        try use(ann, .lock("door", .acquire(wish)))
-        try use(bob, .lock("door", .acquire(patient)))
-        try use(ann, .locks(.list, ""))
-        try use(ann, .lock("door", .release(fence: nil)))
+        let options = AcquireOptions(owner: "ann", isShared: false, lease: .seconds(9), wait: .zero)
+        let waiting = AcquireOptions(
+            owner: "bob", isShared: false, lease: .seconds(9), wait: .seconds(5))
+        try call(ann, .lock("door", .acquire(options)))
+        try call(bob, .lock("door", .acquire(waiting)))
+        try call(ann, .locks(.list, ""))
+        try call(ann, .lock("door", .release(fence: nil)))
         for text in [#"{"n":1}"#, #"{"n":2}"#] {
-            try use(ann, .queue("jobs", .send(NewMessage(Array(text.utf8)))))
+            try call(ann, .queue("jobs", .send(NewMessage(Array(text.utf8)))))
         }
-        try use(bob, .queue("jobs", .receive(QueueWish())))
-        try use(bob, .queues(.state, "jobs"))
-        try use(ann, .cache("page", .put([0x31], ifVersion: nil, life: .seconds(2))))
-        try use(bob, .cached("page"))
+        try call(bob, .queue("jobs", .receive(ReceiveOptions())))
+        try call(bob, .queues(.state, "jobs"))
+        try call(ann, .cache("page", .put([0x31], ifVersion: nil, life: .seconds(2))))
+        try call(bob, .cached("page"))
         try run(.seconds(60))
-        try told.finished([node])
+        try checker.finished([node])
     }
 
-    private mutating func use(
+    private mutating func call(
         _ connection: ConnectionID, _ message: ServiceMessage
     ) throws(Violation) {
-        try ask(connection, .service(message, request: nil))
+        try send(connection, .service(message, request: nil))
     }
 }
 
 @Suite("Model checker: service answers")
 struct ServiceModelTests {
     @Test("correct answers pass, and all of them are checked")
-    func truth() throws {
-        var stage = try ToldStage()
-        try stage.useServices()
-        #expect(stage.told.deeds.count >= 7)
-        #expect(stage.told.deeds.count { !$0.isTold } == 0)
+    func correctAnswers() throws {
+        var harness = try ModelHarness()
+        try harness.useServices()
+        #expect(harness.checker.outcomes.count >= 7)
+        #expect(harness.checker.outcomes.count { !$0.wasDelivered } == 0)
     }
 
     /// A mutation of one service's answers.
-    private static func word<S: Service>(
+    private static func changeAnswer<S: Service>(
         _ name: String, _ service: S.Type, _ change: @escaping @Sendable (S.Answer) -> S.Answer
-    ) -> Lie {
-        .word(name) { message in
-            guard case .answered(let answer) = message, let said = answer.answer(of: service) else {
+    ) -> Mutation {
+        .changeMessage(name) { message in
+            guard case .answered(let answer) = message, let original = answer.answer(of: service)
+            else {
                 return message
             }
-            return .answered(answer.answered(change(said).encoded()))
+            return .answered(answer.answered(change(original).encoded()))
         }
     }
 
-    static let lies: [Lie] = [
-        word("another fence", Locks.self) { answer in
+    static let mutations: [Mutation] = [
+        changeAnswer("another fence", Locks.self) { answer in
             guard case .granted(var grant) = answer else { return answer }
             grant.fence += 1
             return .granted(grant)
         },
-        word("a longer lease", Locks.self) { answer in
+        changeAnswer("a longer lease", Locks.self) { answer in
             guard case .granted(var grant) = answer else { return answer }
             grant.lease = grant.lease + .seconds(1)
             return .granted(grant)
         },
-        word("nobody waits", Locks.self) { answer in
+        changeAnswer("nobody waits", Locks.self) { answer in
             guard case .list(var locks, let next) = answer else { return answer }
             locks[0].view.waiterCount = 0
             return .list(locks, next: next)
         },
-        word("another delivery", Queues.self) { answer in
+        changeAnswer("another delivery", Queues.self) { answer in
             guard case .received(var messages) = answer else { return answer }
             messages[0].count += 1
             return .received(messages)
         },
-        word("a wrong count", Queues.self) { answer in
+        changeAnswer("a wrong count", Queues.self) { answer in
             guard case .state(var view) = answer else { return answer }
             view.ready += 1
             return .state(view)
         },
-        word("an older message", Queues.self) { answer in
+        changeAnswer("an older message", Queues.self) { answer in
             guard case .state(var view) = answer else { return answer }
             view.oldest = view.oldest + .seconds(1)
             return .state(view)
         },
-        word("another version", Cache.self) { answer in
+        changeAnswer("another version", Cache.self) { answer in
             guard case .value(var value) = answer else { return answer }
             value.version += 1
             return .value(value)
         },
     ]
 
-    @Test("a mutated answer is detected", arguments: lies)
-    func lie(_ lie: Lie) throws {
-        var stage = try ToldStage()
-        stage.lie = lie.tell
-        #expect(throws: Violation.self) { try stage.useServices() }
+    @Test("a mutated answer is detected", arguments: mutations)
+    func mutation(_ mutation: Mutation) throws {
+        var harness = try ModelHarness()
+        harness.mutation = mutation.apply
+        #expect(throws: Violation.self) { try harness.useServices() }
     }
 }
 
 @Suite("Checkers: restored snapshots")
-struct RestoredTests {
+struct RestoreCheckerTests {
     private struct Table: Equatable {
         var values: [Int] = []
         var total = 0
@@ -113,8 +115,8 @@ struct RestoredTests {
     func derivedFields() {
         let (a, b) = (Table(values: [1, 2], total: 3), Table(values: [1, 2], total: 2))
         #expect(a == b)
-        #expect(Likeness.difference(a, a) == nil)
-        #expect(Likeness.difference(a, b) == ".total: 3 and 2")
+        #expect(StructuralDiff.difference(a, a) == nil)
+        #expect(StructuralDiff.difference(a, b) == ".total: 3 and 2")
     }
 
     @Test("a map's block layout is ignored, but a missing deadline is not")
@@ -122,11 +124,11 @@ struct RestoredTests {
         var (a, b) = (OrderedMap<Int, Int>(), OrderedMap<Int, Int>())
         for number in 0..<1_000 { a[number] = number }
         for number in (0..<1_000).reversed() { b[number] = number }
-        #expect(Likeness.difference(a, b) == nil)
+        #expect(StructuralDiff.difference(a, b) == nil)
         var (early, late) = (TimerHeap<Int, Int>(), TimerHeap<Int, Int>())
         early.schedule(1, at: 5)
-        #expect(Likeness.difference(early, late) != nil)
+        #expect(StructuralDiff.difference(early, late) != nil)
         late.schedule(1, at: 5)
-        #expect(Likeness.difference(early, late) == nil)
+        #expect(StructuralDiff.difference(early, late) == nil)
     }
 }

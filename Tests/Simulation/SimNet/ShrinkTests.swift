@@ -14,7 +14,7 @@ import Testing
         try #require(
             Shrinker(
                 scenario, limit: limit,
-                trying: trying ?? ShrinkTests.really))
+                trying: trying ?? ShrinkTests.simulated))
     }
 
     private func seed(_ seed: UInt64, keeping expectation: Scenario.Expectation) -> Scenario {
@@ -24,10 +24,10 @@ import Testing
     }
 
     /// Fake trials in which a scenario fails if and only if `fails` returns true.
-    private func tries(
+    private func fakeTrials(
         trap: Bool = false, where fails: @escaping (Scenario) -> Bool
     ) -> Shrinker.Tries {
-        ShrinkTests.oneByOne { candidate in
+        ShrinkTests.sequentially { candidate in
             let isWrong = fails(candidate)
             let end: Trial.Ending = trap ? .trapped : .violated("made-up")
             let expected = candidate.expectedVerdict == .violation("made-up")
@@ -38,7 +38,7 @@ import Testing
     }
 
     /// Tries the candidates in order, and stops after the first wanted result.
-    private static func oneByOne(_ result: @escaping (Scenario) -> Trial) -> Shrinker.Tries {
+    private static func sequentially(_ result: @escaping (Scenario) -> Trial) -> Shrinker.Tries {
         { candidates, isWanted in
             var trials: [Trial] = []
             for candidate in candidates {
@@ -50,8 +50,8 @@ import Testing
     }
 
     /// Runs the candidates in the simulator.
-    private static var really: Shrinker.Tries {
-        oneByOne { Trial(of: $0, codecs: chatCodecs) }
+    private static var simulated: Shrinker.Tries {
+        sequentially { Trial(of: $0, codecs: chatCodecs) }
     }
 
     @Test(
@@ -76,7 +76,7 @@ import Testing
         #expect(Trial(of: read, codecs: chatCodecs).isAsExpected)
         var run = ScenarioRun(read, codecs: chatCodecs)
         _ = run.run()
-        #expect(run.disappointments == [])
+        #expect(run.unmetExpectations == [])
     }
 
     @Test("shrinking twice gives the same bytes")
@@ -92,16 +92,16 @@ import Testing
     @Test("a stuck run stays stuck and loses all its faults")
     func stuckIsKept() throws {
         var scenario = Scenario(seed: 12, mix: .calm, duration: .seconds(20))
-        scenario.plan.strikes = [
-            Strike(at: .seconds(1), .jump(0, by: .seconds(5))),
-            Strike(at: .seconds(2), .clog(0, 1, lasting: .seconds(1))),
+        scenario.plan.faults = [
+            PlannedFault(at: .seconds(1), .jump(0, by: .seconds(5))),
+            PlannedFault(at: .seconds(2), .clog(0, 1, lasting: .seconds(1))),
         ]
         // No core can serve in such a short time.
         scenario.options.livenessBound = .milliseconds(1)
         var shrinker = try shrinker(scenario)
         #expect(shrinker.property == "liveness")
         let small = shrinker.run()
-        #expect(small.plan.strikes == [])
+        #expect(small.plan.faults == [])
         #expect(small.expectations == [.stuck])
         #expect(Trial(of: small, codecs: chatCodecs).isAsExpected)
     }
@@ -110,27 +110,27 @@ import Testing
     func faultsAreFound() throws {
         var scenario = Scenario(seed: 7, duration: .seconds(60))
         scenario.options.nodes = 5
-        scenario.plan.strikes = (0..<60).map {
-            Strike(
+        scenario.plan.faults = (0..<60).map {
+            PlannedFault(
                 at: .milliseconds(300 * Int64($0) + 37),
                 .crash([$0 % 5], .power, downtime: .milliseconds(1_234)), salt: UInt32($0))
         }
-        func isThere(_ host: Int, _ scenario: Scenario) -> Bool {
-            scenario.plan.strikes.contains {
-                if case .crash([host], _, _) = $0.act { true } else { false }
+        func hasCrash(_ host: Int, _ scenario: Scenario) -> Bool {
+            scenario.plan.faults.contains {
+                if case .crash([host], _, _) = $0.action { true } else { false }
             }
         }
         var shrinker = try shrinker(
-            scenario, limit: 2_000, trying: tries { isThere(1, $0) && isThere(2, $0) })
+            scenario, limit: 2_000, trying: fakeTrials { hasCrash(1, $0) && hasCrash(2, $0) })
         let small = shrinker.run()
         #expect(small.options.nodes == 3)
         #expect(small.options.load.only == [])
-        #expect(small.plan.strikes.count == 2)
-        for strike in small.plan.strikes {
-            #expect(strike.salt == 0)
-            #expect(strike.at.nanoseconds % 500_000_000 == 0)
-            guard case .crash(_, let loss, let downtime) = strike.act else {
-                Issue.record("\(strike.act)")
+        #expect(small.plan.faults.count == 2)
+        for planned in small.plan.faults {
+            #expect(planned.salt == 0)
+            #expect(planned.at.nanoseconds % 500_000_000 == 0)
+            guard case .crash(_, let loss, let downtime) = planned.action else {
+                Issue.record("\(planned.action)")
                 continue
             }
             #expect(loss == .nothing)
@@ -142,60 +142,60 @@ import Testing
     @Test("a trap is preserved, and the result has no expectations")
     func trapsAreKept() throws {
         let scenario = Scenario(seed: 7, duration: .seconds(60))
-        let wanted = try #require(scenario.plan.strikes.last)
+        let wanted = try #require(scenario.plan.faults.last)
         var shrinker = try shrinker(
             scenario, limit: 1_000,
-            trying: tries(trap: true) { candidate in
-                candidate.plan.strikes.contains { $0.act == wanted.act }
+            trying: fakeTrials(trap: true) { candidate in
+                candidate.plan.faults.contains { $0.action == wanted.action }
             })
         #expect(shrinker.property == "trap")
         let small = shrinker.run()
-        #expect(small.plan.strikes.map(\.act) == [wanted.act])
+        #expect(small.plan.faults.map(\.action) == [wanted.action])
         #expect(small.expectations == [])
     }
 
     @Test("the limit on runs is respected, and the best scenario so far is returned")
     func limitIsKept() throws {
         let scenario = Scenario(seed: 7, duration: .seconds(60))
-        let count = scenario.plan.strikes.count
+        let count = scenario.plan.faults.count
         var shrinker = try shrinker(
-            scenario, limit: 25, trying: tries { $0.plan.strikes.count > count - 5 })
+            scenario, limit: 25, trying: fakeTrials { $0.plan.faults.count > count - 5 })
         let small = shrinker.run()
         #expect(shrinker.runs == 25)
-        #expect(small.plan.strikes.count <= count)
-        #expect(small.plan.strikes.count > count - 5)
+        #expect(small.plan.faults.count <= count)
+        #expect(small.plan.faults.count > count - 5)
     }
 
     @Test("a passing run is not shrunk unless it meets an expectation")
     func nothingToKeep() {
         let calm = Scenario(seed: 1, mix: .calm, duration: .seconds(15))
-        #expect(Shrinker(calm, trying: ShrinkTests.really) == nil)
-        var disappointed = calm
-        disappointed.expectations = [.mark(.snapshotInstalled)]
-        #expect(Shrinker(disappointed, trying: ShrinkTests.really) == nil)
+        #expect(Shrinker(calm, trying: ShrinkTests.simulated) == nil)
+        var unmet = calm
+        unmet.expectations = [.mark(.snapshotInstalled)]
+        #expect(Shrinker(unmet, trying: ShrinkTests.simulated) == nil)
     }
 
     @Test("a plan limited to a smaller cluster does not refer to removed hosts")
     func smallerClusters() {
         var plan = Plan()
-        plan.strikes = [
-            Strike(at: .seconds(1), .partition([0, 4], noticed: true, lasting: nil)),
-            Strike(at: .seconds(2), .partition([3, 4], noticed: true, lasting: nil)),
-            Strike(at: .seconds(3), .crash([1, 3], .nothing, downtime: .seconds(1))),
-            Strike(at: .seconds(4), .cut(0, 3, bothWays: true, noticed: false, lasting: nil)),
-            Strike(at: .seconds(5), .heal),
+        plan.faults = [
+            PlannedFault(at: .seconds(1), .partition([0, 4], noticed: true, lasting: nil)),
+            PlannedFault(at: .seconds(2), .partition([3, 4], noticed: true, lasting: nil)),
+            PlannedFault(at: .seconds(3), .crash([1, 3], .nothing, downtime: .seconds(1))),
+            PlannedFault(at: .seconds(4), .cut(0, 3, bothWays: true, noticed: false, lasting: nil)),
+            PlannedFault(at: .seconds(5), .heal),
         ]
-        plan.ending.core = [2, 3, 4]
-        plan.ending.rests = [.down, .cutOff, .down, .hearsOnly, .connected]
+        plan.finalPhase.core = [2, 3, 4]
+        plan.finalPhase.conditions = [.down, .cutOff, .down, .hearsOnly, .connected]
         let small = plan.limited(to: 3)
         #expect(
-            small.strikes == [
-                Strike(at: .seconds(1), .partition([0], noticed: true, lasting: nil)),
-                Strike(at: .seconds(3), .crash([1], .nothing, downtime: .seconds(1))),
-                Strike(at: .seconds(5), .heal),
+            small.faults == [
+                PlannedFault(at: .seconds(1), .partition([0], noticed: true, lasting: nil)),
+                PlannedFault(at: .seconds(3), .crash([1], .nothing, downtime: .seconds(1))),
+                PlannedFault(at: .seconds(5), .heal),
             ])
-        #expect(small.ending.core == [2])
-        #expect(small.ending.rests == [.down, .cutOff, .down])
+        #expect(small.finalPhase.core == [2])
+        #expect(small.finalPhase.conditions == [.down, .cutOff, .down])
     }
 
     @Test("every seed's run can be printed, parsed and repeated", arguments: 0..<24)
@@ -203,7 +203,7 @@ import Testing
         let drawn = Scenario(seed: seed, duration: .seconds(20))
         let read = try Scenario.parse(drawn.text)
         #expect(read.text == drawn.text)
-        #expect(read.plan.strikes == drawn.plan.strikes)
+        #expect(read.plan.faults == drawn.plan.faults)
         var plain = World(seed: seed, duration: .seconds(20), codecs: chatCodecs)
         var written = read.world(codecs: chatCodecs)
         let (first, second) = (plain.run(), written.run())

@@ -7,7 +7,7 @@ import Testing
 
 /// A single correct server that stands in for every node. The network breaks connections and loses
 /// requests and answers, and the server is sometimes unavailable.
-private struct Bench {
+private struct WorkloadHarness {
     enum Delivery {
         case opened(Int, epoch: Int, NodeID)
         case request(Int, epoch: Int, ClientRequest)
@@ -21,10 +21,10 @@ private struct Bench {
         var isUp = false
         var rooms: [UniqueID] = []
         var isPaused = false
-        var held: [ServerMessage] = []
+        var buffered: [ServerMessage] = []
     }
 
-    struct House {
+    struct FakeRoom {
         var name: String
         var messages: [ChatMessage] = []
         var keys: [String: Int] = [:]
@@ -38,16 +38,16 @@ private struct Bench {
     var queue: [(at: Instant, Delivery)] = []
     var delivered = 0
     var chat = ChatChecker()
-    var registers = Linearizability()
+    var registers = LinearizabilityChecker()
     var kinds: [String: Int] = [:]
     var isCalm = false
     /// A bug that a test can switch on: a retried message is appended again.
     var forgetsKeys = false
 
-    var houses: [UniqueID: House] = [:]
+    var roomsByID: [UniqueID: FakeRoom] = [:]
     var roomOrder: [UniqueID] = []
     var services = Services.empty
-    var asked: UInt64 = 0
+    var commandCount: UInt64 = 0
     var outcomes: [String: ServerMessage] = [:]
     var nextSession: UInt64 = 1
 
@@ -127,15 +127,15 @@ private struct Bench {
             try step(client, .disconnected(code: nil))
         case .request(let client, let epoch, let request):
             guard links[client].epoch == epoch else { return }
-            let fate = isCalm ? 100 : prng.int(in: 0..<100)
-            if fate < 2 { return }
-            if fate < 4 { return push(.broken(client, epoch: epoch)) }
-            if fate < 8 { return push(.answer(client, epoch: epoch, refusal(of: request))) }
+            let roll = isCalm ? 100 : prng.int(in: 0..<100)
+            if roll < 2 { return }
+            if roll < 4 { return push(.broken(client, epoch: epoch)) }
+            if roll < 8 { return push(.answer(client, epoch: epoch, refusal(of: request))) }
             let answer = serve(request, client)
-            if fate < 10 { return push(.broken(client, epoch: epoch)) }
+            if roll < 10 { return push(.broken(client, epoch: epoch)) }
             push(.answer(client, epoch: epoch, answer))
             if case .chat(.joined(let reply)) = answer {
-                for message in houses[reply.room.id]!.messages
+                for message in roomsByID[reply.room.id]!.messages
                 where message.sequence >= reply.historyFrom {
                     push(
                         .answer(
@@ -144,16 +144,16 @@ private struct Bench {
             }
         case .answer(let client, let epoch, let message):
             guard links[client].epoch == epoch else { return }
-            if links[client].isPaused || !links[client].held.isEmpty {
-                links[client].held.append(message)
+            if links[client].isPaused || !links[client].buffered.isEmpty {
+                links[client].buffered.append(message)
             } else {
                 try step(client, .message(message))
             }
         case .drain(let client, let epoch):
             while links[client].epoch == epoch, !links[client].isPaused,
-                !links[client].held.isEmpty
+                !links[client].buffered.isEmpty
             {
-                try step(client, .message(links[client].held.removeFirst()))
+                try step(client, .message(links[client].buffered.removeFirst()))
             }
         }
     }
@@ -180,7 +180,7 @@ private struct Bench {
 
     private func summary(_ id: UniqueID) -> RoomSummary {
         RoomSummary(
-            id: id, name: houses[id]!.name, description: "", memberCount: 1,
+            id: id, name: roomsByID[id]!.name, description: "", memberCount: 1,
             admin: .node(NodeID(1)))
     }
 
@@ -191,20 +191,20 @@ private struct Bench {
         case .chat(.deleteRoom(let room, _)):
             return .chat(.deletionFailed(room: room, transaction: nil, .unauthorized, reason: nil))
         case .chat(.createRoom(let name, _, _)):
-            guard !roomOrder.contains(where: { houses[$0]!.name == name }) else {
+            guard !roomOrder.contains(where: { roomsByID[$0]!.name == name }) else {
                 return .chat(.createFailed(.nameTaken))
             }
             let id = UniqueID(drawing: &prng)
             roomOrder.append(id)
-            houses[id] = House(name: name)
+            roomsByID[id] = FakeRoom(name: name)
             return .chat(
                 .roomCreated(summary(id), createdAt: WallTime(milliseconds: 0), members: []))
         case .chat(.joinRoom(let room, let user, let since, let limit)):
-            guard let house = houses[room] else {
+            guard let fakeRoom = roomsByID[room] else {
                 return .chat(.joinFailed(room: room, .roomNotFound))
             }
             if !links[client].rooms.contains(room) { links[client].rooms.append(room) }
-            let next = UInt64(house.messages.count) + 1
+            let next = UInt64(fakeRoom.messages.count) + 1
             let first = since.map { $0 + 1 } ?? 1
             return .chat(
                 .joined(
@@ -224,8 +224,8 @@ private struct Bench {
         case .openSession:
             nextSession += 1
             return .sessionOpened(SessionID(nextSession))
-        case .service(let message, let request): return ask(message, request)
-        case .watch(let message, _, _): return ask(message, nil)
+        case .service(let message, let request): return serveRequest(message, request)
+        case .watch(let message, _, _): return serveRequest(message, nil)
         case .images: preconditionFailure("these clients send no images")
         }
     }
@@ -237,17 +237,17 @@ private struct Bench {
             .chat(.messageFailed(room: room, clientMessageID: name, error))
         }
         guard (1...5_000).contains(content.utf8.count) else { return failed(.invalidContent) }
-        guard houses[room] != nil else { return failed(.roomNotFound) }
+        guard roomsByID[room] != nil else { return failed(.roomNotFound) }
         guard links[client].rooms.contains(room) else { return failed(.notMember) }
-        if let known = houses[room]!.keys[name], !forgetsKeys {
-            return sent(room, houses[room]!.messages[known], name)
+        if let known = roomsByID[room]!.keys[name], !forgetsKeys {
+            return sent(room, roomsByID[room]!.messages[known], name)
         }
-        let sequence = UInt64(houses[room]!.messages.count) + 1
+        let sequence = UInt64(roomsByID[room]!.messages.count) + 1
         let message = ChatMessage(
             id: UniqueID(drawing: &prng), sequence: sequence, user: user, content: content,
             at: WallTime(milliseconds: 0))
-        houses[room]!.keys[name] = houses[room]!.messages.count
-        houses[room]!.messages.append(message)
+        roomsByID[room]!.keys[name] = roomsByID[room]!.messages.count
+        roomsByID[room]!.messages.append(message)
         for other in links.indices where links[other].rooms.contains(room) {
             push(.answer(other, epoch: links[other].epoch, .chat(.newMessage(room: room, message))))
         }
@@ -261,15 +261,15 @@ private struct Bench {
                 clientMessageID: name))
     }
 
-    private mutating func ask(
+    private mutating func serveRequest(
         _ request: ServiceMessage, _ numbering: RequestNumbering?
     ) -> ServerMessage {
         let name = numbering.map { "\($0.session.rawValue)/\($0.sequence)" }
         if let name, let known = outcomes[name] { return known }
         var body = services.answer(request, at: .zero)
         if !request.isQuery {
-            asked += 1
-            var entry = applied(asked, seconds: (now - .zero).milliseconds / 1_000)
+            commandCount += 1
+            var entry = applied(commandCount, seconds: (now - .zero).milliseconds / 1_000)
             services.expire(&entry)
             if let batch = request.batch {
                 body = services.apply(batch, &entry).encoded()
@@ -279,8 +279,8 @@ private struct Bench {
                 case .waiting?:
                     // On this server, no command waits.
                     services.cancel(entry.ticket, of: request.service, request.key, &entry)
-                    let question = ServiceMessage.locks(.state, request.key)
-                    let state = services.answer(question, at: entry.stamp).map(question.answered)
+                    let query = ServiceMessage.locks(.state, request.key)
+                    let state = services.answer(query, at: entry.stamp).map(query.answered)
                     if case .state(let view)? = state?.answer(of: Locks.self) {
                         body = LockAnswer.held(view).encoded()
                     }
@@ -290,7 +290,7 @@ private struct Bench {
             }
         }
         let answer: ServerMessage =
-            body.map { .answered(services.told(request.answered($0), at: .zero)) }
+            body.map { .answered(services.finalized(request.answered($0), at: .zero)) }
             ?? .serviceFailed(service: request.service, key: request.key, .invalidRequest)
         if let name { outcomes[name] = answer }
         return answer
@@ -303,17 +303,17 @@ struct WorkloadTests {
     func honestServer() throws {
         var kinds: [String: Int] = [:]
         for seed in 0..<30 as Range<UInt64> {
-            var bench = Bench(seed: seed)
-            try bench.run(until: .zero + .seconds(60))
-            try bench.quiesce()
-            try bench.run(until: bench.now + .seconds(40))
-            for client in bench.clients {
-                #expect(client.isSatisfied, "seed \(seed): \(client.waitsFor)")
-                #expect(client.surprise == nil, "seed \(seed)")
+            var harness = WorkloadHarness(seed: seed)
+            try harness.run(until: .zero + .seconds(60))
+            try harness.quiesce()
+            try harness.run(until: harness.now + .seconds(40))
+            for client in harness.clients {
+                #expect(client.isSatisfied, "seed \(seed): \(client.statusDescription)")
+                #expect(client.unexpectedAnswer == nil, "seed \(seed)")
                 #expect(client.answerCount > 0)
             }
-            try bench.registers.search()
-            kinds.merge(bench.kinds, uniquingKeysWith: +)
+            try harness.registers.search()
+            kinds.merge(harness.kinds, uniquingKeysWith: +)
         }
         for kind in [
             "invoked", "returned", "abandoned", "submitted", "acknowledged", "joined", "received",
@@ -327,10 +327,10 @@ struct WorkloadTests {
     func forgetfulServer() {
         var found = 0
         for seed in 0..<20 as Range<UInt64> {
-            var bench = Bench(seed: seed)
-            bench.forgetsKeys = true
+            var harness = WorkloadHarness(seed: seed)
+            harness.forgetsKeys = true
             do {
-                try bench.run(until: .zero + .seconds(60))
+                try harness.run(until: .zero + .seconds(60))
             } catch {
                 #expect((error as? Violation)?.checker == "chat")
                 found += 1
@@ -341,8 +341,8 @@ struct WorkloadTests {
 
     @Test("equal seeds give equal clients and equal conversations")
     func determinism() throws {
-        var one = Bench(seed: 11)
-        var two = Bench(seed: 11)
+        var one = WorkloadHarness(seed: 11)
+        var two = WorkloadHarness(seed: 11)
         #expect(one.clients == two.clients)
         try one.run(until: .zero + .seconds(20))
         try two.run(until: .zero + .seconds(20))
@@ -351,7 +351,7 @@ struct WorkloadTests {
     }
 
     @Test("an answer that the protocol does not allow is reported as unexpected")
-    func surprise() {
+    func unexpectedAnswer() {
         var prng = Prng(seed: 3)
         var clients = Workload.draw(prng: &prng, nodes: [NodeID(1)])
         var out = Outbox<ClientEffect>()
@@ -361,7 +361,7 @@ struct WorkloadTests {
             clients[client].step(
                 .message(.registerWritten(key: "none", version: 1)), at: .zero + .seconds(2),
                 into: &out)
-            #expect(clients[client].surprise != nil)
+            #expect(clients[client].unexpectedAnswer != nil)
         }
     }
 }

@@ -29,7 +29,7 @@ import Testing
     }
 
     @Test("a crash can lose, tear and reorder unsynced writes")
-    func unsyncedSuffers() {
+    func unsyncedIsAtRisk() {
         var faults: [Fault] = []
         for seed in 0..<200 as Range<UInt64> {
             var prng = Prng(seed: seed)
@@ -91,7 +91,7 @@ import Testing
     }
 
     @Test("a crash may undo an unsynced truncation")
-    func cuts() {
+    func truncations() {
         var lengths: [Int] = []
         for seed in 0..<50 as Range<UInt64> {
             var prng = Prng(seed: seed)
@@ -109,12 +109,12 @@ import Testing
         var prng = Prng(seed: 5)
         var disk = makeDisk()
         #expect(disk.rot("a", below: 100, from: &prng))
-        let harmed = (disk.read("a") ?? []).enumerated().filter { $0.element != 1 }
-        #expect(harmed.count == 1)
-        #expect((harmed.first?.offset ?? 1_000) < 100)
+        let damaged = (disk.read("a") ?? []).enumerated().filter { $0.element != 1 }
+        #expect(damaged.count == 1)
+        #expect((damaged.first?.offset ?? 1_000) < 100)
         #expect(
-            (harmed.first?.element ?? 1) ^ 1 == 1
-                << UInt8(((harmed.first?.element ?? 1) ^ 1).trailingZeroBitCount))
+            (damaged.first?.element ?? 1) ^ 1 == 1
+                << UInt8(((damaged.first?.element ?? 1) ^ 1).trailingZeroBitCount))
         #expect(!disk.rot("none", below: 100, from: &prng))
     }
 }
@@ -174,7 +174,7 @@ import Testing
             Issue.record("the other direction is cut, too")
             return
         }
-        #expect(!network.isWhole(0, 1))
+        #expect(!network.isUncut(0, 1))
     }
 
     @Test("a reopened link has a new epoch")

@@ -15,7 +15,7 @@ from ._errors import AttemptError, ParleyError, Unavailable
 
 #: The limit on buffered messages. Further ones are dropped, and refetched once the reader has
 #: caught up. Reading cannot pause, because the connection also carries responses and pings.
-_MOST_UNREAD = 1_000
+_MAX_UNREAD = 1_000
 
 
 @dataclass(frozen=True)
@@ -285,7 +285,7 @@ class Membership:
         last = self._position["since"] if epoch == self._position["epoch"] else 0
         if sequence <= last:
             return
-        if len(self._unread) >= _MOST_UNREAD:
+        if len(self._unread) >= _MAX_UNREAD:
             self._is_dropping = True
             return
         message = Message(

@@ -23,7 +23,7 @@ public final class AccessKeys {
     /// The identity providers by their `iss`.
     public let issuers: [String: Issuer]
     private let reader = JSONReader(maximumBytes: maximumLength)
-    private var remembered = RememberedTokens()
+    private var cache = TokenCache()
     /// The sum of the providers' `keyVersion` when `cache` was last cleared.
     private var keyVersions = 0
 
@@ -43,15 +43,15 @@ public final class AccessKeys {
     public func access(in token: [UInt8], at now: WallTime) throws(TokenError) -> Access {
         guard token.count <= Self.maximumLength else { throw .tooLong }
         let versions = issuers.values.reduce(0) { $0 + $1.keyVersion }
-        if versions != keyVersions { (remembered, keyVersions) = (RememberedTokens(), versions) }
+        if versions != keyVersions { (cache, keyVersions) = (TokenCache(), versions) }
         let access: Access
-        if let known = remembered.access(in: token) {
-            access = known
+        if let cached = cache.access(in: token) {
+            access = cached
         } else {
             access = try verified(token, at: now)
-            remembered.add(token, access)
+            cache.add(token, access)
         }
-        guard !access.isOver(at: now) else { throw .expired(access.expires, now: now) }
+        guard !access.isExpired(at: now) else { throw .expired(access.expires, now: now) }
         return access
     }
 
@@ -83,8 +83,8 @@ public final class AccessKeys {
         }
         guard let cluster else { throw .noClusterKey(issuer: name) }
         guard algorithm == "HS256" else { throw .algorithm(expected: "HS256") }
-        let code = hmacSHA256(key: Array(Self.key(of: name, cluster: cluster).utf8), signed)
-        guard signature.count == code.count, CRYPTO_memcmp(signature, code, 32) == 0 else {
+        let mac = hmacSHA256(key: Array(Self.key(of: name, cluster: cluster).utf8), signed)
+        guard signature.count == mac.count, CRYPTO_memcmp(signature, mac, 32) == 0 else {
             throw name.contains("://")
                 ? .unknownIssuer(name, similar: similarIssuer(to: name)) : .signature(issuer: name)
         }
@@ -115,7 +115,7 @@ public final class AccessKeys {
         guard let expires = try time("exp") else { throw .missing("exp") }
         let latest = now.milliseconds + Access.leeway.milliseconds
         if let start = try time("nbf"), start.milliseconds > latest {
-            throw .early(from: start, now: now)
+            throw .notYetValid(from: start, now: now)
         }
         // An invalid or future `iat` counts as missing, so that it cannot evade a revocation.
         let issued = (try? time("iat")).flatMap { $0.milliseconds <= latest ? $0 : nil }
@@ -197,7 +197,7 @@ public final class AccessKeys {
     /// An issuer's HS256 signing key: 64 hexadecimal digits. The key is the string itself, not the
     /// bytes that it encodes, because every JWT library accepts a string.
     public static func key(of issuer: String, cluster: EncryptionKey) -> String {
-        hexText(
+        hexString(
             hkdfSHA256(
                 key: cluster.bytes, salt: [], info: Array("access \(issuer)".utf8), length: 32))
     }

@@ -14,18 +14,18 @@ extension ChatJSON {
 
     /// The reply to a valid token. `access` is nil if the node does not require tokens.
     public static func authenticated(_ access: Access?, at now: WallTime) -> [UInt8] {
-        let rest = access.map { max(0, $0.expires.milliseconds - now.milliseconds) / 1_000 }
+        let expiresIn = access.map { max(0, $0.expires.milliseconds - now.milliseconds) / 1_000 }
         var text: [UInt8] = []
-        text.text(#"{"type":"authenticated","data":{"expires_in":"#, rest)
+        text.text(#"{"type":"authenticated","data":{"expires_in":"#, expiresIn)
         text.text(#","user":"#, access?.user)
         text.text("}}")
         return text
     }
 
     /// The reply to a rejected token.
-    public static func notAuthenticated(_ why: String) -> [UInt8] {
+    public static func notAuthenticated(_ reason: String) -> [UInt8] {
         var text: [UInt8] = []
-        text.text(#"{"type":"authenticate_error","data":{"error":"#, why)
+        text.text(#"{"type":"authenticate_error","data":{"error":"#, reason)
         text.text(#","error_code":"#, RequestError.unauthenticated.code)
         text.text("}}")
         return text

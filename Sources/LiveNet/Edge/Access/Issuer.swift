@@ -37,15 +37,15 @@ public final class Issuer: Sendable {
         _ signed: ArraySlice<UInt8>, _ signature: [UInt8], algorithm: String?, keyID: String?
     ) throws(TokenError) {
         let (keys, isCurrent) = state.withLock { $0 }
-        let named = keys.filter { keyID != nil && $0.id == keyID }
-        let candidates = named.isEmpty ? keys.filter { keyID == nil || $0.id == nil } : named
-        let fitting = candidates.filter { $0.algorithm.rawValue == algorithm }
-        if fitting.contains(where: { $0.signed(signed, signature) }) { return }
-        if named.isEmpty, IssuerKey.Algorithm(rawValue: algorithm ?? "") != nil {
+        let withID = keys.filter { keyID != nil && $0.id == keyID }
+        let candidates = withID.isEmpty ? keys.filter { keyID == nil || $0.id == nil } : withID
+        let withAlgorithm = candidates.filter { $0.algorithm.rawValue == algorithm }
+        if withAlgorithm.contains(where: { $0.verifies(signed, signature) }) { return }
+        if withID.isEmpty, IssuerKey.Algorithm(rawValue: algorithm ?? "") != nil {
             throw isCurrent ? .unknownKey(issuer: name, id: keyID) : .keysUnavailable(issuer: name)
         }
-        guard fitting.isEmpty else { throw .signature(issuer: name) }
-        let expected = Set((named.isEmpty ? keys : named).map(\.algorithm.rawValue)).sorted()
+        guard withAlgorithm.isEmpty else { throw .signature(issuer: name) }
+        let expected = Set((withID.isEmpty ? keys : withID).map(\.algorithm.rawValue)).sorted()
         throw .algorithm(
             expected: expected.isEmpty
                 ? "ES256, EdDSA or RS256" : expected.joined(separator: " or "))

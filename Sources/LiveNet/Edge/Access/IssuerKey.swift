@@ -6,9 +6,9 @@ public enum IssuerKeyError: String, Error, Equatable, Sendable, CustomStringConv
     case missing =
         "holds neither a JWK set nor a public key in PEM, which begins with -----BEGIN PUBLIC KEY-----"
     case certificate =
-        "holds a certificate: take the key out with openssl x509 -pubkey -noout -in FILE"
+        "holds a certificate: extract the key with openssl x509 -pubkey -noout -in FILE"
     /// A private key, which only the identity provider may have.
-    case secret = "holds a private key: take the public one with openssl pkey -pubout -in FILE"
+    case secret = "holds a private key: extract the public key with openssl pkey -pubout -in FILE"
     /// A JWK with private parameters, or a symmetric key.
     case secretJWK = "holds a JWK with a secret: only public keys belong here"
     case unsupported =
@@ -93,7 +93,7 @@ final class IssuerKey: Equatable, @unchecked Sendable {
     }
 
     /// True if `signature` is a valid signature of `bytes` under this key.
-    func signed(_ bytes: ArraySlice<UInt8>, _ signature: [UInt8]) -> Bool {
+    func verifies(_ bytes: ArraySlice<UInt8>, _ signature: [UInt8]) -> Bool {
         guard let signature = algorithm == .es256 ? Self.der(signature) : signature else {
             return false
         }
@@ -141,9 +141,9 @@ enum DER {
 /// HMAC with SHA-256 (RFC 2104): 32 bytes.
 public func hmacSHA256(key: [UInt8], _ bytes: some Collection<UInt8>) -> [UInt8] {
     let bytes = Array(bytes)
-    return [UInt8](unsafeUninitializedCapacity: 32) { code, count in
+    return [UInt8](unsafeUninitializedCapacity: 32) { mac, count in
         let result = EVP_Q_mac(
-            nil, "HMAC", nil, "SHA2-256", nil, key, key.count, bytes, bytes.count, code.baseAddress,
+            nil, "HMAC", nil, "SHA2-256", nil, key, key.count, bytes, bytes.count, mac.baseAddress,
             32, &count)
         precondition(result != nil && count == 32, "libcrypto cannot compute HMAC-SHA256")
     }

@@ -75,18 +75,18 @@ public struct IssuerPolicy: Sendable {
     ) throws(TokenError) -> (write: [Scope], read: [Scope])? {
         guard let rules else { return nil }
         let isUnverified = Self.hasUnverifiedEmail(claims)
-        let applying = rules.filter { rule in
+        let matching = rules.filter { rule in
             rule.conditions.allSatisfy {
                 $0.isMet(by: claims) && !(isUnverified && $0.path == ["email"])
             }
         }
-        guard !applying.isEmpty else {
+        guard !matching.isEmpty else {
             // Entra ID replaces more than 200 groups with one of these claims.
             throw .noRule(
                 lacksGroups: claims.has("hasgroups")
                     || claims.object("_claim_names")?.has("groups") == true)
         }
-        return (applying.flatMap(\.write), applying.flatMap(\.read))
+        return (matching.flatMap(\.write), matching.flatMap(\.read))
     }
 
     /// Some providers let anybody enter any email address (OpenID Connect Core, 5.1).

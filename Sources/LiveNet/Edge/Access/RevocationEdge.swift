@@ -13,7 +13,9 @@ public enum RevocationEdge: ServiceEdge {
     public static let routes = [
         HTTPRoute(
             "access.list", .get, "/access/revoked", "The callers whose tokens do not count",
-            answers: [HTTPAnswerForm(200, "all of them", #"{"revoked": [{"name": "web/ann"}]}"#)]
+            responses: [
+                HTTPResponseSpec(200, "all of them", #"{"revoked": [{"name": "web/ann"}]}"#)
+            ]
         ) { _ in ServiceMessage(Revocations.self, "", query: Nothing()) },
         HTTPRoute(
             "access.revoke", .post, "/access/revoked/{name}",
@@ -21,15 +23,15 @@ public enum RevocationEdge: ServiceEdge {
             [
                 "issued_before":
                     "now, or seconds since 1970: only tokens whose iat is not later, or missing"
-            ], body: .unread
+            ], body: .ignored
         ) { request throws(HTTPProblem) in
             try checkName(request.key)
             return ServiceMessage(Revocations.self, request.key, command: try revocation(request))
         },
         HTTPRoute(
             "access.allow", .delete, "/access/revoked/{name}", "Let them count again",
-            answers: [
-                HTTPAnswerForm(200, "done"), HTTPAnswerForm(404, "they were not revoked"),
+            responses: [
+                HTTPResponseSpec(200, "done"), HTTPResponseSpec(404, "they were not revoked"),
             ]
         ) { ServiceMessage(Revocations.self, $0.key, command: RevocationCommand.allow) },
     ]
@@ -116,7 +118,7 @@ public enum RevocationEdge: ServiceEdge {
     }
 
     public static func response(
-        _ answer: ServiceMessage, in context: AnswerContext
+        _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         switch answer.answer(of: Revocations.self) {
         case .names(let names, let times)?:

@@ -6,25 +6,25 @@ extension Scope {
     ]
 
     /// Why an entry would grant nothing, and how to correct it.
-    public struct Mistake: Error, CustomStringConvertible {
+    public struct ParseError: Error, CustomStringConvertible {
         public let description: String
     }
 
     /// Strictly parses an entry written by an operator. In a token, invalid entries are ignored.
-    public init(checking text: String) throws(Mistake) {
+    public init(checking text: String) throws(ParseError) {
         let forms =
             "give lock:a for one, lock*:a for all that begin with a, lock*: for all, or * for "
             + "everything"
         guard let scope = Scope(text), !scope.name.hasSuffix("*") else {
-            throw Mistake(description: forms)
+            throw ParseError(description: forms)
         }
         guard scope.kind == "*" || Self.kinds.contains(scope.kind) else {
-            throw Mistake(
+            throw ParseError(
                 description: "there is no '\(scope.kind)', only "
                     + Self.kinds.joined(separator: ", "))
         }
         guard scope.isPrefix || !scope.name.isEmpty else {
-            throw Mistake(description: "the name is missing; \(forms)")
+            throw ParseError(description: "the name is missing; \(forms)")
         }
         self = scope
     }

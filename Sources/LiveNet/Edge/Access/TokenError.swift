@@ -32,7 +32,7 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
     /// The token is for other services.
     case audience(expected: [String])
     /// The token's `nbf` is in the future.
-    case early(from: WallTime, now: WallTime)
+    case notYetValid(from: WallTime, now: WallTime)
     case expired(WallTime, now: WallTime)
 
     /// The provider whose latest keys might verify the token; nil if no key would help.
@@ -53,7 +53,7 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
             "the token must be signed with \(expected), and its header must say so"
         case .critical: "the token's header has `crit`, which is not supported"
         case .missing(let claim): "the token has no `\(claim)`"
-        case .invalid(let claim, let right): "the token's `\(claim)` must be \(right)"
+        case .invalid(let claim, let requirement): "the token's `\(claim)` must be \(requirement)"
         case .unknownIssuer(let issuer, let similar):
             "the issuer \(Self.quoted(issuer)) is not in ACCESS_ISSUERS"
                 + (similar.map { ", which has \(Self.quoted($0)): the names must be identical" }
@@ -76,7 +76,7 @@ public enum TokenError: Error, Equatable, Sendable, CustomStringConvertible {
         case .audience(let expected):
             "the token is for another service: its `aud` must be "
                 + expected.map { "`\($0)`" }.joined(separator: " or ")
-        case .early(let start, let now):
+        case .notYetValid(let start, let now):
             "the token is valid from \(CivilTime(start).text); here it is \(CivilTime(now).text)"
         case .expired(let end, let now):
             "the token expired at \(CivilTime(end).text); here it is \(CivilTime(now).text)"

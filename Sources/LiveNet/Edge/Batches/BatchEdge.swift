@@ -21,20 +21,21 @@ public enum BatchEdge: ServiceEdge {
             "Do several operations or none",
             body: .object(
                 #"{"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]}"#),
-            answers: [
-                HTTPAnswerForm(200, "all is done", #"{"status": "all done", "answers": [{}]}"#),
-                HTTPAnswerForm(409, "nothing is done: an operation could not be"),
-                HTTPAnswerForm(422, "the Idempotency-Key came with another request"),
+            responses: [
+                HTTPResponseSpec(200, "all is done", #"{"status": "all done", "answers": [{}]}"#),
+                HTTPResponseSpec(409, "nothing is done: an operation could not be"),
+                HTTPResponseSpec(422, "the Idempotency-Key came with another request"),
             ], request: commands)
     ]
 
     /// The maximum number of operations in a batch that acquire locks or receive messages
     /// (`Batch.isValid`).
-    private static let mostTaking = 8
+    private static let maxGrants = 8
 
-    private static func commands(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try asked.parseObject("{\"operations\": [...]}")
-        let reader = asked.reader
+    private static func commands(_ batchRequest: RouteRequest) throws(HTTPProblem) -> ServiceMessage
+    {
+        try batchRequest.parseObject("{\"operations\": [...]}")
+        let reader = batchRequest.reader
         let texts = reader.map("operations") { reader.rootText }
         guard let operations = texts, !operations.isEmpty else {
             throw HTTPProblem(
@@ -48,15 +49,15 @@ public enum BatchEdge: ServiceEdge {
                     + "\(operations.count).")
         }
         var commands: [ServiceMessage] = []
-        for (place, operation) in operations.enumerated() {
-            commands.append(try command(operation, place, asked))
+        for (index, operation) in operations.enumerated() {
+            commands.append(try command(operation, index, batchRequest))
         }
-        let taking = commands.count { Services.traits(of: $0).gives }
-        guard taking <= mostTaking else {
+        let grantCount = commands.count { Services.traits(of: $0).grantsResource }
+        guard grantCount <= maxGrants else {
             throw HTTPProblem(
                 .badRequest, "Too many operations",
-                "At most \(mostTaking) operations of a batch can take a lock or messages, and here "
-                    + "\(taking) do.")
+                "At most \(maxGrants) operations of a batch can take a lock or messages, and here "
+                    + "\(grantCount) do.")
         }
         return ServiceMessage(Batch(commands))
     }
@@ -64,50 +65,52 @@ public enum BatchEdge: ServiceEdge {
     /// Routes one operation as if it were a separate request. Besides `method`, `path` and `body`,
     /// it may have conditions and parameters.
     private static func command(
-        _ text: [UInt8], _ place: Int, _ asked: RouteRequest
+        _ text: [UInt8], _ index: Int, _ batchRequest: RouteRequest
     ) throws(HTTPProblem) -> ServiceMessage {
-        func wrong(_ why: String) -> HTTPProblem {
-            HTTPProblem(.badRequest, "Invalid operation", "Operation \(place): \(why)")
+        func invalid(_ reason: String) -> HTTPProblem {
+            HTTPProblem(.badRequest, "Invalid operation", "Operation \(index): \(reason)")
         }
-        var parts: [String: SaidName] = [:]
-        var others: [SaidName] = []
-        for part in SaidName.all(in: text) ?? [] where !part.isNull {
+        var parts: [String: RequestParameter] = [:]
+        var others: [RequestParameter] = []
+        for part in RequestParameter.all(in: text) ?? [] where !part.isNull {
             let meaning = FieldNames.meaning(of: part.name, among: ["method", "path", "body"])
             guard case .known(let name) = meaning else {
                 // `headers` holds what would be the header fields of a separate request.
-                let fields = part.name == "headers" ? SaidName.all(in: part.value) : nil
+                let fields = part.name == "headers" ? RequestParameter.all(in: part.value) : nil
                 others += fields ?? [part]
                 continue
             }
             guard parts.updateValue(part, forKey: name) == nil else {
-                throw wrong("\"\(name)\" is there twice.")
+                throw invalid("\"\(name)\" is there twice.")
             }
         }
         let path = parts["path"]?.text ?? ""
         guard let method = parts["method"].flatMap({ HTTPMethod(rawValue: $0.text.uppercased()) }),
             !path.isEmpty, let target = try? HTTPTarget(path)
-        else { throw wrong("it needs a \"method\" such as POST and a \"path\".") }
+        else { throw invalid("it needs a \"method\" such as POST and a \"path\".") }
         let request = HTTPRequest(
             method: method, target: path, body: parts["body"]?.value ?? [])
         let found: ServiceRequest?
         do throws(HTTPProblem) {
-            found = try ServiceRoutes.ask(request, target, asked.reader, others).asked
+            found = try ServiceRoutes.match(request, target, batchRequest.reader, others).request
         } catch {
-            throw wrong(error.detail)
+            throw invalid(error.detail)
         }
         guard let found, !found.message.isQuery, found.message.batch == nil else {
-            throw wrong(
-                ServiceRoutes.advice(method, target)
+            throw invalid(
+                ServiceRoutes.hint(method, target)
                     ?? "\(method.name) \(path) changes no lock, queue or value.")
         }
         // A proxy that blocks `/members` would not block a batch.
         guard found.message.service != Members.number else {
-            throw wrong("members are changed one at a time, at /members.")
+            throw invalid("members are changed one at a time, at /members.")
         }
-        guard Services.traits(of: found.message).patience == .zero else {
-            throw wrong("nothing in a batch can wait.")
+        guard Services.traits(of: found.message).maxWait == .zero else {
+            throw invalid("nothing in a batch can wait.")
         }
-        asked.names.list += found.ignored.map { "operations[\(place)].\($0)" }
+        batchRequest.ignoredNames.list += found.unknownParameters.map {
+            "operations[\(index)].\($0)"
+        }
         return found.message
     }
 
@@ -139,20 +142,20 @@ public enum BatchEdge: ServiceEdge {
 
     /// The response of each operation, or that of the one that stopped the batch.
     public static func response(
-        _ answer: ServiceMessage, in context: AnswerContext
+        _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         let commands = context.request.batch?.commands ?? []
-        func single(_ answer: ServiceMessage, _ place: Int) -> HTTPResponse {
+        func single(_ answer: ServiceMessage, _ index: Int) -> HTTPResponse {
             var context = context
-            if commands.indices.contains(place) { context.request = commands[place] }
+            if commands.indices.contains(index) { context.request = commands[index] }
             return edge(of: answer.service).response(answer, in: context)
         }
-        func stopped(_ place: Int, _ response: HTTPResponse) -> HTTPResponse {
+        func stopped(_ index: Int, _ response: HTTPResponse) -> HTTPResponse {
             HTTPProblem(
                 .conflict, "Nothing was done",
-                "Operation \(place) could not be done, so none was. \"answer\" says why."
+                "Operation \(index) could not be done, so none was. \"answer\" says why."
             ).response {
-                $0.field("operation", place)
+                $0.field("operation", index)
                 $0.key("answer")
                 $0.raw(response.body)
             }
@@ -163,16 +166,16 @@ public enum BatchEdge: ServiceEdge {
                 $0.field("status", "all done")
                 $0.key("answers")
                 $0.beginArray()
-                for (place, answer) in answers.enumerated() {
-                    let body = single(answer, place).body
+                for (index, answer) in answers.enumerated() {
+                    let body = single(answer, index).body
                     // Deleting an image returns 204, without a body.
                     if body.isEmpty { $0.null() } else { $0.raw(body) }
                 }
                 $0.endArray()
             }
-        case .stopped(let place, let answer)?: return stopped(place, single(answer, place))
-        case .refused(let place, let refusal)?:
-            return stopped(place, HTTPProblem(RequestError(refusal)).response)
+        case .stopped(let index, let answer)?: return stopped(index, single(answer, index))
+        case .refused(let index, let refusal)?:
+            return stopped(index, HTTPProblem(RequestError(refusal)).response)
         case .keyReused?:
             return HTTPProblem(
                 HTTPStatus(422), "Key used before",

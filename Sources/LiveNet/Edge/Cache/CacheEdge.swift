@@ -10,43 +10,44 @@ public enum CacheEdge: ServiceEdge {
 
     public static let routes = [
         HTTPRoute(
-            "cache.get", .get, "/cache/{key}", "Read a value", fields: HTTPRoute.known,
-            answers: [
-                HTTPAnswerForm(
+            "cache.get", .get, "/cache/{key}", "Read a value", fields: HTTPRoute.readConditions,
+            responses: [
+                HTTPResponseSpec(
                     200, "the value",
                     #"{"key": "page", "data": null, "source": "cache (LRU)", "version": 17}"#,
                     fields: ["ETag", "Age"]),
-                HTTPAnswerForm(304, "it is still the one of If-None-Match", type: nil),
-                HTTPAnswerForm(404, "there is no value"),
+                HTTPResponseSpec(304, "it is still the one of If-None-Match", type: nil),
+                HTTPResponseSpec(404, "there is no value"),
             ]
         ) { .cached($0.key) },
         HTTPRoute(
             "cache.set", .post, "/cache/{key}", "Write a value",
             ["ttl": "the value ends after so many seconds; never if missing"],
-            fields: HTTPRoute.conditions, body: .object(#"{"data": "any JSON value"}"#),
-            answers: [
-                HTTPAnswerForm(
+            fields: HTTPRoute.writeConditions, body: .object(#"{"data": "any JSON value"}"#),
+            responses: [
+                HTTPResponseSpec(
                     200, "it is written",
                     #"{"status": "data updated", "key": "page", "new_data": null, "version": 17}"#,
                     fields: ["ETag"]),
-                HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
+                HTTPResponseSpec(412, "the condition is not met", fields: ["ETag"]),
             ], request: write),
         HTTPRoute(
-            "cache.delete", .delete, "/cache/{key}", "Remove a value", fields: HTTPRoute.conditions,
-            answers: [
-                HTTPAnswerForm(
+            "cache.delete", .delete, "/cache/{key}", "Remove a value",
+            fields: HTTPRoute.writeConditions,
+            responses: [
+                HTTPResponseSpec(
                     200, "there is no value now", #"{"status": "data deleted", "key": "page"}"#),
-                HTTPAnswerForm(404, "there was none"),
-                HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
+                HTTPResponseSpec(404, "there was none"),
+                HTTPResponseSpec(412, "the condition is not met", fields: ["ETag"]),
             ]
-        ) { asked throws(HTTPProblem) in
-            try asked.expectNoBody()
-            return .cache(asked.key, .remove(ifVersion: try asked.expectedVersion()))
+        ) { request throws(HTTPProblem) in
+            try request.expectNoBody()
+            return .cache(request.key, .remove(ifVersion: try request.expectedVersion()))
         },
         HTTPRoute(
             "cache.invalidate", .post, "/cache/invalidate/{key}",
             "For clients of older systems: no copy is ever out of date here, so nothing is dropped",
-            body: .unread
+            body: .ignored
         ) { ServiceMessage(Cache.self, $0.key, query: CacheQuery.invalidation) },
         HTTPRoute(
             "cache.list", .get, "/cache", "All keys, without their values",
@@ -58,9 +59,9 @@ public enum CacheEdge: ServiceEdge {
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         switch message.command(to: Cache.self) {
-        case .put(let value, let version, let life)?:
+        case .put(let value, let version, let lifetime)?:
             HTTPRequest(
-                .post, "cache", message.key, query: ["ttl": life.map(secondsText)],
+                .post, "cache", message.key, query: ["ttl": lifetime.map(secondsText)],
                 body: Array("{\"data\":".utf8) + value + Array("}".utf8)
             ).ifVersion(version)
         case .remove(let version)?: HTTPRequest(.delete, "cache", message.key).ifVersion(version)
@@ -70,25 +71,25 @@ public enum CacheEdge: ServiceEdge {
         }
     }
 
-    private static func write(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try asked.parseObject("{\"data\": ...}")
-        guard let value = asked.reader.text("data") else {
+    private static func write(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try request.parseObject("{\"data\": ...}")
+        guard let value = request.reader.text("data") else {
             throw HTTPProblem(
                 .badRequest, "No data", "The body must be {\"data\": ...} with any JSON value.")
         }
-        guard value.count <= Cache.longestValue else {
+        guard value.count <= Cache.maxValueBytes else {
             throw HTTPProblem(HTTPStatus(413), "Too large", "A value has 1 MiB at the most.")
         }
-        let life: Interval? =
-            asked["ttl"] == nil
-            ? nil : try asked.seconds("ttl", .zero, Cache.shortestLife...Cache.longestLife)
+        let lifetime: Interval? =
+            request["ttl"] == nil
+            ? nil : try request.seconds("ttl", .zero, Cache.minLifetime...Cache.maxLifetime)
         return .cache(
-            asked.key, .put(value, ifVersion: try asked.expectedVersion(), life: life))
+            request.key, .put(value, ifVersion: try request.expectedVersion(), life: lifetime))
     }
 
     /// The value, the result of a change, or 412 with the current version.
     public static func response(
-        _ answer: ServiceMessage, in context: AnswerContext
+        _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         let key = answer.key
         switch answer.answer(of: Cache.self) {
@@ -98,7 +99,7 @@ public enum CacheEdge: ServiceEdge {
                 $0.key("data")
                 $0.stored(value.bytes)
                 $0.field(
-                    "source", context.isAlone ? "cache (LRU)" : "database (cached for future)")
+                    "source", context.isLocalRead ? "cache (LRU)" : "database (cached for future)")
                 $0.field("cache_state", "S")
                 $0.field("version", value.version)
             }.tagged(value.version)

@@ -42,7 +42,7 @@ public final class Checksum {
     public func add(_ bytes: [UInt8]) { EVP_DigestUpdate(context, bytes, bytes.count) }
 
     /// True if the checksum matches. Read it only once, after adding the last bytes.
-    public var isRight: Bool {
+    public var matches: Bool {
         var length: UInt32 = 0
         let digest = [UInt8](unsafeUninitializedCapacity: 64) { bytes, count in
             EVP_DigestFinal_ex(context, bytes.baseAddress, &length)

@@ -26,37 +26,38 @@ public enum ImageEdge: ServiceEdge {
                 "Upload-Metadata": "filename and its value in Base64",
                 "Upload-Checksum": "of the bytes in the body: sha256 and the checksum in Base64",
             ], body: .bytes(bytesType),
-            answers: [
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(
                     201, "the upload is begun",
                     fields: ["Location", "Upload-Offset", "Upload-Expires"], type: nil),
-                HTTPAnswerForm(413, "the image is too large"),
-                HTTPAnswerForm(415, "the body has another type"),
-            ], request: make),
+                HTTPResponseSpec(413, "the image is too large"),
+                HTTPResponseSpec(415, "the body has another type"),
+            ], request: create),
         HTTPRoute(
             "image.progress", .head, "/images/{id}", "How far an upload has come",
-            answers: [
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(
                     200, "so far",
                     fields: [
                         "Upload-Offset", "Upload-Length", "Upload-Metadata", "Upload-Expires",
                     ],
                     type: nil),
-                HTTPAnswerForm(404, "there is no such upload or image", type: nil),
-                HTTPAnswerForm(423, "nobody can tell now; ask again", type: nil),
+                HTTPResponseSpec(404, "there is no such upload or image", type: nil),
+                HTTPResponseSpec(423, "nobody can tell now; ask again", type: nil),
             ]
         ) { .images(.state, $0.key) },
         HTTPRoute(
             "image.delete", .delete, "/images/{id}", "Remove an image, or end its upload",
-            answers: [
-                HTTPAnswerForm(204, "it is gone", type: nil), HTTPAnswerForm(404, "there is none"),
+            responses: [
+                HTTPResponseSpec(204, "it is gone", type: nil),
+                HTTPResponseSpec(404, "there is none"),
             ]
         ) { .image($0.key, .remove) },
         HTTPRoute(
             "image.list", .get, "/images", "All images that are whole, or all unfinished uploads",
             ["after": "begin with this id", "unfinished": "true for unfinished uploads"]
-        ) { asked throws(HTTPProblem) in
-            .images(try asked.flag("unfinished") ? .uploads : .list, asked["after"] ?? "")
+        ) { request throws(HTTPProblem) in
+            .images(try request.flag("unfinished") ? .uploads : .list, request["after"] ?? "")
         },
     ]
 
@@ -90,11 +91,11 @@ public enum ImageEdge: ServiceEdge {
         fields.mediaType == bytesType
     }
 
-    private static func make(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        let fields = asked.request.fields
+    private static func create(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        let fields = request.http.fields
         if !hasBytes(fields) {
             // Some clients send an empty object instead of no body.
-            guard (try? asked.expectNoBody()) != nil else {
+            guard (try? request.expectNoBody()) != nil else {
                 throw HTTPProblem(
                     .unsupportedMediaType, "Another type",
                     "The bytes of an image have the type \(bytesType), here and in PATCH. Forms are not "
@@ -112,10 +113,10 @@ public enum ImageEdge: ServiceEdge {
         guard let text = fields["upload-length"], let length = UInt64(text) else {
             throw .invalid("Upload-Length", "Say in Upload-Length how many bytes will come.")
         }
-        guard length <= Images.longestImage else {
+        guard length <= Images.maxLength else {
             throw HTTPProblem(
                 .contentTooLarge, "The image is too large",
-                "An image has at most \(Images.longestImage) bytes.")
+                "An image has at most \(Images.maxLength) bytes.")
         }
         if hasBytes(fields), let count = fields["content-length"].flatMap({ UInt64($0) }) {
             guard count <= length else {
@@ -132,14 +133,14 @@ public enum ImageEdge: ServiceEdge {
         }
         let name = values["filename"] ?? values["name"] ?? ""
         return .image(
-            hexText(randomBytes(16)),
+            hexString(randomBytes(16)),
             .make(
                 NewImage(
                     length: length, name: String(name.prefix(200)), metadata: metadata, at: .now)))
     }
 
     public static func response(
-        _ answer: ServiceMessage, in context: AnswerContext
+        _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         let id = answer.key
         switch answer.answer(of: Images.self) {
@@ -148,12 +149,13 @@ public enum ImageEdge: ServiceEdge {
                 HTTPStatus(201),
                 fields: [
                     "Location": "/images/\(id)", "Upload-Offset": "0",
-                    "Upload-Expires": date(in: Images.life),
+                    "Upload-Expires": date(in: Images.uploadExpiry),
                 ])
         case .state(let view)?:
             // Only HEAD sends this query. For a complete image it gets the header fields of GET.
             var response =
-                view.isWhole ? view.head(range: nil, known: nil).0 : HTTPResponse(.ok, fields: [:])
+                view.isComplete
+                ? view.head(range: nil, known: nil).0 : HTTPResponse(.ok, fields: [:])
             response.fields.append("Cache-Control", "no-store")
             response.fields.append("Upload-Offset", "\(view.offset)")
             response.fields.append("Upload-Length", "\(view.length)")
@@ -203,13 +205,13 @@ public enum ImageEdge: ServiceEdge {
     }
 
     /// True for requests about images.
-    public static func isMeant(by request: HTTPRequest) -> Bool {
+    public static func isAddressed(by request: HTTPRequest) -> Bool {
         request.target.hasPrefix("/images")
     }
 
     /// Classifies a request for the header fields of its responses.
     static func subject(of request: HTTPRequest) -> HTTPSubject {
-        guard isMeant(by: request) else { return .other }
+        guard isAddressed(by: request) else { return .other }
         let isUpload = request.method == .head && request.fields["tus-resumable"] != nil
         return isUpload ? .upload : .images
     }
@@ -224,22 +226,22 @@ public enum ImageEdge: ServiceEdge {
     ]
 
     /// The server's capabilities, for OPTIONS.
-    public static var abilities: KeyValuePairs<String, String> {
+    public static var capabilities: KeyValuePairs<String, String> {
         [
             "Access-Control-Allow-Methods": "GET, HEAD, POST, PATCH, DELETE, OPTIONS",
-            "Access-Control-Allow-Headers": WelcomePages.allowedHeaders,
+            "Access-Control-Allow-Headers": AllowedOrigins.allowedHeaders,
             "Access-Control-Max-Age": "86400",
             "Tus-Extension": "creation,creation-with-upload,termination,expiration,checksum",
             "Tus-Checksum-Algorithm": Checksum.names.joined(separator: ","),
-            "Tus-Max-Size": "\(Images.longestImage)",
+            "Tus-Max-Size": "\(Images.maxLength)",
         ]
     }
 }
 
-extension HTTPErrand {
+extension HTTPAction {
     /// The action for a request that uploads or downloads image bytes; nil for any other request.
-    static func ofImage(_ request: HTTPRequest) throws(HTTPProblem) -> HTTPErrand? {
-        guard ImageEdge.isMeant(by: request) else { return nil }
+    static func ofImage(_ request: HTTPRequest) throws(HTTPProblem) -> HTTPAction? {
+        guard ImageEdge.isAddressed(by: request) else { return nil }
         if let version = request.fields["tus-resumable"], version != ImageEdge.version,
             request.method != .options
         {
@@ -254,7 +256,8 @@ extension HTTPErrand {
         guard names.count == 1, let id = names.first else { return nil }
         guard request.method == .patch else {
             return .download(
-                id: id, range: request.fields["range"], known: request.fields["if-none-match"])
+                id: id, range: request.fields["range"], ifNoneMatch: request.fields["if-none-match"]
+            )
         }
         guard ImageEdge.hasBytes(request.fields) else {
             throw HTTPProblem(
@@ -267,6 +270,6 @@ extension HTTPErrand {
                 "Say in Upload-Offset where the bytes belong; HEAD tells how far the upload is.")
         }
         return .upload(
-            id: id, offset: offset, isChecked: try Checksum.read(request.fields) != nil)
+            id: id, offset: offset, hasChecksum: try Checksum.read(request.fields) != nil)
     }
 }

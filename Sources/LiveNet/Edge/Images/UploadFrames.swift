@@ -9,9 +9,9 @@ public enum UploadFrameError: Error, CustomStringConvertible {
 
     public var description: String {
         switch self {
-        case .length(let count): "a frame of \(count) bytes cannot be"
-        case .key: "its frames do not open: it has another ENCRYPTION_KEY, or knows none"
-        case .text: "its frame has no message that is known here"
+        case .length(let count): "a frame of \(count) bytes is out of range"
+        case .key: "its frames cannot be decrypted: it has another ENCRYPTION_KEY, or none"
+        case .text: "its frame does not contain a valid message"
         }
     }
 }
@@ -27,22 +27,22 @@ public enum UploadFrameError: Error, CustomStringConvertible {
 /// only the image is kept. Nothing is used until the tag at the end of the frame has been verified.
 public final class UploadFrames {
     /// The maximum length of a frame, in bytes.
-    public static let longest = 100 << 20
-    private static let ends = 12 + 16
+    public static let maxLength = 100 << 20
+    private static let overhead = 12 + 16
 
     private let cipher: MessageCipher
     private let reader = JSONReader()
     /// The received part of the header or of the tag.
     private var part: [UInt8] = []
     /// The number of ciphertext bytes still to come; nil until the header is complete.
-    private var left: Int?
+    private var remaining: Int?
     private var scanner = NumberScanner()
 
     public init(_ key: EncryptionKey) { cipher = MessageCipher(key: key.bytes, seals: false) }
 
     /// The memory used by the partial frame.
     public var heldBytes: Int { scanner.numbers.count + scanner.text.count }
-    public var isUnfinished: Bool { left != nil || !part.isEmpty }
+    public var hasPartialFrame: Bool { remaining != nil || !part.isEmpty }
 
     /// Processes received bytes, and returns the messages that they complete.
     public func receive(
@@ -51,12 +51,12 @@ public final class UploadFrames {
         var messages: [UploadMessage] = []
         var rest = bytes[...]
         while !rest.isEmpty {
-            if let count = left, count > 0 {
+            if let count = remaining, count > 0 {
                 let taken = min(count, rest.count)
                 decrypt(UnsafeRawBufferPointer(rebasing: rest.prefix(taken)))
-                guard !scanner.isWrong else { throw .key }
+                guard !scanner.isInvalid else { throw .key }
                 rest = rest.dropFirst(taken)
-                left = count - taken
+                remaining = count - taken
                 continue
             }
             // The header and the tag have 16 bytes each.
@@ -64,7 +64,7 @@ public final class UploadFrames {
             part += taken
             rest = rest.dropFirst(taken.count)
             guard part.count == 16 else { continue }
-            if left == nil { try begin() } else { messages.append(try finish()) }
+            if remaining == nil { try begin() } else { messages.append(try finish()) }
             part = []
         }
         return messages
@@ -72,8 +72,8 @@ public final class UploadFrames {
 
     private func begin() throws(UploadFrameError) {
         let length = part[..<4].reduce(0) { $0 << 8 | Int($1) }
-        guard length > Self.ends, length <= Self.longest else { throw .length(length) }
-        left = length - Self.ends
+        guard length > Self.overhead, length <= Self.maxLength else { throw .length(length) }
+        remaining = length - Self.overhead
         scanner = NumberScanner()
         cipher.begin(nonce: Array(part[4...]))
     }
@@ -84,16 +84,16 @@ public final class UploadFrames {
             cipher.update(start, bytes.count, to: buffer.baseAddress)
             count = bytes.count
         }
-        scanner.take(plain)
+        scanner.scan(plain)
     }
 
     private func finish() throws(UploadFrameError) -> UploadMessage {
-        left = nil
+        remaining = nil
         guard cipher.end(tag: &part) else { throw .key }
         let scanned = scanner
         scanner = NumberScanner()
         guard (try? reader.parse(scanned.text)) != nil else { throw .text }
-        if reader.rootString == "QueryLeader" { return .whoLeads }
+        if reader.rootString == "QueryLeader" { return .leaderQuery }
         guard reader.kind("EncryptRequest") == .object else { return .other }
         guard let id = reader.string("EncryptRequest", "req_id") else { throw .text }
         return .image(
@@ -126,37 +126,37 @@ private struct NumberScanner {
     private(set) var text: [UInt8] = []
     private(set) var numbers: [UInt8] = []
     /// True if the array has something other than numbers from 0 to 255, or if the rest of the text is too long.
-    private(set) var isWrong = false
-    private var isInside = false
+    private(set) var isInvalid = false
+    private var isInArray = false
     private var number: Int?
 
     private static let name = Array("\"image_bytes\":".utf8)
     /// The limit for the JSON without the numbers, which has only a few fields.
-    private static let longestText = 64 << 10
+    private static let maxTextBytes = 64 << 10
 
-    mutating func take(_ bytes: [UInt8]) {
+    mutating func scan(_ bytes: [UInt8]) {
         for byte in bytes {
-            guard isInside else {
+            guard isInArray else {
                 text.append(byte)
-                if byte == UInt8(ascii: "["), endsWithName { isInside = true }
+                if byte == UInt8(ascii: "["), endsWithName { isInArray = true }
                 continue
             }
             switch byte {
             case UInt8(ascii: "0")...UInt8(ascii: "9"):
                 number = (number ?? 0) * 10 + Int(byte - UInt8(ascii: "0"))
-                if number ?? 0 > 255 { isWrong = true }
+                if number ?? 0 > 255 { isInvalid = true }
             case UInt8(ascii: ","), UInt8(ascii: "]"):
                 if let number { numbers.append(UInt8(truncatingIfNeeded: number)) }
                 number = nil
                 guard byte == UInt8(ascii: "]") else { continue }
                 text.append(byte)
-                isInside = false
+                isInArray = false
             case UInt8(ascii: " "), UInt8(ascii: "\n"): break
-            default: isWrong = true
+            default: isInvalid = true
             }
-            if isWrong { return }
+            if isInvalid { return }
         }
-        isWrong = text.count > Self.longestText
+        isInvalid = text.count > Self.maxTextBytes
     }
 
     private var endsWithName: Bool {

@@ -18,36 +18,39 @@ public enum LockEdge: ServiceEdge {
                 "wait": "how many seconds to wait for it; 0 if missing",
                 "timeout": "the same as wait", "owner": "who takes it",
             ],
-            answers: [
-                HTTPAnswerForm(200, "you have the lock", grantExample),
-                HTTPAnswerForm(409, "a deadlock, or the lease ended before the answer: ask again"),
-                HTTPAnswerForm(423, "others have it"),
+            responses: [
+                HTTPResponseSpec(200, "you have the lock", grantExample),
+                HTTPResponseSpec(
+                    409, "a deadlock, or the lease ended before the answer: ask again"),
+                HTTPResponseSpec(423, "others have it"),
             ]
-        ) { asked throws(HTTPProblem) in .lock(asked.key, .acquire(try wish(asked))) },
+        ) { request throws(HTTPProblem) in .lock(request.key, .acquire(try options(request))) },
         HTTPRoute(
             "lock.renew", .put, "/lock/{name}", "Renew a lock",
             ["token": "came when it was taken", "ttl": "seconds from now on; 60 if missing"],
             fields: tokenField,
-            answers: [HTTPAnswerForm(200, "you have it for longer", grantExample)] + noLongerHeld
-        ) { asked throws(HTTPProblem) in
-            guard let fence = try token(asked) else {
+            responses: [HTTPResponseSpec(200, "you have it for longer", grantExample)]
+                + noLongerHeld
+        ) { request throws(HTTPProblem) in
+            guard let fence = try token(request) else {
                 throw HTTPProblem(
                     .badRequest, "No token",
                     "Add ?token= with the token that came when the lock was acquired.")
             }
-            return .lock(asked.key, .renew(fence: fence, lease: try lease(asked)))
+            return .lock(request.key, .renew(fence: fence, lease: try lease(request)))
         },
         HTTPRoute(
             "lock.release", .delete, "/lock/{name}", "Give a lock back",
             ["token": "came when it was taken"],
             fields: tokenField,
-            answers: [
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(
                     200, "it is given back",
                     #"{"status": "lock released", "lock_name": "report", "released_by": "ann", "granted_to": []}"#
                 )
             ] + noLongerHeld
-        ) { asked throws(HTTPProblem) in .lock(asked.key, .release(fence: try token(asked))) },
+        ) { request throws(HTTPProblem) in .lock(request.key, .release(fence: try token(request)))
+        },
         HTTPRoute(
             "lock.get", .get, "/lock/{name}", "Who holds a lock",
             [
@@ -66,42 +69,43 @@ public enum LockEdge: ServiceEdge {
         #"{"status": "lock acquired", "lock_name": "report", "lock_type": "exclusive", "owner": "ann", "#
         + #""token": "17", "fence": 17, "expires_in": 59.9, "leader": "node2"}"#
     private static let noLongerHeld = [
-        HTTPAnswerForm(404, "nobody has the lock"),
-        HTTPAnswerForm(409, "it is not held with this token any more"),
+        HTTPResponseSpec(404, "nobody has the lock"),
+        HTTPResponseSpec(409, "it is not held with this token any more"),
     ]
 
-    private static let usualLease = Interval.seconds(60)
+    private static let defaultLease = Interval.seconds(60)
 
-    private static func wish(_ asked: RouteRequest) throws(HTTPProblem) -> LockWish {
+    private static func options(_ request: RouteRequest) throws(HTTPProblem) -> AcquireOptions {
         let isShared: Bool
-        switch asked["lock_type"] ?? "exclusive" {
+        switch request["lock_type"] ?? "exclusive" {
         case "exclusive": isShared = false
         case "shared": isShared = true
         default:
             throw .invalid("lock_type", "lock_type must be exclusive or shared.")
         }
-        let owner = asked["owner"] ?? ""
+        let owner = request["owner"] ?? ""
         guard owner.isEmpty || TextRules.isName(owner) else {
             throw .invalid("owner", "The owner is too long or has control characters.")
         }
-        if owner.isEmpty { asked.ignore("owner") }
-        let timeout = try asked.seconds("timeout", .zero, .zero...Locks.longestWait)
-        let wait = try asked.seconds("wait", timeout, .zero...Locks.longestWait)
-        guard asked["timeout"] == nil || timeout == wait else {
+        if owner.isEmpty { request.ignore("owner") }
+        let timeout = try request.seconds("timeout", .zero, .zero...Locks.maxWait)
+        let wait = try request.seconds("wait", timeout, .zero...Locks.maxWait)
+        guard request["timeout"] == nil || timeout == wait else {
             throw .invalid("timeout", "timeout is the same as wait; send only one of them.")
         }
-        return LockWish(owner: owner, isShared: isShared, lease: try lease(asked), wait: wait)
+        return AcquireOptions(
+            owner: owner, isShared: isShared, lease: try lease(request), wait: wait)
     }
 
-    private static func lease(_ asked: RouteRequest) throws(HTTPProblem) -> Interval {
-        try asked.expectNoBody()
-        return try asked.seconds("ttl", usualLease, Locks.shortestLease...Locks.longestLease)
+    private static func lease(_ request: RouteRequest) throws(HTTPProblem) -> Interval {
+        try request.expectNoBody()
+        return try request.seconds("ttl", defaultLease, Locks.minLease...Locks.maxLease)
     }
 
-    private static func token(_ asked: RouteRequest) throws(HTTPProblem) -> UInt64? {
-        try asked.expectNoBody()
-        let field = asked.request.fields["lock-token"]
-        guard let text = asked["token"] ?? field else { return nil }
+    private static func token(_ request: RouteRequest) throws(HTTPProblem) -> UInt64? {
+        try request.expectNoBody()
+        let field = request.http.fields["lock-token"]
+        guard let text = request["token"] ?? field else { return nil }
         guard field ?? text == text else {
             throw .invalid("token", "token and Lock-Token differ; send only one of them.")
         }
@@ -114,12 +118,13 @@ public enum LockEdge: ServiceEdge {
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let name = message.key
         switch message.command(to: Locks.self) {
-        case .acquire(let wish)?:
+        case .acquire(let options)?:
             return HTTPRequest(
                 .post, "lock", name,
                 query: [
-                    "lock_type": wish.isShared ? "shared" : nil, "ttl": secondsText(wish.lease),
-                    "wait": secondsText(wish.wait), "owner": wish.owner.unlessEmpty,
+                    "lock_type": options.isShared ? "shared" : nil,
+                    "ttl": secondsText(options.lease),
+                    "wait": secondsText(options.wait), "owner": options.owner.unlessEmpty,
                 ])
         case .renew(let fence, let lease)?:
             return HTTPRequest(
@@ -140,7 +145,8 @@ public enum LockEdge: ServiceEdge {
         .locks(.state, answer.key)
     }
 
-    public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    public static func response(_ answer: ServiceMessage, in context: ResponseContext)
+        -> HTTPResponse
     {
         let name = answer.key
         let leader = context.leader?.description
@@ -151,7 +157,7 @@ public enum LockEdge: ServiceEdge {
             let problem = HTTPProblem(
                 HTTPStatus(423), "Locked",
                 "\(name) is held by others. Add ?wait= with a number of seconds to wait for it.")
-            return problem.response { $0.places(in: view) }
+            return problem.response { $0.claims(in: view) }
         case .deadlock(let owners)?:
             let problem = HTTPProblem(
                 .conflict, "Deadlock",
@@ -242,11 +248,11 @@ extension JSONWriter {
         let isHeld = view.holderCount > 0
         field("status", isHeld ? "held" : "available")
         field("type", view.holders.first.map { $0.isShared ? "shared" : "exclusive" })
-        places(in: view)
+        claims(in: view)
     }
 
     /// Omits `status` and `type`, because a problem object has fields with those names.
-    fileprivate mutating func places(in view: LockView) {
+    fileprivate mutating func claims(in view: LockView) {
         field("owners", names(view.holders.map(\.owner)))
         field("owner_count", view.holderCount)
         field("waiters", names(view.waiters))

@@ -22,23 +22,23 @@ public enum MemberEdge: ServiceEdge {
         HTTPRoute(
             "member.add", .put, "/members/{node}",
             "Add a node that asks to join, perhaps in the place of another",
-            body: .object(#"{"replaces": "node3"}"#), answers: accepted, request: add),
+            body: .object(#"{"replaces": "node3"}"#), responses: accepted, request: add),
         HTTPRoute(
             "member.remove", .delete, "/members/{node}", "Remove a member for good",
-            answers: accepted
+            responses: accepted
         ) {
-            asked throws(HTTPProblem) in .member(try node(asked.key), .remove)
+            request throws(HTTPProblem) in .member(try node(request.key), .remove)
         },
         HTTPRoute(
-            "member.lead", .post, "/members/{node}/lead", "Have a member lead", body: .unread,
-            answers: accepted
-        ) { asked throws(HTTPProblem) in .member(try node(asked.key), .lead) },
+            "member.lead", .post, "/members/{node}/lead", "Have a member lead", body: .ignored,
+            responses: accepted
+        ) { request throws(HTTPProblem) in .member(try node(request.key), .lead) },
     ]
     private static let accepted = [
-        HTTPAnswerForm(
+        HTTPResponseSpec(
             202, "it will be done; GET /cluster shows how far it is", #"{"status": "accepted"}"#),
-        HTTPAnswerForm(404, "no such node was ever heard of"),
-        HTTPAnswerForm(409, "it cannot be done now"),
+        HTTPResponseSpec(404, "no such node was ever heard of"),
+        HTTPResponseSpec(409, "it cannot be done now"),
     ]
 
     private static func node(_ name: String) throws(HTTPProblem) -> NodeID {
@@ -48,19 +48,19 @@ public enum MemberEdge: ServiceEdge {
         return id
     }
 
-    private static func add(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+    private static func add(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
         var replaced: NodeID?
-        if !asked.request.body.isEmpty {
-            try asked.parseObject("{\"replaces\": \"node3\"}, or nothing")
-            if ![.missing, .null].contains(asked.reader.kind("replaces")) {
-                replaced = try node(asked.reader.string("replaces") ?? "")
+        if !request.http.body.isEmpty {
+            try request.parseObject("{\"replaces\": \"node3\"}, or nothing")
+            if ![.missing, .null].contains(request.reader.kind("replaces")) {
+                replaced = try node(request.reader.string("replaces") ?? "")
             }
         }
-        return .member(try node(asked.key), .add(replacing: replaced))
+        return .member(try node(request.key), .add(replacing: replaced))
     }
 
     public static func response(
-        _ answer: ServiceMessage, in context: AnswerContext
+        _ answer: ServiceMessage, in context: ResponseContext
     ) -> HTTPResponse {
         switch answer.answer(of: Members.self) {
         case .rows(let rows)?:
@@ -68,7 +68,7 @@ public enum MemberEdge: ServiceEdge {
                 $0.field("members", objects: rows) {
                     $0.field("name", "\($1.id)")
                     $0.field("address", $1.address.unlessEmpty)
-                    $0.field("wanted", wanted($1.wish))
+                    $0.field("wanted", wanted($1.desiredState))
                 }
             }
         case .accepted?:
@@ -87,8 +87,8 @@ public enum MemberEdge: ServiceEdge {
         }
     }
 
-    private static func wanted(_ wish: MemberRow.Wish) -> String? {
-        switch wish {
+    private static func wanted(_ state: MemberRow.DesiredState) -> String? {
+        switch state {
         case .none: nil
         case .stays: "member"
         case .leaves: "gone"

@@ -19,55 +19,56 @@ public enum QueueEdge: ServiceEdge {
                 "attempts": "after so many deliveries it is a dead letter; 5 if missing",
                 "limit": "refuse it if the queue has so many messages; 1000000 if missing",
             ], body: .data(#"{"data": "hello"}"#),
-            answers: [
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(
                     200, "the message is in the queue",
                     #"{"status": "message produced", "id": "8", "queue": "jobs", "node": "node2"}"#),
-                HTTPAnswerForm(429, "the queue is full"),
+                HTTPResponseSpec(429, "the queue is full"),
             ], request: send),
         HTTPRoute(
-            "queue.take", .get, "/queue/{name}", "Take a message", takeParameters,
-            answers: takeAnswers,
-            request: take),
+            "queue.take", .get, "/queue/{name}", "Take a message", receiveParameters,
+            responses: receiveResponses,
+            request: receive),
         HTTPRoute(
             "queue.probe", .head, "/queue/{name}", "See that the queue can be asked; takes nothing",
-            answers: [HTTPAnswerForm(200, "it can", type: nil)]
+            responses: [HTTPResponseSpec(200, "it can", type: nil)]
         ) { .queues(.state, $0.key) },
         HTTPRoute("queue.purge", .delete, "/queue/{name}", "Remove all messages") {
-            asked throws(HTTPProblem) in
+            request throws(HTTPProblem) in
             // A client that names one message in the body must not purge all of them.
-            try asked.expectNoBody()
-            return .queue(asked.key, .purge)
+            try request.expectNoBody()
+            return .queue(request.key, .purge)
         },
         HTTPRoute(
-            "queue.receive", .post, "/queue/{name}/receive", "Take a message", takeParameters,
-            answers: takeAnswers,
-            request: take),
+            "queue.receive", .post, "/queue/{name}/receive", "Take a message", receiveParameters,
+            responses: receiveResponses,
+            request: receive),
         HTTPRoute(
             "queue.ack", .post, "/queue/{name}/ack", "The work on a message is done",
             body: receiptExample,
-            answers: receiptAnswers
-        ) { asked throws(HTTPProblem) in .queue(asked.key, .acknowledge([try receipt(asked)])) },
+            responses: receiptResponses
+        ) { request throws(HTTPProblem) in .queue(request.key, .acknowledge([try receipt(request)]))
+        },
         HTTPRoute(
             "queue.nack", .post, "/queue/{name}/nack", "Give a message back",
             [
                 "delay": "nobody can take it for so many seconds; 0 if missing",
                 "refund": "true: this delivery does not count as an attempt",
             ],
-            body: receiptExample, answers: receiptAnswers
-        ) { asked throws(HTTPProblem) in
-            let delay = try asked.seconds("delay", .zero, .zero...Queues.longestDelay)
-            let (receipt, isRefunded) = (try receipt(asked), try asked.flag("refund"))
+            body: receiptExample, responses: receiptResponses
+        ) { request throws(HTTPProblem) in
+            let delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
+            let (receipt, isRefunded) = (try receipt(request), try request.flag("refund"))
             return .queue(
-                asked.key,
+                request.key,
                 isRefunded ? .refund(receipt, delay: delay) : .giveBack(receipt, delay: delay))
         },
         HTTPRoute(
             "queue.extend", .post, "/queue/{name}/extend", "Keep a message for longer",
             ["visibility": "seconds from now on; 30 if missing"], body: receiptExample,
-            answers: receiptAnswers
-        ) { asked throws(HTTPProblem) in
-            .queue(asked.key, .extend(try receipt(asked), try visibility(asked)))
+            responses: receiptResponses
+        ) { request throws(HTTPProblem) in
+            .queue(request.key, .extend(try receipt(request), try visibility(request)))
         },
         HTTPRoute("queue.stats", .get, "/queue/{name}/stats", "How much is in a queue") {
             .queues(.state, $0.key)
@@ -75,29 +76,29 @@ public enum QueueEdge: ServiceEdge {
         HTTPRoute(
             "queue.dead", .get, "/queue/{name}/dead", "Messages that were delivered too often",
             ["after": "begin with this message"]
-        ) { asked throws(HTTPProblem) in
-            .queues(.dead(from: UInt64(try asked.number("after", 0, 0...Int.max))), asked.key)
+        ) { request throws(HTTPProblem) in
+            .queues(.dead(from: UInt64(try request.number("after", 0, 0...Int.max))), request.key)
         },
         HTTPRoute(
             "queue.purgeDead", .delete, "/queue/{name}/dead", "Remove dead letters, 1000 at a time"
         ) {
-            asked throws(HTTPProblem) in
-            try asked.expectNoBody()
-            return .queue(asked.key, .purgeDead)
+            request throws(HTTPProblem) in
+            try request.expectNoBody()
+            return .queue(request.key, .purgeDead)
         },
         HTTPRoute(
             "queue.requeue", .post, "/queue/{name}/dead/requeue",
             "Send dead letters again, 1000 at a time"
-        ) { asked throws(HTTPProblem) in
-            try asked.expectNoBody()
-            return .queue(asked.key, .revive)
+        ) { request throws(HTTPProblem) in
+            try request.expectNoBody()
+            return .queue(request.key, .revive)
         },
         HTTPRoute(
             "queue.ackToken", .post, "/queue/ack/{ack_token}", "The work on a message is done",
-            body: .unread,
-            answers: receiptAnswers
-        ) { asked throws(HTTPProblem) in
-            let parts = asked.key.split(separator: "-", maxSplits: 2)
+            body: .ignored,
+            responses: receiptResponses
+        ) { request throws(HTTPProblem) in
+            let parts = request.key.split(separator: "-", maxSplits: 2)
             guard parts.count == 3, let receipt = QueueReceipt(parts[0] + "-" + parts[1]),
                 let queue = queue(ofTokenPart: parts[2])
             else {
@@ -111,18 +112,18 @@ public enum QueueEdge: ServiceEdge {
     ]
 
     private static let receiptExample = HTTPBody.object(#"{"receipt": "8-9"}"#)
-    private static let receiptAnswers = [
-        HTTPAnswerForm(200, "done", #"{"status": "message acknowledged", "queue": "jobs"}"#),
-        HTTPAnswerForm(409, "the message is not yours any more"),
+    private static let receiptResponses = [
+        HTTPResponseSpec(200, "done", #"{"status": "message acknowledged", "queue": "jobs"}"#),
+        HTTPResponseSpec(409, "the message is not yours any more"),
     ]
-    private static let takeAnswers = [
-        HTTPAnswerForm(
+    private static let receiveResponses = [
+        HTTPResponseSpec(
             200, "the message, or several",
             #"{"status": "message consumed", "message": {"data": "hello"}, "id": "8", "receipt": "8-9", "#
                 + #""ack_token": "8-9-jobs", "deliveries": 1, "queue": "jobs", "node": "node2"}"#),
-        HTTPAnswerForm(404, "the queue is empty"),
+        HTTPResponseSpec(404, "the queue is empty"),
     ]
-    private static let takeParameters: KeyValuePairs<String, String> = [
+    private static let receiveParameters: KeyValuePairs<String, String> = [
         "wait": "how many seconds to wait for a message; 0 if missing",
         "visibility": "nobody else gets it for so many seconds; 30 if missing",
         "max": "take up to so many at once, 1 to 100",
@@ -131,49 +132,49 @@ public enum QueueEdge: ServiceEdge {
 
     // MARK: Requests
 
-    private static func send(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try asked.parseObject("a JSON object, such as {\"data\": \"hello\"}")
-        guard asked.request.body.count <= 1 << 20 else {
+    private static func send(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try request.parseObject("a JSON object, such as {\"data\": \"hello\"}")
+        guard request.http.body.count <= 1 << 20 else {
             throw HTTPProblem(HTTPStatus(413), "Too large", "A message has 1 MiB at the most.")
         }
-        var message = NewMessage(asked.request.body)
-        message.delay = try asked.seconds("delay", .zero, .zero...Queues.longestDelay)
-        message.priority = try asked.number("priority", 0, 0...9)
-        message.attempts = try asked.number("attempts", message.attempts, 1...1_000)
-        message.limit = try asked.number("limit", message.limit, 1...Queues.longestQueue)
-        if let key = asked["dedup"] {
+        var message = NewMessage(request.http.body)
+        message.delay = try request.seconds("delay", .zero, .zero...Queues.maxDelay)
+        message.priority = try request.number("priority", 0, 0...9)
+        message.attempts = try request.number("attempts", message.attempts, 1...1_000)
+        message.limit = try request.number("limit", message.limit, 1...Queues.maxLength)
+        if let key = request["dedup"] {
             guard (1...TextRules.maximumName).contains(key.utf8.count) else {
                 throw .invalid(
                     "dedup", "dedup has 1 to 255 bytes. Leave it out to allow duplicates.")
             }
             message.key = key
         }
-        return .queue(asked.key, .send(message))
+        return .queue(request.key, .send(message))
     }
 
-    private static func take(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try asked.expectNoBody()
-        asked.ignore("consistency", "index")
-        var wish = QueueWish()
-        wish.count = try asked.number("max", 1, 1...Queues.mostAtOnce)
-        wish.wait = try asked.seconds("wait", .zero, .zero...Queues.longestWait)
-        wish.visibility = try visibility(asked)
-        switch asked["ack"] {
-        case "auto": wish.isFinal = true
+    private static func receive(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try request.expectNoBody()
+        request.ignore("consistency", "index")
+        var options = ReceiveOptions()
+        options.count = try request.number("max", 1, 1...Queues.maxMessagesPerCommand)
+        options.wait = try request.seconds("wait", .zero, .zero...Queues.maxWait)
+        options.visibility = try visibility(request)
+        switch request["ack"] {
+        case "auto": options.isFinal = true
         case nil: break
         default: throw .invalid("ack", "ack can be auto, or is left out.")
         }
-        return .queue(asked.key, .receive(wish))
+        return .queue(request.key, .receive(options))
     }
 
-    private static func visibility(_ asked: RouteRequest) throws(HTTPProblem) -> Interval {
-        try asked.seconds(
-            "visibility", .seconds(30), Queues.shortestVisibility...Queues.longestDelay)
+    private static func visibility(_ request: RouteRequest) throws(HTTPProblem) -> Interval {
+        try request.seconds(
+            "visibility", .seconds(30), Queues.minVisibility...Queues.maxDelay)
     }
 
-    private static func receipt(_ asked: RouteRequest) throws(HTTPProblem) -> QueueReceipt {
-        try asked.parseObject("{\"receipt\": \"...\"}")
-        guard let text = asked.reader.string("receipt"), let receipt = QueueReceipt(text[...])
+    private static func receipt(_ request: RouteRequest) throws(HTTPProblem) -> QueueReceipt {
+        try request.parseObject("{\"receipt\": \"...\"}")
+        guard let text = request.reader.string("receipt"), let receipt = QueueReceipt(text[...])
         else {
             throw .invalid(
                 "receipt",
@@ -184,7 +185,9 @@ public enum QueueEdge: ServiceEdge {
 
     public static func httpRequest(for message: ServiceMessage) -> HTTPRequest? {
         let name = message.key
-        func about(_ receipts: [QueueReceipt], _ action: String, _ field: String, _ time: Interval?)
+        func receiptRequest(
+            _ receipts: [QueueReceipt], _ action: String, _ field: String, _ time: Interval?
+        )
             -> HTTPRequest?
         {
             guard receipts.count == 1 else { return nil }
@@ -201,21 +204,24 @@ public enum QueueEdge: ServiceEdge {
                     "dedup": new.key.unlessEmpty, "attempts": "\(new.attempts)",
                     "limit": "\(new.limit)",
                 ], body: new.body)
-        case .receive(let wish)?:
+        case .receive(let options)?:
             return HTTPRequest(
                 .post, "queue", name, "receive",
                 query: [
-                    "wait": secondsText(wish.wait), "visibility": secondsText(wish.visibility),
-                    "max": "\(wish.count)", "ack": wish.isFinal ? "auto" : nil,
+                    "wait": secondsText(options.wait),
+                    "visibility": secondsText(options.visibility),
+                    "max": "\(options.count)", "ack": options.isFinal ? "auto" : nil,
                 ])
-        case .acknowledge(let receipts)?: return about(receipts, "ack", "", nil)
-        case .giveBack(let receipt, let delay)?: return about([receipt], "nack", "delay", delay)
+        case .acknowledge(let receipts)?: return receiptRequest(receipts, "ack", "", nil)
+        case .giveBack(let receipt, let delay)?:
+            return receiptRequest([receipt], "nack", "delay", delay)
         case .refund(let receipt, let delay)?:
             return HTTPRequest(
                 .post, "queue", name, "nack",
                 query: ["delay": secondsText(delay), "refund": "true"],
                 body: Array("{\"receipt\":\"\(receipt.text)\"}".utf8))
-        case .extend(let receipt, let time)?: return about([receipt], "extend", "visibility", time)
+        case .extend(let receipt, let time)?:
+            return receiptRequest([receipt], "extend", "visibility", time)
         case .purge?: return HTTPRequest(.delete, "queue", name)
         case .purgeDead?: return HTTPRequest(.delete, "queue", name, "dead")
         case .revive?: return HTTPRequest(.post, "queue", name, "dead", "requeue")
@@ -232,7 +238,8 @@ public enum QueueEdge: ServiceEdge {
 
     // MARK: Answers
 
-    public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    public static func response(_ answer: ServiceMessage, in context: ResponseContext)
+        -> HTTPResponse
     {
         let name = answer.key
         let home = NodeID.home(of: name, among: context.live)?.description
@@ -254,7 +261,7 @@ public enum QueueEdge: ServiceEdge {
             return HTTPProblem(
                 HTTPStatus(429), "Queue is full", "\(name) has \(count) messages already."
             ).response
-        case .received(let messages)? where context.request.takesOne:
+        case .received(let messages)? where context.request.receivesOne:
             return done("message consumed") { $0.fields(of: messages[0], in: name) }
         case .received(let messages)?:
             return done("messages consumed") {
@@ -302,8 +309,12 @@ public enum QueueEdge: ServiceEdge {
 
 extension ServiceMessage {
     /// True for a receive command that requests a single message.
-    fileprivate var takesOne: Bool {
-        if case .receive(let wish)? = command(to: Queues.self) { wish.count == 1 } else { false }
+    fileprivate var receivesOne: Bool {
+        if case .receive(let options)? = command(to: Queues.self) {
+            options.count == 1
+        } else {
+            false
+        }
     }
 }
 
@@ -358,10 +369,10 @@ public func pathSegment(_ text: String) -> String { escaped(text, by: "%") }
 
 /// Replaces `escape`, and each byte that is not unreserved in a URL (RFC 3986, 2.3), with `escape`
 /// and two hexadecimal digits.
-private func escaped(_ text: String, by mark: Unicode.Scalar) -> String {
+private func escaped(_ text: String, by escape: Unicode.Scalar) -> String {
     func isPlain(_ byte: UInt8) -> Bool {
         switch byte {
-        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: byte != mark.value
+        case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: byte != escape.value
         default: false
         }
     }
@@ -369,6 +380,6 @@ private func escaped(_ text: String, by mark: Unicode.Scalar) -> String {
     return text.utf8.map { byte in
         isPlain(byte)
             ? String(UnicodeScalar(byte))
-            : "\(mark)" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
+            : "\(escape)" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
     }.joined()
 }

@@ -11,23 +11,24 @@ public enum RegisterEdge: ServiceEdge {
     /// Registers can be read and replaced, but not deleted.
     public static let routes = [
         HTTPRoute(
-            "register.get", .get, "/registers/{key}", "Read a register", fields: HTTPRoute.known,
-            answers: [
-                HTTPAnswerForm(
+            "register.get", .get, "/registers/{key}", "Read a register",
+            fields: HTTPRoute.readConditions,
+            responses: [
+                HTTPResponseSpec(
                     200, "its value", #"{"key": "color", "value": "red", "version": 1}"#,
                     fields: ["ETag", "Age"]),
-                HTTPAnswerForm(304, "it is still the one of If-None-Match", type: nil),
-                HTTPAnswerForm(404, "it was never written"),
+                HTTPResponseSpec(304, "it is still the one of If-None-Match", type: nil),
+                HTTPResponseSpec(404, "it was never written"),
             ]
         ) { ServiceMessage(Registers.self, $0.key, query: Nothing()) },
         HTTPRoute(
             "register.set", .put, "/registers/{key}", "Replace a register",
-            fields: HTTPRoute.conditions,
+            fields: HTTPRoute.writeConditions,
             body: .object(#"{"value": "a text"}"#),
-            answers: [
-                HTTPAnswerForm(
+            responses: [
+                HTTPResponseSpec(
                     200, "it is written", #"{"key": "color", "version": 2}"#, fields: ["ETag"]),
-                HTTPAnswerForm(412, "the condition is not met", fields: ["ETag"]),
+                HTTPResponseSpec(412, "the condition is not met", fields: ["ETag"]),
             ], request: write),
     ]
 
@@ -44,23 +45,24 @@ public enum RegisterEdge: ServiceEdge {
         }
     }
 
-    private static func write(_ asked: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
-        try asked.parseObject("{\"value\": \"...\"}")
-        guard let value = asked.reader.bytes("value") else {
+    private static func write(_ request: RouteRequest) throws(HTTPProblem) -> ServiceMessage {
+        try request.parseObject("{\"value\": \"...\"}")
+        guard let value = request.reader.bytes("value") else {
             throw HTTPProblem(
                 .badRequest, "No value", "The body must be {\"value\": \"...\"}, a string.")
         }
         let operation: RegisterOperation =
-            if let version = try asked.expectedVersion() {
+            if let version = try request.expectedVersion() {
                 .compareAndSet(expectedVersion: version, value: value)
             } else {
                 .set(value: value)
             }
-        return ServiceMessage(Registers.self, asked.key, command: operation)
+        return ServiceMessage(Registers.self, request.key, command: operation)
     }
 
     /// The content, the new version, or 412 with the current version.
-    public static func response(_ answer: ServiceMessage, in context: AnswerContext) -> HTTPResponse
+    public static func response(_ answer: ServiceMessage, in context: ResponseContext)
+        -> HTTPResponse
     {
         switch answer.answer(of: Registers.self) {
         case .value(let content)? where content.version == 0:
@@ -110,8 +112,8 @@ extension RegisterEdge {
         let key = fields.required("key")
         let value = Array(fields.required("value", mayBeEmpty: true).utf8)
         let expected = isConditional ? fields.optionalNumber("expected_version") : nil
-        if isConditional, expected == nil, fields.faults.last != "expected_version" {
-            fields.faults.append("expected_version")
+        if isConditional, expected == nil, fields.invalidNames.last != "expected_version" {
+            fields.invalidNames.append("expected_version")
         }
         let numbering = fields.numbering()
         try check(fields, key)
@@ -123,10 +125,10 @@ extension RegisterEdge {
     private static func check(
         _ fields: ChatJSON.Fields, _ key: String
     ) throws(ChatJSON.Refusal) {
-        guard let complaint = fields.complaint else { return }
+        guard let errorMessage = fields.errorMessage else { return }
         throw ChatJSON.Refusal {
             let key = String(key.prefix(ChatJSON.maximumEcho)).unlessEmpty
-            encode(failure: complaint, .invalidRequest, key, into: &$0)
+            encode(failure: errorMessage, .invalidRequest, key, into: &$0)
         }
     }
 
@@ -185,7 +187,7 @@ extension RegisterEdge {
 
     public static func message(
         _ type: String, _ reader: JSONReader
-    ) throws(ChatJSON.Unreadable) -> ServerMessage? {
+    ) throws(ChatJSON.DecodeError) -> ServerMessage? {
         guard type.hasPrefix("register_") else { return nil }
         let key = reader.string("data", "key")
         if type == "register_error" {

@@ -167,7 +167,7 @@ public final class IdentityProvider: @unchecked Sendable {
         let (name, count) = (LogValue.text(issuer.name), LogValue.int(issuer.keyCount))
         for failure in failures {
             log.warning(
-                "the keys of an issuer cannot be loaded: the last good ones stay",
+                "the keys of an issuer cannot be loaded: keeping the last good ones",
                 ["issuer": name, "keys": count, "reason": .text(failure)])
         }
         guard failures.isEmpty else { return }

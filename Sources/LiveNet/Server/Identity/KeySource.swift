@@ -5,7 +5,7 @@ enum KeySource: Equatable, Sendable {
     /// A PEM or JWKS file.
     case file(String)
     /// A JWKS URL, with optional paths of a CA file and of a bearer token file.
-    case url(String, authorities: String? = nil, token: String? = nil)
+    case url(String, caFile: String? = nil, token: String? = nil)
 
     /// How long one request to a provider may take.
     static let timeout = Interval.seconds(5)
@@ -32,7 +32,7 @@ enum KeySource: Equatable, Sendable {
 
     /// Resolves a path from a settings file in `directory`.
     static func path(_ text: String, in directory: String) -> String {
-        let path = WrittenValue.path(text)
+        let path = SettingValue.path(text)
         return path.hasPrefix("/") ? path : directory + path
     }
 
@@ -56,8 +56,8 @@ enum KeySource: Equatable, Sendable {
     func load(isCancelled: @escaping () -> Bool = { false }) throws(SettingError) -> [UInt8] {
         switch self {
         case .file(let path): try readBytes(path)
-        case .url(let url, let authorities, let token):
-            try Self.download(url, authorities, token, Download(isCancelled))
+        case .url(let url, let caFile, let token):
+            try Self.download(url, caFile, token, Download(isCancelled))
         }
     }
 
@@ -80,10 +80,10 @@ enum KeySource: Equatable, Sendable {
     /// Redirects are not followed. The token and CA files are read each time, because mounted
     /// secrets rotate.
     private static func download(
-        _ url: String, _ authorities: String?, _ token: String?, _ download: Download
+        _ url: String, _ caFile: String?, _ token: String?, _ download: Download
     ) throws(SettingError) -> [UInt8] {
         guard isCurlReady, let curl = curl_easy_init() else {
-            throw SettingError("cannot be requested: libcurl does not start")
+            throw SettingError("cannot be fetched: libcurl failed to initialize")
         }
         defer { curl_easy_cleanup(curl) }
         parley_curl_set_string(curl, CURLOPT_URL, url)
@@ -93,10 +93,10 @@ enum KeySource: Equatable, Sendable {
         parley_curl_set_number(curl, CURLOPT_TIMEOUT_MS, Int(timeout.milliseconds))
         // Unencrypted requests must stay on this machine.
         if !url.lowercased().hasPrefix("https:") { parley_curl_set_string(curl, CURLOPT_PROXY, "") }
-        if let authorities {
-            let pem = try readAuthorities(authorities)
+        if let caFile {
+            let pem = try readCAFile(caFile)
             guard parley_curl_trust_only(curl, pem, pem.count) == CURLE_OK else {
-                throw SettingError("cannot be requested: this libcurl does not support ca_file")
+                throw SettingError("cannot be fetched: this libcurl does not support ca_file")
             }
         }
         if let token { _ = parley_curl_set_bearer(curl, try readToken(token)) }
@@ -116,7 +116,7 @@ enum KeySource: Equatable, Sendable {
         }
         guard code == CURLE_OK else {
             let detail = message.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
-            throw SettingError("cannot be requested: \(String(decoding: detail, as: UTF8.self))")
+            throw SettingError("cannot be fetched: \(String(decoding: detail, as: UTF8.self))")
         }
         guard status == 200 else {
             let hint = (300..<400).contains(status) ? ": use the URL that it redirects to" : ""
@@ -126,7 +126,7 @@ enum KeySource: Equatable, Sendable {
     }
 
     /// The certificates in a CA file, in the form that OpenSSL reads.
-    static func readAuthorities(_ path: String) throws(SettingError) -> [UInt8] {
+    static func readCAFile(_ path: String) throws(SettingError) -> [UInt8] {
         do throws(SettingError) {
             let pem = PastedText.pem(try readBytes(path))
             guard String(decoding: pem, as: UTF8.self).contains("CERTIFICATE-----") else {

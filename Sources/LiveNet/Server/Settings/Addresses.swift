@@ -43,22 +43,22 @@ enum PeerList {
         init?(_ text: String) {
             var rest = text[...]
             name = ""
-            if let mark = rest.firstRange(of: "://") {
-                let start = rest[..<mark.lowerBound].lastIndex { !$0.isLetter }
+            if let separator = rest.firstRange(of: "://") {
+                let start = rest[..<separator.lowerBound].lastIndex { !$0.isLetter }
                 let begin = start.map { rest.index(after: $0) } ?? rest.startIndex
-                scheme = rest[begin..<mark.lowerBound].lowercased()
+                scheme = rest[begin..<separator.lowerBound].lowercased()
                 name = rest[..<begin]
-                rest = rest[mark.upperBound...]
+                rest = rest[separator.upperBound...]
                 if rest.hasSuffix("/RPC2") { rest = rest.dropLast(5) }
                 while rest.last == "/" { rest = rest.dropLast() }
-            } else if let mark = rest.firstIndex(of: "=") {
-                name = rest[...mark]
-                rest = rest[rest.index(after: mark)...]
-            } else if !rest.hasPrefix("["), let mark = rest.firstIndex(of: ":"),
-                Endpoint(rest[rest.index(after: mark)...]) != nil
+            } else if let separator = rest.firstIndex(of: "=") {
+                name = rest[...separator]
+                rest = rest[rest.index(after: separator)...]
+            } else if !rest.hasPrefix("["), let separator = rest.firstIndex(of: ":"),
+                Endpoint(rest[rest.index(after: separator)...]) != nil
             {
-                name = rest[...mark]
-                rest = rest[rest.index(after: mark)...]
+                name = rest[...separator]
+                rest = rest[rest.index(after: separator)...]
             }
             if let last = name.last, last == ":" || last == "=" { name = name.dropLast() }
             guard let endpoint = Endpoint(rest) else { return nil }
@@ -69,12 +69,12 @@ enum PeerList {
     /// Parses `PEERS`: members with their link addresses. Each needs a number, or a host whose name
     /// ends in one.
     static func tcp(_ text: String, variable: String) throws(SettingError) -> [PeerAddress] {
-        let form = "expected 1=host:port,2=host:port,..."
-        let entries = try entries(text, variable, form)
+        let expected = "expected 1=host:port,2=host:port,..."
+        let entries = try entries(text, variable, expected)
         let ids = numbers(entries)
         var members: [PeerAddress] = []
         for (entry, id) in zip(entries, ids) {
-            guard let id else { throw SettingError(variable, text, form) }
+            guard let id else { throw SettingError(variable, text, expected) }
             members.append(
                 PeerAddress(
                     id: NodeID(id), endpoint: entry.endpoint,
@@ -90,7 +90,7 @@ enum PeerList {
     static func http(_ text: String, variable: String) throws(SettingError) -> [PeerAddress] {
         let entries = try entries(text, variable, "expected http://host:port,http://host:port,...")
         var ids = numbers(entries)
-        let places = entries.indices.map { UInt32($0 + 1) }
+        let positions = entries.indices.map { UInt32($0 + 1) }
         if entries.allSatisfy({ $0.name.isEmpty }) {
             if ids.contains(nil) || Set(ids).count < ids.count {
                 // Clusters have an odd number of members, so a list of even length probably omits
@@ -99,14 +99,14 @@ enum PeerList {
                     throw SettingError(
                         variable, text, "say which member each is: node2:http://host:port,...")
                 }
-                ids = places
+                ids = positions
             }
-        } else if zip(ids, places).allSatisfy({ $0 == nil || $0 == $1 }) {
-            ids = places
-        } else if let place = ids.firstIndex(of: nil) {
+        } else if zip(ids, positions).allSatisfy({ $0 == nil || $0 == $1 }) {
+            ids = positions
+        } else if let index = ids.firstIndex(of: nil) {
             throw SettingError(
                 variable, text,
-                "say which member \(entries[place].endpoint) is: nodeN:http://host:port")
+                "say which member \(entries[index].endpoint) is: nodeN:http://host:port")
         }
         let members = zip(ids, entries).map {
             PeerAddress(id: NodeID($0 ?? 0), endpoint: $1.endpoint, transport: .upgrade)
@@ -129,7 +129,7 @@ enum PeerList {
         for part in text.split(whereSeparator: { $0 == "," || $0 == ";" }) {
             var isFirst = true
             for word in part.split(whereSeparator: \.isWhitespace).map({
-                WrittenValue.plain(String($0))
+                SettingValue.trimmed(String($0))
             })
             where !word.isEmpty {
                 let isJoined =
@@ -146,7 +146,7 @@ enum PeerList {
     }
 
     /// Converts a JSON member list to `name=address,...`; nil if it has another shape.
-    static func text(of json: HandwrittenJSON) -> String? {
+    static func text(of json: LenientJSON) -> String? {
         switch json {
         case .text(let text): return text
         case .list(let values):
@@ -156,7 +156,7 @@ enum PeerList {
             func field(_ names: String...) -> String? {
                 // Prefer the earlier names, regardless of the order in the object.
                 for name in names {
-                    let found = fields.first { WrittenValue.folded($0.0) == name }?.1
+                    let found = fields.first { SettingValue.folded($0.0) == name }?.1
                     if case .text(let text)? = found { return text }
                     if case .number(let text)? = found { return text }
                 }
@@ -180,15 +180,15 @@ enum PeerList {
     }
 
     private static func entries(
-        _ text: String, _ variable: String, _ form: String
+        _ text: String, _ variable: String, _ expected: String
     ) throws(SettingError) -> [Entry] {
         var list = text
         // An IPv6 address begins with a bracket, too.
         if text.hasPrefix("{")
             || (text.hasPrefix("[") && text.contains(where: { "{\"'".contains($0) }))
         {
-            guard let json = try? HandwrittenJSON(text), let read = self.text(of: json) else {
-                throw SettingError(variable, text, form)
+            guard let json = try? LenientJSON(text), let read = self.text(of: json) else {
+                throw SettingError(variable, text, expected)
             }
             list = read
         }
@@ -196,15 +196,16 @@ enum PeerList {
         for item in items(list) {
             guard let entry = Entry(item) else {
                 throw SettingError(
-                    variable, text, form + (item == text ? "" : "; \(item) lacks a host or a port"))
+                    variable, text,
+                    expected + (item == text ? "" : "; \(item) lacks a host or a port"))
             }
             guard [nil, "http", "tcp"].contains(entry.scheme) else {
                 throw SettingError(
-                    variable, text, form + "; CLUSTER_KEY encrypts what members say to each other")
+                    variable, text, expected + "; CLUSTER_KEY encrypts the links between members")
             }
             entries.append(entry)
         }
-        guard !entries.isEmpty else { throw SettingError(variable, text, form) }
+        guard !entries.isEmpty else { throw SettingError(variable, text, expected) }
         return entries
     }
 

@@ -22,13 +22,13 @@ public struct EnvironmentFile {
         self.bytes = bytes
         guard !bytes.contains(0) else {
             throw SettingError(
-                "systemd refuses a file with zero bytes, as UTF-16 has them: save it as UTF-8")
+                "systemd refuses a file with NUL bytes, such as UTF-16: save it as UTF-8")
         }
         var parser = EnvironmentParser(bytes, systemdVersion: systemdVersion)
         var (line, counted) = (1, 0)
         while let statement = parser.next() {
             line +=
-                SavedText.lines(of: Array(bytes[counted..<statement.range.lowerBound])).count - 1
+                TextFile.lines(of: Array(bytes[counted..<statement.range.lowerBound])).count - 1
             counted = statement.range.lowerBound
             switch statement.kind {
             case .comment: check(comment: statement, line)
@@ -63,33 +63,33 @@ public struct EnvironmentFile {
         guard Self.isName(name[...]) else {
             // A comment after a byte order mark is not parsed as a comment, but is still ignored.
             if !Self.isComment(name) {
-                warn("systemd ignores line \(line): \(Self.fault(in: name))")
+                warn("systemd ignores line \(line): \(Self.problem(in: name))")
             }
             return
         }
-        if let doubt = Setting.doubt(about: name, among: Setting.all.map(\.variable)) {
-            warn("line \(line): \(doubt)")
+        if let warning = Setting.typoWarning(about: name, among: Setting.all.map(\.variable)) {
+            warn("line \(line): \(warning)")
         }
         if let earlier = lines.updateValue(line, forKey: name), variables[name] != value {
             warn("line \(earlier) has no effect: line \(line) sets \(name) again")
         }
         variables[name] = value
-        for fault in Self.faults(inValueOf: statement, value) {
-            warn("line \(line): the value of \(name) \(fault)")
+        for problem in Self.problems(inValueOf: statement, value) {
+            warn("line \(line): the value of \(name) \(problem)")
         }
     }
 
     private mutating func check(ignored statement: EnvironmentParser.Statement, _ line: Int) {
-        let text = WrittenValue.plain(String(decoding: statement.name, as: UTF8.self))
+        let text = SettingValue.trimmed(String(decoding: statement.name, as: UTF8.self))
         guard !text.isEmpty, !Self.isComment(text) else { return }
         warn("systemd ignores line \(line): it is not of the form NAME=value")
     }
 
     private mutating func check(comment: EnvironmentParser.Statement, _ line: Int) {
         let text = String(decoding: bytes[comment.range], as: UTF8.self)
-        if let separator = text.unicodeScalars.first(where: Self.falseLineBreaks.contains) {
+        if let separator = text.unicodeScalars.first(where: Self.lookalikeLineBreaks.contains) {
             warn(
-                "line \(line): \(PastedText.name(of: separator)) is no line break for systemd, "
+                "line \(line): \(PastedText.name(of: separator)) is not a line break for systemd, "
                     + "so what follows it is part of the comment")
         }
         // The file may be copied to a machine with an older systemd, so warn regardless of the
@@ -97,8 +97,8 @@ public struct EnvironmentFile {
         let rest = bytes[comment.range.lowerBound...]
         var older = EnvironmentParser(Array(rest.prefix(64 << 10)), systemdVersion: 253)
         let length = older.next()?.range.count ?? 0
-        for (index, lost) in SavedText.lines(of: Array(rest.prefix(length))).enumerated() {
-            let text = WrittenValue.plain(String(decoding: lost, as: UTF8.self))
+        for (index, lost) in TextFile.lines(of: Array(rest.prefix(length))).enumerated() {
+            let text = SettingValue.trimmed(String(decoding: lost, as: UTF8.self))
             guard !text.isEmpty, !Self.isComment(text) else { continue }
             warn(
                 "systemd before version 254 ignores line \(line + index)"
@@ -114,28 +114,29 @@ public struct EnvironmentFile {
         if statement.hasOpenQuote {
             warn("line \(line): a quote is never closed, so the value is the rest of the file")
         }
-        let physical = SavedText.lines(of: Array(bytes[statement.range]))
+        let physical = TextFile.lines(of: Array(bytes[statement.range]))
         for (index, bytes) in physical.enumerated().dropFirst() {
-            let text = WrittenValue.plain(String(decoding: bytes, as: UTF8.self))
+            let text = SettingValue.trimmed(String(decoding: bytes, as: UTF8.self))
             // `node2=host:7000` may well continue a list.
             let name = Self.assignedName(text[...]).flatMap { $0 == $0.uppercased() ? $0 : nil }
             guard name != nil || Self.isComment(text) else { continue }
             warn(
-                "line \(line + index) \(name.map { "does not set \($0)" } ?? "is no comment"): "
+                "line \(line + index) \(name.map { "does not set \($0)" } ?? "is not a comment"): "
                     + "a backslash or an open quote makes it part of the value in line \(line)")
         }
     }
 
     /// Drops consecutive duplicates: with a newer systemd, each comment in a run of continued
     /// comments reports the same line.
-    private mutating func warn(_ sentence: String) {
-        if warnings.last != sentence { warnings.append(sentence) }
+    private mutating func warn(_ warning: String) {
+        if warnings.last != warning { warnings.append(warning) }
     }
 
     // MARK: Names and values
 
     /// Editors may show these as line breaks.
-    private static let falseLineBreaks = Set("\u{0B}\u{0C}\u{85}\u{2028}\u{2029}".unicodeScalars)
+    private static let lookalikeLineBreaks = Set(
+        "\u{0B}\u{0C}\u{85}\u{2028}\u{2029}".unicodeScalars)
 
     /// systemd does not accept noncharacters as UTF-8.
     private static func utf8(_ bytes: [UInt8]) -> String? {
@@ -154,17 +155,17 @@ public struct EnvironmentFile {
     }
 
     private static func isComment(_ text: String) -> Bool {
-        ["#", ";"].contains(WrittenValue.plain(text).unicodeScalars.first)
+        ["#", ";"].contains(SettingValue.trimmed(text).unicodeScalars.first)
     }
 
     /// The name, if the string looks like an assignment.
     private static func assignedName(_ text: Substring) -> String? {
         guard let sign = text.firstIndex(of: "=") else { return nil }
-        let name = WrittenValue.plain(String(text[..<sign]))
+        let name = SettingValue.trimmed(String(text[..<sign]))
         return isName(name[...]) ? name : nil
     }
 
-    private static func fault(in name: String) -> String {
+    private static func problem(in name: String) -> String {
         if name.unicodeScalars.first == "\u{FEFF}" {
             return "it begins with a byte order mark; save the file as UTF-8 without one"
         }
@@ -176,25 +177,26 @@ public struct EnvironmentFile {
         return "a name cannot contain " + (other == " " ? "a space" : PastedText.name(of: other))
     }
 
-    private static func faults(
+    private static func problems(
         inValueOf statement: EnvironmentParser.Statement, _ value: String
     ) -> [String] {
-        var faults: [String] = []
+        var problems: [String] = []
         let words = statement.unquoted.split(
             omittingEmptySubsequences: false, whereSeparator: EnvironmentParser.isBlank
         ).dropFirst().map { String(decoding: $0, as: UTF8.self) }
         if words.contains(where: { $0.hasPrefix("#") }) {
-            faults.append("includes the # and what follows: a comment needs its own line")
+            problems.append("includes the # and what follows: a comment needs its own line")
         } else if let other = words.compactMap({ assignedName($0[...]) }).first(where: { name in
             Setting.all.contains { $0.variable == name }
         }) {
-            faults.append("includes the assignment to \(other), which needs its own line")
+            problems.append("includes the assignment to \(other), which needs its own line")
         }
         if statement.hasExpansion {
-            faults.append("has a $ or ` that systemd does not expand; if that is meant, use '...'")
+            problems.append(
+                "has a $ or ` that systemd does not expand; if that is intended, use '...'")
         }
         if statement.dropsBackslash {
-            faults.append(
+            problems.append(
                 "loses a backslash: write two to keep one; to continue the line, let LF follow it directly"
             )
         }
@@ -204,8 +206,8 @@ public struct EnvironmentFile {
                     || $0.properties.generalCategory == .control)
         }
         if let hidden {
-            faults.append("has the invisible character \(PastedText.name(of: hidden))")
+            problems.append("has the invisible character \(PastedText.name(of: hidden))")
         }
-        return faults
+        return problems
     }
 }

@@ -11,7 +11,7 @@ struct IssuerFile {
     private(set) var sources: [KeySource] = []
     private(set) var policy = IssuerPolicy()
 
-    private typealias Fields = [(key: String, value: HandwrittenJSON)]
+    private typealias Fields = [(key: String, value: LenientJSON)]
     private static let names = [
         "keys_from", "ca_file", "token_file", "audience", "user_claim", "aliases", "rules",
     ]
@@ -19,12 +19,12 @@ struct IssuerFile {
     /// Reads a file; nil if it contains keys rather than settings.
     init?(path: String) throws(SettingError) {
         let bytes = try readBytes(path)
-        guard let text = try? SavedText.read(bytes),
+        guard let text = try? TextFile.read(bytes),
             !text.contains("-----BEGIN") || text.contains("\"keys_from\""),
             text.contains("{")
         else { return nil }
-        let json: HandwrittenJSON
-        do { json = try HandwrittenJSON(text) } catch {
+        let json: LenientJSON
+        do { json = try LenientJSON(text) } catch {
             throw SettingError("is not JSON: \(error)")
         }
         guard case .object(let all) = json else { return nil }
@@ -49,28 +49,28 @@ struct IssuerFile {
     }
 
     private mutating func readSources(
-        _ fields: [String: HandwrittenJSON], directory: String
+        _ fields: [String: LenientJSON], directory: String
     ) throws(SettingError) {
         guard let locations = try Self.strings(fields, "keys_from") else {
             throw SettingError("\"keys_from\" is missing: a JWKS URL, or a file with the keys")
         }
-        let authorities = try Self.string(fields, "ca_file").map {
+        let caFile = try Self.string(fields, "ca_file").map {
             KeySource.path($0, in: directory)
         }
         let token = try Self.string(fields, "token_file").map { KeySource.path($0, in: directory) }
-        if let authorities { _ = try KeySource.readAuthorities(authorities) }
+        if let caFile { _ = try KeySource.readCAFile(caFile) }
         if let token { _ = try KeySource.readToken(token) }
         for location in locations {
             let source = try KeySource(location, directory: directory)
             sources.append(
-                source.isFile ? source : .url(location, authorities: authorities, token: token))
+                source.isFile ? source : .url(location, caFile: caFile, token: token))
         }
-        guard authorities ?? token == nil || !sources.allSatisfy(\.isFile) else {
+        guard caFile ?? token == nil || !sources.allSatisfy(\.isFile) else {
             throw SettingError("\"ca_file\" and \"token_file\" need a URL in \"keys_from\"")
         }
     }
 
-    private static func rule(_ json: HandwrittenJSON) throws(SettingError) -> IssuerPolicy.Rule {
+    private static func rule(_ json: LenientJSON) throws(SettingError) -> IssuerPolicy.Rule {
         guard case .object(let all) = json else {
             throw SettingError("expected {\"when\": {...}, \"write\": [...]}")
         }
@@ -115,7 +115,7 @@ struct IssuerFile {
                 throw SettingError("\"\(claim)\" needs a value, or a list of values")
             }
             guard !patterns.contains(where: { $0.dropLast().contains("*") }) else {
-                throw SettingError("\"\(claim)\": a * may only stand at the end of a value")
+                throw SettingError("\"\(claim)\": a * is only allowed at the end of a value")
             }
             conditions.append(.init(path: parent + [claim], patterns: patterns))
         }
@@ -126,8 +126,8 @@ struct IssuerFile {
 
     private static func fields(
         _ all: Fields, among known: [String]
-    ) throws(SettingError) -> [String: HandwrittenJSON] {
-        var fields: [String: HandwrittenJSON] = [:]
+    ) throws(SettingError) -> [String: LenientJSON] {
+        var fields: [String: LenientJSON] = [:]
         for (key, value) in all {
             guard known.contains(key) else {
                 throw SettingError(
@@ -140,16 +140,16 @@ struct IssuerFile {
         return fields
     }
 
-    private static func elements(of json: HandwrittenJSON) -> [HandwrittenJSON] {
+    private static func elements(of json: LenientJSON) -> [LenientJSON] {
         if case .list(let values) = json { values } else { [json] }
     }
 
     /// A field that is a string or a list of strings; nil if it is absent.
     private static func strings(
-        _ fields: [String: HandwrittenJSON], _ name: String
+        _ fields: [String: LenientJSON], _ name: String
     ) throws(SettingError) -> [String]? {
         guard let json = fields[name] else { return nil }
-        let strings = elements(of: json).map { WrittenValue.plain($0.string ?? "") }
+        let strings = elements(of: json).map { SettingValue.trimmed($0.string ?? "") }
         guard !strings.isEmpty, !strings.contains("") else {
             throw SettingError("\"\(name)\" must be a string or a list of strings, and not empty")
         }
@@ -157,10 +157,10 @@ struct IssuerFile {
     }
 
     private static func string(
-        _ fields: [String: HandwrittenJSON], _ name: String
+        _ fields: [String: LenientJSON], _ name: String
     ) throws(SettingError) -> String? {
         guard let json = fields[name] else { return nil }
-        guard let text = json.string.map(WrittenValue.plain), !text.isEmpty else {
+        guard let text = json.string.map(SettingValue.trimmed), !text.isEmpty else {
             throw SettingError("\"\(name)\" must be a string, and not empty")
         }
         return text

@@ -11,7 +11,7 @@ import Glibc
 /// An issuer that is listed several times gets the keys of all its entries.
 enum IssuerList {
     private static let variable = "ACCESS_ISSUERS"
-    private static let form =
+    private static let expected =
         "expected an issuer and its keys: https://id.example.org=/etc/parley/id.pem"
 
     static func providers(_ text: String) throws(SettingError) -> [IdentityProvider] {
@@ -43,7 +43,7 @@ enum IssuerList {
 
     /// Converts a JSON list of entries, or an object that maps issuers to sources, to the
     /// variable's format.
-    static func text(of json: HandwrittenJSON) throws(SettingError) -> String {
+    static func text(of json: LenientJSON) throws(SettingError) -> String {
         let entries: [String?] =
             switch json {
             case .list(let values): values.map(\.string)
@@ -61,18 +61,18 @@ enum IssuerList {
     private static func items(_ text: String) throws(SettingError) -> [String] {
         var text = text
         if text.hasPrefix("[") || text.hasPrefix("{") {
-            let json: HandwrittenJSON
-            do { json = try HandwrittenJSON(text) } catch {
+            let json: LenientJSON
+            do { json = try LenientJSON(text) } catch {
                 throw SettingError(variable, text, "is not JSON: \(error)")
             }
             text = try self.text(of: json)
         }
         return text.split(separator: ",").flatMap { part -> [String] in
             // A path may contain spaces and semicolons if the file exists.
-            let part = WrittenValue.plain(String(part))
+            let part = SettingValue.trimmed(String(part))
             let halves = part.split(separator: "=")
             let isOneEntry =
-                halves.count == 2 && access(WrittenValue.path(String(halves[1])), F_OK) == 0
+                halves.count == 2 && access(SettingValue.path(String(halves[1])), F_OK) == 0
             return isOneEntry ? [part] : PeerList.items(part)
         }
     }
@@ -86,18 +86,18 @@ enum IssuerList {
             return item[index] == "=" && rest.drop(while: \.isLetter).hasPrefix("://")
         }
         guard let separator = beforeURL ?? item.lastIndex(of: "=") else {
-            throw SettingError(variable, item, form)
+            throw SettingError(variable, item, expected)
         }
-        let name = WrittenValue.plain(String(item[..<separator]))
-        let location = WrittenValue.plain(String(item[separator...].dropFirst()))
-        guard !name.isEmpty, !location.isEmpty else { throw SettingError(variable, item, form) }
+        let name = SettingValue.trimmed(String(item[..<separator]))
+        let location = SettingValue.trimmed(String(item[separator...].dropFirst()))
+        guard !name.isEmpty, !location.isEmpty else { throw SettingError(variable, item, expected) }
         // A name with a colon must be a URI (RFC 7519, section 2). Anything else means that two
         // entries ran together.
         let isMerged =
             name.contains(":") && name.contains { $0.isWhitespace || $0 == ";" }
             || name.contains("=") && !name.contains("?")
         guard !isMerged else {
-            throw SettingError(variable, item, "each issuer needs its own entry; \(form)")
+            throw SettingError(variable, item, "each issuer needs its own entry; \(expected)")
         }
         if let hidden = name.unicodeScalars.first(where: PastedText.isInvisible) {
             throw SettingError(
@@ -120,7 +120,7 @@ enum IssuerList {
     }
 }
 
-extension HandwrittenJSON {
+extension LenientJSON {
     /// The value if it is a string.
     var string: String? { if case .text(let text) = self { text } else { nil } }
 }

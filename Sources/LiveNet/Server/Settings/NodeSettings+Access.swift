@@ -6,20 +6,20 @@ extension NodeSettings {
     /// uses 7001 and 8001, the peer at 7002 serves HTTP on 8002. Without an HTTP port, clients use
     /// the peer ports.
     var publicURLs: [String] {
-        guard namedURLs.isEmpty else { return namedURLs }
+        guard configuredURLs.isEmpty else { return configuredURLs }
         // If this node has no configured address, its entry is only a placeholder.
         let listed = members.filter { $0.id != node || !address.isEmpty }
         guard let http else { return listed.map { "\($0.endpoint)" } }
-        let own = listed.first { $0.id == node }
+        let localMember = listed.first { $0.id == node }
         return listed.map { member in
-            let offset = own.map { Int(member.endpoint.port) - Int($0.endpoint.port) } ?? 0
+            let offset = localMember.map { Int(member.endpoint.port) - Int($0.endpoint.port) } ?? 0
             let port = UInt16(exactly: Int(http.port) + offset) ?? http.port
             return "\(Endpoint(host: member.endpoint.host, port: port))"
         }
     }
 
     /// The web pages that may use the node.
-    var pages: WelcomePages { access == .closed ? .all : .on(hosts: publicURLs) }
+    var pages: AllowedOrigins { access == .closed ? .all : .on(hosts: publicURLs) }
 
     /// The identity providers, by every `iss` that their tokens may have.
     public var issuers: [String: Issuer] { IdentityProvider.issuers(of: providers) }
@@ -45,12 +45,12 @@ extension NodeSettings {
                 throw SettingError(
                     "PUBLIC_URLS", url, "expected an address such as https://host:8000")
             }
-            namedURLs.append(parts.joined(separator: "//"))
+            configuredURLs.append(parts.joined(separator: "//"))
         }
         guard access == .open || keySource == .cluster else {
             throw SettingError(
-                "ACCESS=\(access) needs CLUSTER_KEY: it keeps strangers from being members, and the keys for "
-                    + "tokens follow from it. Make one with `openssl rand -hex 32` and give it to all members"
+                "ACCESS=\(access) needs CLUSTER_KEY: it authenticates the members, and the keys for "
+                    + "tokens are derived from it. Generate one with `openssl rand -hex 32` and give it to all members"
             )
         }
     }

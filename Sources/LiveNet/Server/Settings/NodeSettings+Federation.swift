@@ -19,10 +19,10 @@ extension NodeSettings {
         let peers = try Self.peers(source)
         federation = FederationSettings(name: try Self.clusterName(source, node, members, peers))
         federation.peers = peers
-        if let own = peers.first(where: { $0.name == federation.name }) {
+        if let duplicate = peers.first(where: { $0.name == federation.name }) {
             throw SettingError(
                 "FEDERATION_PEERS", source["FEDERATION_PEERS"] ?? "",
-                "\(own.name) is this cluster itself (FEDERATION_ID)")
+                "\(duplicate.name) is this cluster itself (FEDERATION_ID)")
         }
         federation.heartbeatInterval =
             try Self.seconds(source, "HEARTBEAT_INTERVAL", upTo: 3_600) ?? .seconds(30)
@@ -61,15 +61,15 @@ extension NodeSettings {
         for item in PeerList.items(text) {
             let parts = item.split(maxSplits: 1) { $0 == ":" || $0 == "=" }
             guard parts.count == 2, isName(parts[0]), let address = RPCAddress(parts[1]) else {
-                let right = "expected node2:http://host:port,node3:http://host:port,..."
+                let expected = "expected node2:http://host:port,node3:http://host:port,..."
                 // A token must not end up in the log.
                 throw text.contains("@")
-                    ? SettingError("FEDERATION_PEERS: \(right) at \(parts.first ?? "")")
-                    : SettingError("FEDERATION_PEERS", text, "\(right) at \(item)")
+                    ? SettingError("FEDERATION_PEERS: \(expected) at \(parts.first ?? "")")
+                    : SettingError("FEDERATION_PEERS", text, "\(expected) at \(item)")
             }
             let name = ClusterName(String(parts[0]))
-            if let place = peers.firstIndex(where: { $0.name == name }) {
-                peers[place].addresses.append(address)
+            if let index = peers.firstIndex(where: { $0.name == name }) {
+                peers[index].addresses.append(address)
             } else {
                 peers.append(FederationPeer(name: name, addresses: [address]))
             }
@@ -79,10 +79,12 @@ extension NodeSettings {
 
     /// Parses a duration in seconds, which may be fractional.
     private static func seconds(
-        _ source: SettingSource, _ variable: String, upTo most: Int
+        _ source: SettingSource, _ variable: String, upTo maximum: Int
     ) throws(SettingError) -> Interval? {
-        try source.value(variable, "seconds from 0.05 to \(most)") {
-            guard let value = Double($0), value >= 0.05, value <= Double(most) else { return nil }
+        try source.value(variable, "seconds from 0.05 to \(maximum)") {
+            guard let value = Double($0), value >= 0.05, value <= Double(maximum) else {
+                return nil
+            }
             return .milliseconds(Int64(value * 1_000))
         }
     }
@@ -96,11 +98,11 @@ extension NodeSettings {
             return "\(address)"
         }
         guard var edge else { return nil }
-        if ["0.0.0.0", "::"].contains(edge.host) { edge.host = machineName }
+        if ["0.0.0.0", "::"].contains(edge.host) { edge.host = hostName }
         return "http://\(edge)"
     }
 
-    private static var machineName: String {
+    private static var hostName: String {
         var name = [CChar](repeating: 0, count: 256)
         guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }
         let text = String(

@@ -22,7 +22,7 @@ public struct NodeSettings: Sendable {
     public var dataDirectory: String
     public var imageDirectory: String
     /// What to do if the end of the log is damaged and may have been acknowledged.
-    public var lostTail = LostTail.askMembers
+    public var lostTail = LostTailPolicy.repairFromPeers
     /// The members' shared key.
     public var key = EncryptionKey.none
     public var keySource = KeySource.none
@@ -33,7 +33,7 @@ public struct NodeSettings: Sendable {
     /// The identity providers whose tokens are accepted.
     public var providers: [IdentityProvider] = []
     /// `PUBLIC_URLS`; empty if it is not set.
-    var namedURLs: [String] = []
+    var configuredURLs: [String] = []
     /// The paths of the TLS certificate for clients and of its private key.
     public var certificate: (certificate: String, key: String)?
     public var raft = RaftConfiguration()
@@ -56,11 +56,11 @@ public struct NodeSettings: Sendable {
     public var logFile: String?
 
     /// A copy of the settings that uses the node ID stored in the data directory.
-    func of(_ directory: NodeID) -> NodeSettings {
+    func withNodeID(_ id: NodeID) -> NodeSettings {
         var settings = self
-        settings.node = directory
-        for place in members.indices where members[place].id == node {
-            settings.members[place].id = directory
+        settings.node = id
+        for index in members.indices where members[index].id == node {
+            settings.members[index].id = id
         }
         settings.members.sort { $0.id < $1.id }
         return settings
@@ -75,8 +75,8 @@ public struct NodeSettings: Sendable {
         address = members.first { $0.id == node }?.text ?? ""
         if address.isEmpty {
             // Only a placeholder: other machines cannot connect to this address.
-            let own = Endpoint(host: "127.0.0.1", port: 9090)
-            members.append(PeerAddress(id: node, endpoint: own, transport: .upgrade))
+            let placeholder = Endpoint(host: "127.0.0.1", port: 9090)
+            members.append(PeerAddress(id: node, endpoint: placeholder, transport: .upgrade))
             members.sort { $0.id < $1.id }
         }
         dataDirectory = source.path("DATA_DIR") ?? "data/\(node)"
@@ -86,7 +86,7 @@ public struct NodeSettings: Sendable {
         try readAccess(source)
         try readEdges(source)
         try readFederation(source)
-        try readTimes(source)
+        try readRaftTimeouts(source)
         try readLog(source)
         try readRecord(source)
         try readRedis(source)
@@ -136,9 +136,9 @@ public struct NodeSettings: Sendable {
 
     private static func lostTail(
         _ source: SettingSource, _ members: [PeerAddress]
-    ) throws(SettingError) -> LostTail {
+    ) throws(SettingError) -> LostTailPolicy {
         if try source.flag("ACCEPT_LOSS") { return .accept }
-        return members.count == 1 ? .refuse : .askMembers
+        return members.count == 1 ? .refuse : .repairFromPeers
     }
 
     /// Where the members' key came from.
@@ -160,8 +160,8 @@ public struct NodeSettings: Sendable {
         }
         let shared = try key("ENCRYPTION_KEY")
         clientKey = shared ?? .none
-        if let own = try key("CLUSTER_KEY") {
-            (self.key, keySource) = (own, .cluster)
+        if let clusterKey = try key("CLUSTER_KEY") {
+            (self.key, keySource) = (clusterKey, .cluster)
         } else if let shared {
             (self.key, keySource) = (shared, .clients)
         }
@@ -177,7 +177,7 @@ public struct NodeSettings: Sendable {
         switch (source.path("TLS_CERT"), source.path("TLS_KEY")) {
         case (let certificate?, let key?): self.certificate = (certificate, key)
         case (nil, nil): break
-        default: throw SettingError("TLS_CERT and TLS_KEY belong together: set both or none")
+        default: throw SettingError("TLS_CERT and TLS_KEY must be set together")
         }
     }
 
@@ -214,11 +214,11 @@ public struct NodeSettings: Sendable {
 
     private mutating func readEdges(_ source: SettingSource) throws(SettingError) {
         let bind = try Self.bind(source)
-        let own = members.first { $0.id == node }
+        let localMember = members.first { $0.id == node }
         let variables = ["WEBSOCKET_PORT", "XMLRPC_PORT", "PORT"]
-        let isChosen = variables.contains { source[$0] != nil } || bind.port != nil
-        func port(_ variable: String, _ usual: UInt16) throws(SettingError) -> UInt16? {
-            try source.port(variable) ?? (isChosen ? nil : usual)
+        let hasExplicitPorts = variables.contains { source[$0] != nil } || bind.port != nil
+        func port(_ variable: String, _ defaultPort: UInt16) throws(SettingError) -> UInt16? {
+            try source.port(variable) ?? (hasExplicitPorts ? nil : defaultPort)
         }
         func endpoint(_ host: String?, _ port: UInt16?) -> Endpoint? {
             port.map { Endpoint(host: host ?? "0.0.0.0", port: $0) }
@@ -231,10 +231,11 @@ public struct NodeSettings: Sendable {
         xmlRPC = endpoint(source["XMLRPC_HOST"], try port("XMLRPC_PORT", 9090))
         http = endpoint(bind.host, try port("PORT", 8000))
         // In a list of TCP addresses, this node's entry determines where it listens for peer links.
-        let named = own?.transport == .plain && members.count > 1 ? own?.endpoint : nil
+        let listed =
+            localMember?.transport == .plain && members.count > 1 ? localMember?.endpoint : nil
         tcp = endpoint(
-            bind.host ?? (named?.isLoopback == true ? named?.host : nil),
-            bind.port ?? named?.port ?? (isChosen ? nil : 7000))
+            bind.host ?? (listed?.isLoopback == true ? listed?.host : nil),
+            bind.port ?? listed?.port ?? (hasExplicitPorts ? nil : 7000))
     }
 
     private static func bind(
@@ -250,7 +251,7 @@ public struct NodeSettings: Sendable {
 
     // MARK: Other settings
 
-    private mutating func readTimes(_ source: SettingSource) throws(SettingError) {
+    private mutating func readRaftTimeouts(_ source: SettingSource) throws(SettingError) {
         if let time = try source.number("RAFT_HEARTBEAT_MS", of: "milliseconds", in: 10...10_000) {
             raft.heartbeat = .milliseconds(Int64(time))
         }
@@ -281,22 +282,22 @@ public struct NodeSettings: Sendable {
         // The value may contain a password, so the error omits it.
         guard !host.contains("@") else {
             throw SettingError(
-                "REDIS_HOST takes a host alone: put the user into REDIS_USER and the password into REDIS_PASSWORD"
+                "REDIS_HOST takes only a host: put the user into REDIS_USER and the password into REDIS_PASSWORD"
             )
         }
         guard !host.lowercased().hasPrefix("rediss:") else {
             throw SettingError(
-                "REDIS_HOST", host, "the copy has no TLS: name a port of Redis without it")
+                "REDIS_HOST", host, "TLS to Redis is not supported: use a port without TLS")
         }
         if host.lowercased().hasPrefix("redis://") { host = String(host.dropFirst(8)) }
         while host.last == "/" { host.removeLast() }
-        let named = Endpoint(host)
-        guard !host.contains("/"), named != nil || Endpoint("[\(host)]:1") != nil else {
+        let parsed = Endpoint(host)
+        guard !host.contains("/"), parsed != nil || Endpoint("[\(host)]:1") != nil else {
             throw SettingError("REDIS_HOST", host, "expected a host, or host:port")
         }
         let port = try source.port("REDIS_PORT")
         redis = RedisSettings(
-            endpoint: Endpoint(host: named?.host ?? host, port: port ?? named?.port ?? 6379),
+            endpoint: Endpoint(host: parsed?.host ?? host, port: port ?? parsed?.port ?? 6379),
             user: source["REDIS_USER"] ?? "", password: source["REDIS_PASSWORD"] ?? "")
     }
 

@@ -21,19 +21,19 @@ struct SettingSource {
                 separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             guard let setting = Setting.all.first(where: { $0.flag == parts[0] }) else {
                 let name = String(parts[0])
-                let near = WrittenValue.nearest(to: name, among: Setting.all.map(\.flag)) ?? name
+                let near = SettingValue.nearest(to: name, among: Setting.all.map(\.flag)) ?? name
                 let hint =
-                    WrittenValue.differences(name, near) < 3 ? "did you mean \(near)? " : ""
+                    SettingValue.editDistance(name, near) < 3 ? "did you mean \(near)? " : ""
                 throw SettingError("unknown argument \(argument); \(hint)--help lists them all")
             }
             if parts.count == 2 {
                 flags[setting.variable] = String(parts[1])
-            } else if setting.form == "1", rest.first?.hasPrefix("--") ?? true {
+            } else if setting.placeholder == "1", rest.first?.hasPrefix("--") ?? true {
                 flags[setting.variable] = "1"
             } else if let value = rest.popFirst() {
                 flags[setting.variable] = value
             } else {
-                throw SettingError("\(argument) needs a value: \(setting.form)")
+                throw SettingError("\(argument) needs a value: \(setting.placeholder)")
             }
         }
         if let path = path("CONFIG_FILE") {
@@ -45,15 +45,15 @@ struct SettingSource {
     /// The normalized value of a variable (see `SettingValue`). An empty value counts as absent.
     subscript(variable: String) -> String? {
         let isSecret = Self.secrets.contains(variable)
-        return value(of: variable) { isSecret ? WrittenValue.secret($0) : WrittenValue.plain($0) }
+        return value(of: variable) { isSecret ? SettingValue.secret($0) : SettingValue.trimmed($0) }
     }
 
     /// A variable that names a file or a directory.
-    func path(_ variable: String) -> String? { value(of: variable, WrittenValue.path) }
+    func path(_ variable: String) -> String? { value(of: variable, SettingValue.path) }
 
-    private func value(of variable: String, _ plain: (String) -> String) -> String? {
+    private func value(of variable: String, _ normalize: (String) -> String) -> String? {
         for source in [flags, environment, file] {
-            if let value = source[variable].map(plain), !value.isEmpty { return value }
+            if let value = source[variable].map(normalize), !value.isEmpty { return value }
         }
         return nil
     }
@@ -61,10 +61,10 @@ struct SettingSource {
     /// Parses a variable's value with `parse`; nil if it is not set. If `parse` returns nil, the
     /// error says what was expected.
     func value<Value>(
-        _ variable: String, _ expected: String, _ form: (String) -> Value?
+        _ variable: String, _ expected: String, _ parse: (String) -> Value?
     ) throws(SettingError) -> Value? {
         guard let text = self[variable] else { return nil }
-        if let value = form(text) { return value }
+        if let value = parse(text) { return value }
         throw SettingError(variable, text, "expected \(expected)")
     }
 
@@ -93,7 +93,7 @@ struct SettingSource {
 
     /// A size: `512M`, `2 GB`, `65536K` or a plain number of bytes.
     func size(
-        _ variable: String, from least: Int, _ expected: String
+        _ variable: String, from minimum: Int, _ expected: String
     ) throws(SettingError) -> Int? {
         try value(variable, expected) { text in
             let units: [Character: Int] = ["K": 10, "M": 20, "G": 30]
@@ -105,7 +105,7 @@ struct SettingSource {
                 shift == nil || (0..<1 << 20).contains(count)
             else { return nil }
             let bytes = count << (shift ?? 0)
-            return bytes >= least ? bytes : nil
+            return bytes >= minimum ? bytes : nil
         }
     }
 }

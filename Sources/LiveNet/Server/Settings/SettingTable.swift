@@ -8,12 +8,12 @@ public struct Setting: Sendable {
     /// The name of the environment variable.
     public let variable: String
     /// The value's placeholder in the help text.
-    public let form: String
+    public let placeholder: String
     /// The description in the help text.
-    public let meaning: String
+    public let help: String
 
     /// True if a configuration file may have the value as a list.
-    var isList: Bool { form.contains("host:port,") }
+    var isList: Bool { placeholder.contains("host:port,") }
 
     /// The flag's name, with its dashes.
     public var flag: String {
@@ -33,22 +33,23 @@ extension Setting {
             "peer_nodes", "node2:http://host:port,...", "the members, by their XML-RPC addresses"),
         .init("config_file", "config.json", "a file with peers and any of these settings"),
         .init("data_dir", "directory", "where the node keeps its data (data/nodeN)"),
-        .init("accept_loss", "1", "for one start: do without what the damaged end of the log held"),
+        .init("accept_loss", "1", "for one start: accept the loss of the log's damaged end"),
         .init("cluster_key", "64 hex digits", "the key that all members share"),
         .init(
             "encryption_key", "64 hex digits",
-            "the key of clients that send images in frames; of members too without CLUSTER_KEY"),
+            "the key of clients that send images in frames; also the members' key if CLUSTER_KEY is not set"
+        ),
         .init(
             "tls_cert", "file.pem",
-            "the certificate for clients who encrypt; read again on SIGHUP"),
-        .init("tls_key", "file.pem", "the key of that certificate"),
+            "the TLS certificate for clients; reloaded on SIGHUP"),
+        .init("tls_key", "file.pem", "the certificate's private key"),
         .init("insecure", "1", "allow members on other machines without a key"),
         .init(
             "access", "open|watch|closed",
-            "closed: clients need tokens; watch: the log says whom that would refuse (open)"),
+            "closed: clients need tokens; watch: only log what closed would refuse (open)"),
         .init(
             "access_issuers", "https://id.example.org=/etc/parley/id.json,...",
-            "identity providers whose tokens count, each with a file or a JWKS URL"),
+            "trusted identity providers, each with a file or a JWKS URL"),
         .init(
             "public_urls", "http://host:port,...",
             "where browsers reach the nodes, for the console (the addresses in PEERS)"),
@@ -59,67 +60,70 @@ extension Setting {
             "compress messages of chat clients that ask for it (on)"),
         .init("xmlrpc_host", "address", "where the XML-RPC edge listens (0.0.0.0)"),
         .init("xmlrpc_port", "port", "other clusters, and links of members (9090)"),
-        .init("xmlrpc_address", "http://host:port", "the XML-RPC address to tell others"),
+        .init(
+            "xmlrpc_address", "http://host:port", "the XML-RPC address advertised to other clusters"
+        ),
         .init("port", "port", "HTTP: health, status, metrics (8000)"),
         .init("bind", "address[:port]", "where the HTTP and TCP edges listen (0.0.0.0:7000)"),
         .init("shared_dir", "directory", "where uploaded images go (DATA_DIR/images)"),
-        .init("image_quota", "50G", "how large all images may be together"),
-        .init("raft_heartbeat_ms", "100", "how often a leader says that it is alive"),
-        .init("raft_election_ms", "400-800", "how long a silent leader is waited for"),
+        .init("image_quota", "50G", "the maximum total size of images"),
+        .init("raft_heartbeat_ms", "100", "the leader's heartbeat interval"),
+        .init("raft_election_ms", "400-800", "the election timeout"),
         .init("threads", "number", "how many threads serve clients (one less than cores, up to 8)"),
-        .init("state_limit", "512M", "the most memory that the replicated state may take"),
+        .init("state_limit", "512M", "maximum memory for the replicated state"),
         .init(
             "client_memory", "256M",
-            "the most memory for connections, unfinished requests and unread responses"),
+            "maximum memory for connections, unfinished requests and unread responses"),
         .init(
             "record", "directory",
-            "record what the node is told, for parley-sim replay --recording"),
-        .init("record_limit", "256M", "the most bytes of this node's recordings there"),
-        .init("log_level", "debug|info|warning|error", "the least weighty lines to log (info)"),
-        .init("log_format", "text|json", "how log lines look (text)"),
-        .init("log_file", "path", "where the log goes (standard error); opened again on SIGHUP"),
+            "record the node's inputs, for parley-sim replay --recording"),
+        .init("record_limit", "256M", "the maximum total size of this node's recordings"),
+        .init("log_level", "debug|info|warning|error", "the minimum level to log (info)"),
+        .init("log_format", "text|json", "the format of log lines (text)"),
+        .init("log_file", "path", "where the log goes (standard error); reopened on SIGHUP"),
         .init(
             "redis_host", "host",
-            "a Redis to which the queues are copied; without it there is no copy"),
-        .init("redis_port", "port", "where it listens (6379)"),
-        .init("redis_user", "name", "the user of its ACL; without one, its default user"),
-        .init("redis_password", "text", "what it wants to hear first"),
+            "a Redis server to copy the queues to (none)"),
+        .init("redis_port", "port", "the Redis port (6379)"),
+        .init("redis_user", "name", "the Redis ACL user (the default user)"),
+        .init("redis_password", "text", "the Redis password"),
         .init(
             "federation_peers", "node2:http://host:port,...",
-            "other clusters, by their XML-RPC addresses; a name may come several times"),
+            "other clusters, by their XML-RPC addresses; a name may be repeated"),
         .init(
             "federation_id", "name",
             "what the other clusters call this one (nodeN in a cluster of one)"),
         .init(
             "heartbeat_interval", "seconds",
-            "how often other clusters are asked whether they are there (30)"),
-        .init("heartbeat_timeout", "seconds", "how long their answer may take (2)"),
+            "the interval of heartbeats to other clusters (30)"),
+        .init("heartbeat_timeout", "seconds", "the timeout of those heartbeats (2)"),
         .init(
             "inactivity_timeout", "seconds",
-            "how long a member may be idle before it leaves its rooms; 0: for ever (0)"),
-        .init("cleanup_interval", "seconds", "how often the node looks for idle members (60)"),
-        .init("ping_interval", "seconds", "after how long a silence a client is pinged (25)"),
+            "how long a member may be idle before it leaves its rooms; 0: forever (0)"),
+        .init("cleanup_interval", "seconds", "how often the node checks for idle members (60)"),
+        .init(
+            "ping_interval", "seconds", "how long a client may be silent before it is pinged (25)"),
         .init(
             "ping_timeout", "seconds",
-            "how long a pinged client may stay silent before it is cut off (20)"),
+            "how long a pinged client may stay silent before it is disconnected (20)"),
         .init(
             "drain_time", "seconds",
-            "the longest span over which a stopping node closes its clients (5)"),
+            "the maximum time over which a stopping node disconnects its clients (5)"),
         .init(
             "rate_limit", "requests a second",
-            "the most requests of one connection; 0: any number (1000)"),
-        .init("rate_burst", "requests", "how many of them may come at once (twice RATE_LIMIT)"),
+            "the rate limit per connection; 0: unlimited (1000)"),
+        .init("rate_burst", "requests", "the burst allowed per connection (twice RATE_LIMIT)"),
         .init(
             "caller_rate_limit", "requests a second",
-            "the most requests of one caller with a token; 0: any number (ten times RATE_LIMIT)"),
+            "the rate limit per authenticated caller; 0: unlimited (ten times RATE_LIMIT)"),
         .init(
             "caller_connections", "number",
-            "the most connections of one caller with a token; 0: any number (0)"),
-        .init("history_count", "number", "the most messages that a room keeps (10000)"),
-        .init("history_bytes", "64M", "the most bytes of messages that a room keeps"),
-        .init("history_age", "seconds", "how long a room keeps a message; 0: for ever (0)"),
-        .init("room_limit", "number", "the most rooms; 0: any number (10000)"),
-        .init("member_limit", "number", "the most members of one room; 0: any number (10000)"),
+            "maximum connections per authenticated caller; 0: unlimited (0)"),
+        .init("history_count", "number", "maximum messages in a room's history (10000)"),
+        .init("history_bytes", "64M", "maximum size of a room's history"),
+        .init("history_age", "seconds", "how long a room keeps a message; 0: forever (0)"),
+        .init("room_limit", "number", "maximum number of rooms; 0: unlimited (10000)"),
+        .init("member_limit", "number", "maximum members per room; 0: unlimited (10000)"),
     ]
 
     /// The settings in the process's environment.
@@ -134,12 +138,12 @@ extension Setting {
     }
 
     private init(
-        _ key: StaticString, _ form: String, _ meaning: String, variable: String? = nil
+        _ key: StaticString, _ placeholder: String, _ help: String, variable: String? = nil
     ) {
         self.key = key
         self.variable = variable ?? "\(key)".uppercased()
-        self.form = form
-        self.meaning = meaning
+        self.placeholder = placeholder
+        self.help = help
     }
 }
 
@@ -147,9 +151,9 @@ extension Setting {
 public struct SettingError: Error, Equatable, Sendable, CustomStringConvertible {
     public let description: String
 
-    init(_ variable: String, _ value: String, _ right: String) {
+    init(_ variable: String, _ value: String, _ expected: String) {
         let value = String(value.map { $0.isNewline ? " " : $0 })
-        description = "\(variable)=\(value): \(right)"
+        description = "\(variable)=\(value): \(expected)"
     }
 
     init(_ line: String) { description = line }

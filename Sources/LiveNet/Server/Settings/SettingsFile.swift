@@ -8,24 +8,26 @@ struct SettingsFile {
     private(set) var peers: String?
 
     init(path: String) throws(SettingError) {
-        func refuse(_ why: some Any) -> SettingError { SettingError("CONFIG_FILE", path, "\(why)") }
-        let document: HandwrittenJSON
-        do { document = try HandwrittenJSON(try readText(path)) } catch let fault
-            as HandwrittenJSON.Fault
+        func refuse(_ reason: some Any) -> SettingError {
+            SettingError("CONFIG_FILE", path, "\(reason)")
+        }
+        let document: LenientJSON
+        do { document = try LenientJSON(try readText(path)) } catch let fault
+            as LenientJSON.SyntaxError
         {
             throw refuse("is not JSON: \(fault)")
         } catch { throw refuse(error) }
         guard case .object(let fields) = document else { throw refuse("must hold one JSON object") }
-        let known = Setting.all.map { (WrittenValue.folded($0.variable), $0) }
+        let known = Setting.all.map { (SettingValue.folded($0.variable), $0) }
         var seen: [String: String] = [:]
         for (key, value) in fields {
             // Skip keys used as comments, and the `$schema` that editors read.
             if let first = key.first, "_$#/".contains(first) { continue }
-            let folded = WrittenValue.folded(key)
+            let folded = SettingValue.folded(key)
             guard let setting = known.first(where: { $0.0 == folded || "\($0.1.key)" == key })?.1
             else {
-                let near = WrittenValue.nearest(to: key, among: Setting.all.map(\.variable)) ?? ""
-                guard WrittenValue.isMeant(near, by: key) else {
+                let near = SettingValue.nearest(to: key, among: Setting.all.map(\.variable)) ?? ""
+                guard SettingValue.isLikelyIntended(near, by: key) else {
                     ignored.append(key)
                     continue
                 }
@@ -36,17 +38,18 @@ struct SettingsFile {
                 throw refuse(
                     "\"\(key)\" is there twice" + (other == key ? "" : ", also as \"\(other)\""))
             }
-            do { try take(setting, key, value) } catch { throw refuse(error) }
+            do { try store(setting, key, value) } catch { throw refuse(error) }
         }
     }
 
-    private mutating func take(
-        _ setting: Setting, _ key: String, _ value: HandwrittenJSON
+    private mutating func store(
+        _ setting: Setting, _ key: String, _ value: LenientJSON
     ) throws(SettingError) {
         switch value {
         case .null: return
-        case .bool(let flag) where setting.form == "1": values[setting.variable] = flag ? "1" : "0"
-        case .bool(let flag) where setting.form == "on|off":
+        case .bool(let flag) where setting.placeholder == "1":
+            values[setting.variable] = flag ? "1" : "0"
+        case .bool(let flag) where setting.placeholder == "on|off":
             values[setting.variable] = flag ? "on" : "off"
         case .number(let text), .text(let text): values[setting.variable] = text
         case .list where setting.variable == "ACCESS_ISSUERS",
@@ -60,7 +63,7 @@ struct SettingsFile {
             }
             if setting.variable == "PEERS" { peers = list } else { values[setting.variable] = list }
         case .bool, .list, .object:
-            throw SettingError("\"\(key)\" must be a text or a number: \(setting.form)")
+            throw SettingError("\"\(key)\" must be a string or a number: \(setting.placeholder)")
         }
     }
 }

@@ -2,32 +2,32 @@
 // `clearJoinRequesters`, `decideDeletion` and `notifyClusters`.
 extension Chat {
     mutating func execute(
-        _ operation: FederationOperation, _ entry: inout Applied
+        _ operation: FederationOperation, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
         switch operation {
-        case .join(let place, let room, let user, let at):
-            let guest = try admit(place, to: room, at: at, &entry)
-            if !rooms.hasSeat(guest, in: room) {
-                forgetEarlierStay(of: place.caller, in: room, entry)
+        case .join(let position, let room, let user, let at):
+            let guest = try admit(position, to: room, at: at, &entry)
+            if !rooms.hasMembership(guest, in: room) {
+                discardStaleEvents(of: position.caller, in: room, entry)
             }
             return try rooms.join(room, user: user, via: guest, at: at, &entry)
-        case .leave(let place, let room, let user, let reason, let at):
-            let guest = try admit(place, to: room, at: at, &entry)
+        case .leave(let position, let room, let user, let reason, let at):
+            let guest = try admit(position, to: room, at: at, &entry)
             return try rooms.leave(room, user: user, via: guest, reason: reason, at: at, &entry)
         case .send(let from, var submission):
-            clusters.meet(from)
+            clusters.register(from)
             guard let visit = clusters.table[from]?.visit else { throw .malformed }
             submission.connection = .guest
             return try rooms.send(submission, via: visit, limits: limits(of: entry), &entry)
-        case .message(let place, let room, let message):
-            try check(place, in: room, &entry)
+        case .message(let position, let room, let message):
+            try check(position, in: room, &entry)
             receive(message, in: room, &entry)
-        case .memberEvent(let place, let room, let event):
-            try check(place, in: room, &entry)
+        case .memberEvent(let position, let room, let event):
+            try check(position, in: room, &entry)
             // The answer to the join may be older than this event, and would undo it.
             guard !isJoining(room) else { throw .hostUnavailable }
             rooms.receive(event, in: room, &entry)
-            noteDone(place, entry)
+            markDone(position, entry)
         case .prepareDeletion(let room, let transaction, let coordinator):
             try prepareDeletion(of: room, transaction, coordinator)
         case .finishDeletion(let room, let transaction, let isCommitted, let from):
@@ -45,19 +45,19 @@ extension Chat {
         case .joinAnswered(let cluster, let number, let answer, let since, let at):
             joinAnswered(cluster, number, answer, since: since, at: at, &entry)
         case .setAway(let cluster, let isAway, let at): setAway(cluster, isAway, at: at, &entry)
-        case .visit(let cluster, let visit): noteVisit(visit, to: cluster)
+        case .visit(let cluster, let visit): updateVisit(visit, to: cluster)
         }
         return .done
     }
 
     /// Applies the leader's finding that a cluster is away (unreachable) or back.
     private mutating func setAway(
-        _ cluster: ClusterName, _ isAway: Bool, at: WallTime, _ entry: inout Applied
+        _ cluster: ClusterName, _ isAway: Bool, at: WallTime, _ entry: inout AppliedEntry
     ) {
-        clusters.meet(cluster)
+        clusters.register(cluster)
         if isAway {
             entry.marks.insert(.clusterFailed)
-            part(from: cluster, at: at, &entry)
+            evictUsers(from: cluster, at: at, &entry)
         } else if clusters.table[cluster]?.isAway == true {
             entry.marks.insert(.clusterReturned)
             clusters.table.update(cluster) { $0.isAway = false }
@@ -66,12 +66,12 @@ extension Chat {
     }
 
     /// A new visit number means that the other cluster has removed the local users, so they rejoin.
-    private mutating func noteVisit(_ visit: UInt64, to cluster: ClusterName) {
-        clusters.meet(cluster)
-        guard let known = clusters.table[cluster]?.ownVisit, visit > known else { return }
-        clusters.table.update(cluster) { $0.ownVisit = visit }
+    private mutating func updateVisit(_ visit: UInt64, to cluster: ClusterName) {
+        clusters.register(cluster)
+        guard let known = clusters.table[cluster]?.outgoingVisit, visit > known else { return }
+        clusters.table.update(cluster) { $0.outgoingVisit = visit }
         // A join in flight may have been applied before the host removed the users.
-        askAnew(cluster)
+        resendJoins(cluster)
         rejoinAll(of: cluster)
     }
 
@@ -80,22 +80,23 @@ extension Chat {
     /// Returns the placeholder connection that all users of the calling cluster share in a room
     /// hosted here. Throws if the call is a duplicate or the room does not exist.
     private mutating func admit(
-        _ place: CallPlace, to room: UniqueID, at: WallTime,
-        _ entry: inout Applied
+        _ position: CallPosition, to room: UniqueID, at: WallTime,
+        _ entry: inout AppliedEntry
     ) throws(Refusal) -> MemberConnection {
-        clusters.meet(place.caller)
-        if let heard = clusters.table[place.caller]?.heard.stream, heard != 0, place.stream != 0,
-            heard != place.stream
+        clusters.register(position.caller)
+        if let knownStream = clusters.table[position.caller]?.watermark.stream, knownStream != 0,
+            position.stream != 0,
+            knownStream != position.stream
         {
             // The cluster has lost its data and no longer knows which users it had here.
-            beginVisit(of: place.caller, at: at, &entry)
+            beginVisit(of: position.caller, at: at, &entry)
         }
         let isHosted = rooms.table.read(room) { $0.host == nil } == true
-        guard clusters.table.update(place.caller, { $0.isEcho(place) }) == false else {
+        guard clusters.table.update(position.caller, { $0.isDuplicate(position) }) == false else {
             entry.marks.insert(.federationEcho)
             throw isHosted ? .superseded : .roomNotFound
         }
-        guard isHosted, let visit = clusters.table[place.caller]?.visit else {
+        guard isHosted, let visit = clusters.table[position.caller]?.visit else {
             throw .roomNotFound
         }
         return MemberConnection(session: visit, connection: .guest)
@@ -106,10 +107,10 @@ extension Chat {
     ///
     /// One item may already be in flight, so the current membership of each affected user is queued
     /// afterward.
-    private mutating func forgetEarlierStay(
-        of name: ClusterName, in room: UniqueID, _ entry: Applied
+    private mutating func discardStaleEvents(
+        of name: ClusterName, in room: UniqueID, _ entry: AppliedEntry
     ) {
-        let gone = clusters.table.update(name) { cluster in
+        let removed = clusters.table.update(name) { cluster in
             cluster.outbox.removeAll { _, item in
                 switch item {
                 case .message(room, _), .memberEvent(room, _): true
@@ -120,7 +121,7 @@ extension Chat {
         }
         let members = rooms.table[room]?.members ?? OrderedMap()
         var corrected = OrderedMap<TextKey, Nothing>()
-        for case .memberEvent(_, var event) in gone ?? [] {
+        for case .memberEvent(_, var event) in removed ?? [] {
             let user = TextKey(event.user)
             let isMember = members.contains(user)
             guard entry.version >= 6 || isMember != (event.kind == .joined),
@@ -136,37 +137,38 @@ extension Chat {
     /// The other clusters that have users in a room hosted here, ascending.
     public func guests(of room: UniqueID) -> [ClusterName] {
         clusters.table.filter {
-            rooms.hasSeat(MemberConnection(session: $0.value.visit, connection: .guest), in: room)
+            rooms.hasMembership(
+                MemberConnection(session: $0.value.visit, connection: .guest), in: room)
         }.map(\.key)
     }
 
     /// A cluster's users in a room hosted here, ordered by name.
     public func guests(of room: UniqueID, from name: ClusterName) -> [String] {
         guard let visit = clusters.table[name]?.visit else { return [] }
-        let seat = MemberConnection(session: visit, connection: .guest)
-        return rooms.members(of: room).filter { rooms.isMember($0, of: room, via: seat) }
+        let guest = MemberConnection(session: visit, connection: .guest)
+        return rooms.members(of: room).filter { rooms.isMember($0, of: room, via: guest) }
     }
 
     /// Removes the users of a cluster that is away. Its outbox keeps the items that it must still
     /// receive when it returns.
-    private mutating func part(
-        from name: ClusterName, at: WallTime, _ entry: inout Applied
+    private mutating func evictUsers(
+        from name: ClusterName, at: WallTime, _ entry: inout AppliedEntry
     ) {
         guard clusters.table.contains(name) else { return }
-        var gone: [OutboxItem] = []
+        var removed: [OutboxItem] = []
         clusters.table.update(name) { cluster in
             cluster.isAway = true
-            gone = cluster.outbox.removeAll { _, item in
+            removed = cluster.outbox.removeAll { _, item in
                 switch item {
                 case .join, .message, .memberEvent: true
                 case .leave, .commitDeletion, .rollbackDeletion: false
                 }
             }
         }
-        for case .join(let room, let user, let asked) in gone {
-            if let asked {
-                entry.tell(
-                    .foreignJoin(by: asked, room: room, user: user, refused: .hostUnavailable))
+        for case .join(let room, let user, let requester) in removed {
+            if let requester {
+                entry.emit(
+                    .foreignJoin(by: requester, room: room, user: user, refused: .hostUnavailable))
             }
             // The host may have applied the join.
             undoJoin(of: user, to: room, at: name)
@@ -177,7 +179,7 @@ extension Chat {
     /// Removes all users of a cluster from the rooms hosted here. Users who join later belong to a
     /// new visit.
     private mutating func beginVisit(
-        of name: ClusterName, at: WallTime, _ entry: inout Applied
+        of name: ClusterName, at: WallTime, _ entry: inout AppliedEntry
     ) {
         guard let visit = clusters.table[name]?.visit else { return }
         let next = clusters.beginVisit()
@@ -196,34 +198,34 @@ extension Chat {
     /// users in the room.
     mutating func decideDeletion(
         of room: UniqueID, _ transaction: UniqueID, _ verdict: DeletionVerdict,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) {
         let present = guests(of: room)
         let name = rooms.table.read(room) { $0.name } ?? ""
         guard
             let deletion = rooms.decideDeletion(of: room, transaction, verdict, &entry)
         else { return }
-        var told = deletion.participants
-        for guest in present where !told.contains(guest) { told.append(guest) }
+        var recipients = deletion.participants
+        for guest in present where !recipients.contains(guest) { recipients.append(guest) }
         let item =
             switch verdict {
             case .commit:
                 OutboxItem.commitDeletion(room: room, transaction: transaction, name: name)
             case .abort: OutboxItem.rollbackDeletion(room: room, transaction: transaction)
             }
-        for cluster in told { clusters.push(item, to: cluster) }
+        for cluster in recipients { clusters.push(item, to: cluster) }
     }
 
     /// Queues the entry's events in the outboxes of the affected clusters.
-    mutating func tellClusters(from start: Int, _ entry: inout Applied) {
+    mutating func notifyClusters(from start: Int, _ entry: inout AppliedEntry) {
         guard clusters.table.count > 0 else { return }
         for effect in entry.effects[start...] {
-            guard let news = effect.chatNews else { continue }
-            switch news {
+            guard let roomEvent = effect.roomEvent else { continue }
+            switch roomEvent {
             case .message(let room, let message):
-                tellGuests(of: room, .message(room: room, sequence: message.sequence))
+                notifyGuests(of: room, .message(room: room, sequence: message.sequence))
             case .member(let room, let event, _):
-                tellGuests(of: room, .memberEvent(room: room, event))
+                notifyGuests(of: room, .memberEvent(room: room, event))
             case .guestLeft(let room, let host, let user, let reason):
                 clusters.push(.leave(room: room, user: user, reason: reason), to: host)
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .historyJumped: break
@@ -232,34 +234,34 @@ extension Chat {
         boundOutboxes(&entry)
     }
 
-    private mutating func tellGuests(of room: UniqueID, _ item: OutboxItem) {
+    private mutating func notifyGuests(of room: UniqueID, _ item: OutboxItem) {
         guard rooms.table.read(room, { $0.host == nil }) == true else { return }
         for guest in guests(of: room) { clusters.push(item, to: guest) }
     }
 
     /// Marks a cluster whose outbox is full as away, and drops its oldest items.
-    private mutating func boundOutboxes(_ entry: inout Applied) {
+    private mutating func boundOutboxes(_ entry: inout AppliedEntry) {
         // Allow for the burst of joins when a cluster returns and all users of its rooms rejoin.
         let joins = entry.version >= 7 ? rooms.membershipCount : 0
         let limit = ForeignClusters.outboxLimit + joins
         for (name, cluster) in clusters.table where cluster.outbox.items.count > limit {
             entry.marks.insert(.clusterOutboxFull)
             let start = entry.effects.count
-            if !cluster.isAway { part(from: name, at: displayTime(of: entry), &entry) }
+            if !cluster.isAway { evictUsers(from: name, at: displayTime(of: entry), &entry) }
             clusters.table.update(name) { cluster in
                 while cluster.outbox.items.count > limit, let oldest = cluster.outbox.items.first {
                     cluster.outbox.remove(oldest.key)
                 }
             }
-            tellClusters(from: start, &entry)
+            notifyClusters(from: start, &entry)
             return
         }
     }
 
     /// The wall time of an entry, taken from its events because the entry itself has none.
-    private func displayTime(of entry: Applied) -> WallTime {
-        for news in entry.effects[entry.firstEffect...].compactMap(\.chatNews) {
-            switch news {
+    private func displayTime(of entry: AppliedEntry) -> WallTime {
+        for roomEvent in entry.effects[entry.firstEffect...].compactMap(\.roomEvent) {
+            switch roomEvent {
             case .message(_, let message): return message.at
             case .member(_, let event, _): return event.at
             case .deletionBegun, .roomDeleted, .deletionAborted, .foreignJoin, .guestLeft,
@@ -276,24 +278,24 @@ extension Chat {
     /// the user is already a member.
     mutating func join(
         _ room: UniqueID, host: ClusterName?, user: String, via connection: MemberConnection,
-        at: WallTime, _ entry: inout Applied
+        at: WallTime, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ChatAnswer {
-        let held = rooms.table[room]
-        if let held, held.host == nil || held.members[TextKey(user)] ?? 0 > 0 {
+        let stored = rooms.table[room]
+        if let stored, stored.host == nil || stored.members[TextKey(user)] ?? 0 > 0 {
             return try rooms.join(room, user: user, via: connection, at: at, &entry)
         }
-        guard let host = held?.host ?? host else { throw .roomNotFound }
-        clusters.meet(host)
+        guard let host = stored?.host ?? host else { throw .roomNotFound }
+        clusters.register(host)
         guard clusters.table[host]?.isAway == false else { throw .hostUnavailable }
-        let isAsked = clusters.table.read(host) { cluster in
+        let isRequested = clusters.table.read(host) { cluster in
             cluster.outbox.isJoining(user, room)
                 && cluster.outbox.items.contains { item in
                     guard case .join(room, let other, connection) = item.value else { return false }
                     return TextKey(other) == TextKey(user)
                 }
         }
-        if isAsked != true {
-            clusters.push(.join(room: room, user: user, asked: connection), to: host)
+        if isRequested != true {
+            clusters.push(.join(room: room, user: user, requester: connection), to: host)
         }
         return .joinPending
     }
@@ -301,11 +303,11 @@ extension Chat {
     /// Applies the host's answer to a join.
     private mutating func joinAnswered(
         _ name: ClusterName, _ number: UInt64, _ answer: FederationAnswer, since: UInt64?,
-        at: WallTime, _ entry: inout Applied
+        at: WallTime, _ entry: inout AppliedEntry
     ) {
         guard
             let item = clusters.table.update(name, { $0.outbox.items[number] }) ?? nil,
-            case .join(let room, let user, let asked) = item
+            case .join(let room, let user, let requester) = item
         else { return }
         clusters.table.update(name) { _ = $0.outbox.remove(number) }
         // The original answer was lost and the host has since accepted later calls. Requeue the
@@ -315,7 +317,7 @@ extension Chat {
         guard case .joined(let hosted, let members, let messages) = answer, hosted.id == room,
             host == name
         else {
-            joinRefused(room, user, asked, answer, of: name, at: at, &entry)
+            joinRefused(room, user, requester, answer, of: name, at: at, &entry)
             return
         }
         let since = since ?? 0
@@ -326,26 +328,27 @@ extension Chat {
         }
         if entry.version >= 6, let last = hosted.lastSequence, last < since {
             // The host was restored from a backup that lacks the mirror's newest messages.
-            rooms.forgetHistory(of: room, &entry)
+            rooms.discardHistory(of: room, &entry)
             return clusters.push(item, to: name)
         }
         if entry.version >= 7, hosted.lastSequence == nil {
             // A legacy system has replaced the cluster. It does not number its calls, so stop
             // expecting numbers.
-            clusters.table.update(name) { ($0.heard, $0.ownVisit) = ((0, 0), 0) }
+            clusters.table.update(name) { ($0.watermark, $0.outgoingVisit) = ((0, 0), 0) }
         }
         rooms.mirror(
             hosted, of: name, members: members, messages: messages, at: at,
             limits: limits(of: entry), &entry)
-        if let asked {
+        if let requester {
             rooms.completeLeave(TextKey(user), of: room, at: at, &entry)
-            _ = try? rooms.join(room, user: user, via: asked, at: at, &entry)
-            entry.tell(.foreignJoin(by: asked, room: room, user: user, refused: nil))
+            _ = try? rooms.join(room, user: user, via: requester, at: at, &entry)
+            entry.emit(.foreignJoin(by: requester, room: room, user: user, refused: nil))
         }
         // The history did not fit in one answer. Request the rest, as long as the room has local
         // users.
         if let mirror = rooms.table[room], mirror.history.lastSequence > since,
-            mirror.history.lastSequence < mirror.lastAtHost, let user = rooms.seatedUser(in: room)
+            mirror.history.lastSequence < mirror.hostLastSequence,
+            let user = rooms.anyLocalUser(in: room)
         {
             rejoin(user, room)
         }
@@ -362,32 +365,34 @@ extension Chat {
             return
         }
         // The client left while the join was in flight.
-        entry.tell(.guestLeft(room: room, host: name, user: user, reason: .disconnected))
-        if rooms.seatedUser(in: room) == nil { rooms.remove(room) }
+        entry.emit(.guestLeft(room: room, host: name, user: user, reason: .disconnected))
+        if rooms.anyLocalUser(in: room) == nil { rooms.remove(room) }
     }
 
     private mutating func joinRefused(
-        _ room: UniqueID, _ user: String, _ asked: MemberConnection?, _ answer: FederationAnswer,
-        of host: ClusterName, at: WallTime, _ entry: inout Applied
+        _ room: UniqueID, _ user: String, _ requester: MemberConnection?,
+        _ answer: FederationAnswer,
+        of host: ClusterName, at: WallTime, _ entry: inout AppliedEntry
     ) {
         var refusal = Refusal.hostUnavailable
         if case .refused(.roomNotFound, _) = answer { refusal = .roomNotFound }
         if case .refused(.invalidRequest, _) = answer { refusal = .malformed }
-        if let asked {
-            entry.tell(.foreignJoin(by: asked, room: room, user: user, refused: refusal))
+        if let requester {
+            entry.emit(.foreignJoin(by: requester, room: room, user: user, refused: refusal))
         }
         if refusal == .hostUnavailable { undoJoin(of: user, to: room, at: host) }
-        if refusal == .roomNotFound { return endMirror(of: room, UniqueID.least, &entry) }
+        if refusal == .roomNotFound { return endMirror(of: room, UniqueID.minimum, &entry) }
         // A legacy system, which does not number visits, may refuse a user who is already in the
         // room.
-        guard asked == nil, entry.version >= 7, clusters.table[host]?.ownVisit ?? 0 > 0 else {
+        guard requester == nil, entry.version >= 7, clusters.table[host]?.outgoingVisit ?? 0 > 0
+        else {
             return
         }
         // The host refused to readmit a member, who would receive no more events. End the
         // memberships, so that the user's clients join again.
         let ended = rooms.memberships(with: TextKey(user), in: room)
         for membership in ended {
-            entry.tell(
+            entry.emit(
                 .foreignJoin(
                     by: membership.connection, room: room, user: membership.user, refused: refusal))
         }
@@ -399,33 +404,34 @@ extension Chat {
     }
 
     private mutating func endMirror(
-        of room: UniqueID, _ transaction: UniqueID, _ entry: inout Applied
+        of room: UniqueID, _ transaction: UniqueID, _ entry: inout AppliedEntry
     ) {
-        guard let held = rooms.table[room], held.host != nil else { return }
+        guard let stored = rooms.table[room], stored.host != nil else { return }
         rooms.remove(room)
-        entry.tell(
+        entry.emit(
             .roomDeleted(
-                room: room, name: held.name, transaction: transaction, asked: nil, without: []))
+                room: room, name: stored.name, transaction: transaction, requester: nil, without: []
+            ))
     }
 
     /// Throws unless the call is about a mirrored room, comes from its host, and is not a
     /// duplicate.
     private mutating func check(
-        _ place: CallPlace?, in room: UniqueID, _ entry: inout Applied
+        _ position: CallPosition?, in room: UniqueID, _ entry: inout AppliedEntry
     ) throws(Refusal) {
         guard let host = rooms.table.read(room, { $0.host }) ?? nil else {
             // The answer to a pending join may not reflect this call, so the host must retry it.
             guard !isJoining(room) else { throw .hostUnavailable }
-            noteDone(place, entry)
+            markDone(position, entry)
             throw .roomNotFound
         }
-        guard let place else {
+        guard let position else {
             // This host identifies itself in its calls, so an anonymous call is not from it.
-            guard clusters.table[host]?.heard.number ?? 0 == 0 else { throw .roomNotFound }
+            guard clusters.table[host]?.watermark.number ?? 0 == 0 else { throw .roomNotFound }
             return
         }
-        guard place.caller == host else { throw .roomNotFound }
-        guard clusters.table.update(host, { $0.isEcho(place) }) == false else {
+        guard position.caller == host else { throw .roomNotFound }
+        guard clusters.table.update(host, { $0.isDuplicate(position) }) == false else {
             entry.marks.insert(.federationEcho)
             throw .superseded
         }
@@ -434,9 +440,9 @@ extension Chat {
     /// Marks a call as done. A copy of it may still be queued at a node without a leader. By the
     /// time that copy is applied, the mirror may have been recreated, and the copy would undo the
     /// answer to the new join.
-    private mutating func noteDone(_ place: CallPlace?, _ entry: Applied) {
-        guard entry.version >= 7, let place else { return }
-        clusters.table.update(place.caller) { $0.noteDone(place) }
+    private mutating func markDone(_ position: CallPosition?, _ entry: AppliedEntry) {
+        guard entry.version >= 7, let position else { return }
+        clusters.table.update(position.caller) { $0.markDone(position) }
     }
 
     /// True while a join to the room is in flight, that is, first in its outbox. A join further
@@ -451,49 +457,55 @@ extension Chat {
     }
 
     private mutating func receive(
-        _ message: ChatMessage, in room: UniqueID, _ entry: inout Applied
+        _ message: ChatMessage, in room: UniqueID, _ entry: inout AppliedEntry
     ) {
-        let isTaken = rooms.receive(
-            message, in: room, canJump: false, limits: limits(of: entry), &entry)
-        guard !isTaken else { return }
+        let isAccepted = rooms.receive(
+            message, in: room, canSkip: false, limits: limits(of: entry), &entry)
+        guard !isAccepted else { return }
         // Earlier messages are missing. Rejoin: the answer will contain them and this one. Refusing
         // the call would block the host's other events, and two clusters could deadlock.
         entry.marks.insert(.federationGap)
-        rooms.table.update(room) { $0.lastAtHost = max($0.lastAtHost, message.sequence) }
-        if let user = rooms.seatedUser(in: room) { rejoin(user, room) }
+        rooms.table.update(room) {
+            $0.hostLastSequence = max($0.hostLastSequence, message.sequence)
+        }
+        if let user = rooms.anyLocalUser(in: room) { rejoin(user, room) }
     }
 
     private mutating func rejoin(_ room: UniqueID) {
-        guard let held = rooms.table[room] else { return }
-        for (user, seats) in held.members where seats > 0 { rejoin(user.text, room) }
+        guard let stored = rooms.table[room] else { return }
+        for (user, connectionCount) in stored.members where connectionCount > 0 {
+            rejoin(user.text, room)
+        }
     }
 
     /// Requeues all unanswered joins. Answers to the earlier calls are ignored.
-    private mutating func askAnew(_ host: ClusterName) {
+    private mutating func resendJoins(_ host: ClusterName) {
         clusters.table.update(host) { cluster in
             for join in cluster.outbox.removeAll(where: { $1.isJoin }) { cluster.outbox.push(join) }
         }
     }
 
     private mutating func rejoinAll(of host: ClusterName) {
-        for (room, user) in rooms.seated(inRoomsOf: host) { rejoin(user, room) }
+        for (room, user) in rooms.localUsers(inRoomsOf: host) { rejoin(user, room) }
     }
 
     /// Queues another join at the host for a local member, unless one is already pending.
     private mutating func rejoin(_ user: String, _ room: UniqueID) {
         guard let host = rooms.table.read(room, { $0.host }) ?? nil else { return }
-        clusters.meet(host)
+        clusters.register(host)
         clusters.table.update(host) { cluster in
             if !cluster.outbox.isJoining(user, room) {
-                cluster.outbox.push(.join(room: room, user: user, asked: nil))
+                cluster.outbox.push(.join(room: room, user: user, requester: nil))
             }
         }
     }
 
     /// Detaches the waiting clients from the queued joins that satisfy `shouldForget`.
-    mutating func forgetJoins(where isOver: (UniqueID, String, MemberConnection) -> Bool) {
+    mutating func clearJoinRequesters(
+        where shouldForget: (UniqueID, String, MemberConnection) -> Bool
+    ) {
         for (name, _) in clusters.table {
-            clusters.table.update(name) { $0.outbox.forgetAskers(where: isOver) }
+            clusters.table.update(name) { $0.outbox.clearRequesters(where: shouldForget) }
         }
     }
 
@@ -502,28 +514,28 @@ extension Chat {
     private mutating func prepareDeletion(
         of room: UniqueID, _ transaction: UniqueID, _ coordinator: ClusterName
     ) throws(Refusal) {
-        guard let held = rooms.table[room] else { return }
-        guard held.host == coordinator else { throw .invalidState }
+        guard let stored = rooms.table[room] else { return }
+        guard stored.host == coordinator else { throw .invalidState }
         rooms.table.update(room) { $0.prepared = transaction }
     }
 
     private mutating func finishDeletion(
         of room: UniqueID, _ transaction: UniqueID, _ isCommitted: Bool, _ from: ClusterName?,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) throws(Refusal) {
-        guard let held = rooms.table[room] else {
+        guard let stored = rooms.table[room] else {
             // The answer to the pending join may arrive later and would recreate the room.
             if isJoining(room), isCommitted { throw .hostUnavailable }
             return
         }
-        guard held.host != nil, from == nil || from == held.host else { throw .invalidState }
-        if isCommitted, from == nil, held.prepared != transaction {
+        guard stored.host != nil, from == nil || from == stored.host else { throw .invalidState }
+        if isCommitted, from == nil, stored.prepared != transaction {
             // Any caller could claim this, so verify it with the host. If the room is gone there,
             // the mirror is removed.
             rejoin(room)
         } else if isCommitted {
             endMirror(of: room, transaction, &entry)
-        } else if held.prepared == transaction {
+        } else if stored.prepared == transaction {
             rooms.table.update(room) { $0.prepared = nil }
         }
     }

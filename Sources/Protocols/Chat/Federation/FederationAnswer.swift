@@ -104,7 +104,7 @@ public enum CallResult: Equatable, Sendable {
 
     /// The result to assume if the call was sent twice: one copy may have been refused while the
     /// other took effect.
-    public var ofTwoCopies: CallResult {
+    public var ifSentTwice: CallResult {
         if case .answered(.refused) = self { .failed(wasSent: true) } else { self }
     }
 }
@@ -115,8 +115,8 @@ extension FederationAnswer {
 
     /// The answer without its oldest messages, if it is too large for one entry. Legacy systems
     /// send their entire history.
-    package var fitting: FederationAnswer {
-        if case .refused(let refusal, let why) = self, why.utf8.count > 1_000 {
+    package var truncated: FederationAnswer {
+        if case .refused(let refusal, let reason) = self, reason.utf8.count > 1_000 {
             return .refused(refusal, "")
         }
         guard case .joined(let room, let members, let messages) = self else { return self }
@@ -166,7 +166,7 @@ extension FederationAnswer: Wire {
             writer.write(kind: 3, room, members, messages)
         case .left: writer.write(kind: 4)
         case .forwarded(let id, let sequence, let at): writer.write(kind: 5, id, sequence, at)
-        case .received(let isTaken): writer.write(kind: 6, isTaken)
+        case .received(let isAccepted): writer.write(kind: 6, isAccepted)
         case .vote(let abort): writer.write(kind: 7, abort)
         case .finished: writer.write(kind: 8)
         case .refused(let refusal, let text): writer.write(kind: 9, refusal, text)

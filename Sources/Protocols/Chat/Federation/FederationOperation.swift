@@ -6,18 +6,18 @@ public enum FederationOperation: Equatable, Sendable {
     // At the host, caused by a call from another cluster.
 
     /// A guest joins.
-    case join(CallPlace, room: UniqueID, user: String, at: WallTime)
+    case join(CallPosition, room: UniqueID, user: String, at: WallTime)
     /// A guest leaves.
-    case leave(CallPlace, room: UniqueID, user: String, reason: LeaveReason, at: WallTime)
+    case leave(CallPosition, room: UniqueID, user: String, reason: LeaveReason, at: WallTime)
     /// A guest sends a message. The submission's connection is ignored.
     case send(from: ClusterName, MessageSubmission)
 
     // At a cluster with a mirror, caused by a call from the host.
 
     /// The room has a new message.
-    case message(CallPlace?, room: UniqueID, ChatMessage)
+    case message(CallPosition?, room: UniqueID, ChatMessage)
     /// A member joined or left.
-    case memberEvent(CallPlace?, room: UniqueID, MemberEvent)
+    case memberEvent(CallPosition?, room: UniqueID, MemberEvent)
     /// The host requests a vote on the room's deletion. The answer `done` means READY.
     case prepareDeletion(room: UniqueID, transaction: UniqueID, coordinator: ClusterName)
     /// The deletion was committed or rolled back. `from` is the caller, if the call identifies it.
@@ -46,7 +46,7 @@ public enum FederationOperation: Equatable, Sendable {
 }
 
 /// The calling cluster, and the call's position in its outbox.
-public struct CallPlace: Equatable, Sendable {
+public struct CallPosition: Equatable, Sendable {
     public var caller: ClusterName
     /// Identifies the incarnation of the caller's outbox; 0 if not given.
     public var stream: UInt64 = 0
@@ -65,15 +65,15 @@ public struct CallPlace: Equatable, Sendable {
 extension FederationOperation: Wire {
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .join(let place, let room, let user, let at):
-            writer.write(kind: 1, place, room, user, at)
-        case .leave(let place, let room, let user, let reason, let at):
-            writer.write(kind: 2, place, room, user, reason, at)
+        case .join(let position, let room, let user, let at):
+            writer.write(kind: 1, position, room, user, at)
+        case .leave(let position, let room, let user, let reason, let at):
+            writer.write(kind: 2, position, room, user, reason, at)
         case .send(let from, let submission): writer.write(kind: 3, from, submission)
-        case .message(let place, let room, let message):
-            writer.write(kind: 4, place, room, message)
-        case .memberEvent(let place, let room, let event):
-            writer.write(kind: 5, place, room, event)
+        case .message(let position, let room, let message):
+            writer.write(kind: 4, position, room, message)
+        case .memberEvent(let position, let room, let event):
+            writer.write(kind: 5, position, room, event)
         case .prepareDeletion(let room, let transaction, let coordinator):
             writer.write(kind: 6, room, transaction, coordinator)
         case .finishDeletion(let room, let transaction, let isCommitted, let from):
@@ -109,7 +109,7 @@ extension FederationOperation: Wire {
     }
 }
 
-extension CallPlace: Wire {
+extension CallPosition: Wire {
     public func write(to writer: inout ByteWriter) {
         writer.write(fields: caller, stream, number)
     }

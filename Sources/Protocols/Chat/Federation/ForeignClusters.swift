@@ -5,34 +5,34 @@ public struct ForeignCluster: Equatable, Sendable {
     public package(set) var visit: SessionID
     /// The visit number that the other cluster assigns to this cluster's users; 0 until it reports
     /// one.
-    public package(set) var ownVisit: UInt64 = 0
+    public package(set) var outgoingVisit: UInt64 = 0
     /// The cluster is unreachable and receives no room events.
     public internal(set) var isAway = false
     /// The items that the cluster has not confirmed.
     public package(set) var outbox = ForeignOutbox()
     /// The stream of the cluster's last call, and the lowest number in it that is not a duplicate.
-    package var heard: (stream: UInt64, number: UInt64) = (0, 0)
+    package var watermark: (stream: UInt64, number: UInt64) = (0, 0)
 
     /// True if a later call of the same stream was already accepted. Otherwise advances the
     /// watermark to this call.
-    mutating func isEcho(_ place: CallPlace) -> Bool {
-        guard place.number > 0 else { return false }
-        if place.stream == heard.stream, place.number < heard.number { return true }
-        heard = (place.stream, place.number)
+    mutating func isDuplicate(_ position: CallPosition) -> Bool {
+        guard position.number > 0 else { return false }
+        if position.stream == watermark.stream, position.number < watermark.number { return true }
+        watermark = (position.stream, position.number)
         return false
     }
 
     /// Marks a call as done, so that another copy of it is also a duplicate.
-    mutating func noteDone(_ place: CallPlace) {
-        guard place.number > 0, place.number < .max,
-            heard.stream == 0 || heard.stream == place.stream
+    mutating func markDone(_ position: CallPosition) {
+        guard position.number > 0, position.number < .max,
+            watermark.stream == 0 || watermark.stream == position.stream
         else { return }
-        heard = (place.stream, max(heard.number, place.number + 1))
+        watermark = (position.stream, max(watermark.number, position.number + 1))
     }
 
     public static func == (a: ForeignCluster, b: ForeignCluster) -> Bool {
-        a.visit == b.visit && a.ownVisit == b.ownVisit && a.isAway == b.isAway
-            && a.heard == b.heard && a.outbox == b.outbox
+        a.visit == b.visit && a.outgoingVisit == b.outgoingVisit && a.isAway == b.isAway
+            && a.watermark == b.watermark && a.outbox == b.outbox
     }
 }
 
@@ -66,13 +66,13 @@ public struct ForeignClusters: Equatable, Sendable {
     }
 
     /// Adds the cluster to the table if it is new.
-    mutating func meet(_ name: ClusterName) {
+    mutating func register(_ name: ClusterName) {
         guard !table.contains(name) else { return }
         table[name] = ForeignCluster(visit: beginVisit())
     }
 
     mutating func push(_ item: OutboxItem, to name: ClusterName) {
-        meet(name)
+        register(name)
         table.update(name) { $0.outbox.push(item) }
     }
 
@@ -86,8 +86,8 @@ public struct ForeignClusters: Equatable, Sendable {
         for (name, cluster) in table {
             writer.item { stream in
                 stream.write(
-                    fields: name, cluster.visit, cluster.ownVisit, cluster.isAway,
-                    cluster.heard.stream, cluster.heard.number)
+                    fields: name, cluster.visit, cluster.outgoingVisit, cluster.isAway,
+                    cluster.watermark.stream, cluster.watermark.number)
                 cluster.outbox.encode(into: &stream)
             }
         }
@@ -106,9 +106,9 @@ public struct ForeignClusters: Equatable, Sendable {
                 visit - ForeignClusters.firstVisit <= visits, !isVisit(SessionID(visit))
             else { throw .malformed }
             var cluster = ForeignCluster(visit: SessionID(visit))
-            cluster.ownVisit = try reader.stream.number()
+            cluster.outgoingVisit = try reader.stream.number()
             cluster.isAway = try reader.stream.flag()
-            cluster.heard = (try reader.stream.number(), try reader.stream.number())
+            cluster.watermark = (try reader.stream.number(), try reader.stream.number())
             cluster.outbox = try ForeignOutbox(reading: &reader.stream)
             table[name] = cluster
         }

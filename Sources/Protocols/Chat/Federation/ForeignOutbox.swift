@@ -2,7 +2,7 @@
 public enum OutboxItem: Equatable, Sendable {
     /// A local user joins a room of that cluster. `requester` is the client that waits for the
     /// answer.
-    case join(room: UniqueID, user: String, asked: MemberConnection?)
+    case join(room: UniqueID, user: String, requester: MemberConnection?)
     /// A local user left a room of that cluster.
     case leave(room: UniqueID, user: String, reason: LeaveReason)
     /// A message in the history of a room hosted here.
@@ -77,22 +77,24 @@ public struct ForeignOutbox: Equatable, Sendable {
     }
 
     @discardableResult
-    mutating func removeAll(where isGone: (UInt64, OutboxItem) -> Bool) -> [OutboxItem] {
-        let gone = items.filter { isGone($0.key, $0.value) }.map(\.key)
-        return gone.compactMap { remove($0) }
+    mutating func removeAll(where shouldRemove: (UInt64, OutboxItem) -> Bool) -> [OutboxItem] {
+        let removed = items.filter { shouldRemove($0.key, $0.value) }.map(\.key)
+        return removed.compactMap { remove($0) }
     }
 
     /// Detaches the waiting clients from the joins that satisfy `shouldForget`.
-    mutating func forgetAskers(where isOver: (UniqueID, String, MemberConnection) -> Bool) {
+    mutating func clearRequesters(where shouldForget: (UniqueID, String, MemberConnection) -> Bool)
+    {
         for (number, item) in items {
-            guard case .join(let room, let user, let asked?) = item, isOver(room, user, asked)
+            guard case .join(let room, let user, let requester?) = item,
+                shouldForget(room, user, requester)
             else { continue }
-            items[number] = .join(room: room, user: user, asked: nil)
+            items[number] = .join(room: room, user: user, requester: nil)
         }
     }
 
     /// Shifts the sequence numbers of queued messages to match the renumbered histories.
-    mutating func raiseNumbers(by step: UInt64) {
+    mutating func shiftSequences(by step: UInt64) {
         for (number, item) in items {
             guard case .message(let room, let sequence) = item else { continue }
             items[number] = .message(room: room, sequence: sequence + step)
@@ -125,7 +127,7 @@ public struct ForeignOutbox: Equatable, Sendable {
 extension OutboxItem: Wire {
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .join(let room, let user, let asked): writer.write(kind: 1, room, user, asked)
+        case .join(let room, let user, let requester): writer.write(kind: 1, room, user, requester)
         case .leave(let room, let user, let reason): writer.write(kind: 2, room, user, reason)
         case .message(let room, let sequence): writer.write(kind: 3, room, sequence)
         case .memberEvent(let room, let event): writer.write(kind: 4, room, event)

@@ -7,94 +7,96 @@
 
 extension Rooms {
     /// The valid sequence numbers of another cluster's messages.
-    static let numbers: ClosedRange<UInt64> = 1...1 << 62
+    static let validSequences: ClosedRange<UInt64> = 1...1 << 62
 
     /// Creates or updates a mirror from the host's answer to a join. The joining user is among
     /// `members`.
     mutating func mirror(
         _ hosted: HostedRoom, of host: ClusterName, members: [String], messages: [ChatMessage],
-        at: WallTime, limits: StateLimits, _ entry: inout Applied
+        at: WallTime, limits: StateLimits, _ entry: inout AppliedEntry
     ) {
-        let lastAtHost = min(hosted.lastSequence ?? 0, Rooms.numbers.upperBound - 1)
+        let hostLastSequence = min(hosted.lastSequence ?? 0, Rooms.validSequences.upperBound - 1)
         if !table.contains(hosted.id) {
             var room = Room(
                 RoomCreation(
                     id: hosted.id, name: hosted.name, creator: hosted.creator,
                     description: hosted.description, admin: NodeID(0), at: at),
-                madeAt: .zero, host: host)
+                creationIndex: .zero, host: host)
             // A legacy host does not report its last sequence number, so start from the first
             // message.
-            let first = messages.first.map(\.sequence) ?? lastAtHost + 1
-            if Rooms.numbers.contains(first) { room.history = History(after: first - 1) }
+            let first = messages.first.map(\.sequence) ?? hostLastSequence + 1
+            if Rooms.validSequences.contains(first) { room.history = History(after: first - 1) }
             insert(room)
         }
-        table.update(hosted.id) { $0.lastAtHost = max($0.lastAtHost, lastAtHost) }
+        table.update(hosted.id) { $0.hostLastSequence = max($0.hostLastSequence, hostLastSequence) }
         for message in messages {
             receive(
-                message, in: hosted.id, canJump: true, limits: limits, &entry)
+                message, in: hosted.id, canSkip: true, limits: limits, &entry)
         }
-        let named = members.map { TextKey($0) }.sorted()
+        let reported = members.map { TextKey($0) }.sorted()
         let known = table.read(hosted.id) { room in room.members.map { ($0.key, $0.value) } } ?? []
         var next = 0
-        for (user, seats) in known where seats <= 0 {
+        for (user, connectionCount) in known where connectionCount <= 0 {
             // Both lists are sorted.
-            while next < named.count, named[next] < user { next += 1 }
-            guard next == named.count || named[next] != user else { continue }
+            while next < reported.count, reported[next] < user { next += 1 }
+            guard next == reported.count || reported[next] != user else { continue }
             removeMember(user, of: hosted.id, reason: .requested, at: at, &entry)
         }
-        for user in named { addMember(user, to: hosted.id, at: at, &entry) }
+        for user in reported { addMember(user, to: hosted.id, at: at, &entry) }
     }
 
     /// Appends a message from the host. Returns false and does nothing if earlier messages are
     /// missing and `canSkip` is false.
     @discardableResult
     mutating func receive(
-        _ message: ChatMessage, in id: UniqueID, canJump: Bool, limits: StateLimits,
-        _ entry: inout Applied
+        _ message: ChatMessage, in id: UniqueID, canSkip: Bool, limits: StateLimits,
+        _ entry: inout AppliedEntry
     ) -> Bool {
-        if entry.version >= 6, isOfLostFuture(message, in: id) { forgetHistory(of: id, &entry) }
+        if entry.version >= 6, isDiverged(message, in: id) { discardHistory(of: id, &entry) }
         let last = table.read(id) { $0.history.lastSequence } ?? 0
-        guard Rooms.numbers.contains(message.sequence), message.sequence > last else {
+        guard Rooms.validSequences.contains(message.sequence), message.sequence > last else {
             return true
         }
-        let isJump = message.sequence > last + 1
-        guard canJump || !isJump else { return false }
+        let isGap = message.sequence > last + 1
+        guard canSkip || !isGap else { return false }
         guard History.fits(message) else { return true }
         change(id) { room in
-            if isJump { room.history = History(after: message.sequence - 1) }
+            if isGap { room.history = History(after: message.sequence - 1) }
             _ = room.history.append(message, stamp: entry.stamp, limits: limits)
         }
-        if isJump { entry.tell(.historyJumped(room: id)) }
-        entry.tell(.message(room: id, message))
+        if isGap { entry.emit(.historyJumped(room: id)) }
+        entry.emit(.message(room: id, message))
         return true
     }
 
     /// True if the mirror has a different message with this sequence number. That happens when the
     /// host was restored from a backup and reuses its numbers.
-    private func isOfLostFuture(_ message: ChatMessage, in id: UniqueID) -> Bool {
-        let held = table.read(id) { $0.history[message.sequence] } ?? nil
-        return held.map { $0.id != message.id } ?? false
+    private func isDiverged(_ message: ChatMessage, in id: UniqueID) -> Bool {
+        let stored = table.read(id) { $0.history[message.sequence] } ?? nil
+        return stored.map { $0.id != message.id } ?? false
     }
 
     /// Discards a history that has diverged from the host's. The answer to the next join restores
     /// it.
-    mutating func forgetHistory(of id: UniqueID, _ entry: inout Applied) {
+    mutating func discardHistory(of id: UniqueID, _ entry: inout AppliedEntry) {
         change(id) { room in
             room.history = History()
-            room.lastAtHost = 0
+            room.hostLastSequence = 0
         }
-        entry.tell(.historyJumped(room: id))
+        entry.emit(.historyJumped(room: id))
     }
 
     /// Applies a member event from the host.
     mutating func receive(
-        _ event: MemberEvent, in id: UniqueID, _ entry: inout Applied
+        _ event: MemberEvent, in id: UniqueID, _ entry: inout AppliedEntry
     ) {
         let user = TextKey(event.user)
         switch event.kind {
         case .joined: addMember(user, to: id, at: event.at, &entry)
         case .left:
-            guard let seats = table.read(id, { $0.members[user] }) ?? nil, seats <= 0 else {
+            guard let connectionCount = table.read(id, { $0.members[user] }) ?? nil,
+                connectionCount <= 0
+            else {
                 return
             }
             removeMember(user, of: id, reason: event.reason, at: event.at, &entry)
@@ -104,7 +106,7 @@ extension Rooms {
     /// Emits the pending leave of a user who rejoins before the host has reported it. The host's
     /// report then has no effect.
     mutating func completeLeave(
-        _ user: TextKey, of id: UniqueID, at: WallTime, _ entry: inout Applied
+        _ user: TextKey, of id: UniqueID, at: WallTime, _ entry: inout AppliedEntry
     ) {
         guard table.read(id, { $0.members[user] }) == .some(.some(Room.leaving)) else { return }
         removeMember(user, of: id, reason: .requested, at: at, &entry)
@@ -112,7 +114,7 @@ extension Rooms {
     }
 
     private mutating func addMember(
-        _ user: TextKey, to id: UniqueID, at: WallTime, _ entry: inout Applied
+        _ user: TextKey, to id: UniqueID, at: WallTime, _ entry: inout AppliedEntry
     ) {
         let count = table.update(id) { room -> Int? in
             guard room.members[user] == nil else { return nil }
@@ -122,12 +124,12 @@ extension Rooms {
         guard let count, let count else { return }
         byteCount += Room.bytes(ofMember: user)
         let event = MemberEvent(kind: .joined, user: user.text, memberCount: count, at: at)
-        entry.tell(.member(room: id, event))
+        entry.emit(.member(room: id, event))
     }
 
     private mutating func removeMember(
         _ user: TextKey, of id: UniqueID, reason: LeaveReason, at: WallTime,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) {
         let count = table.update(id) { room -> Int? in
             guard room.members.removeValue(forKey: user) != nil else { return nil }
@@ -137,14 +139,16 @@ extension Rooms {
         byteCount -= Room.bytes(ofMember: user)
         let event = MemberEvent(
             kind: .left, user: user.text, memberCount: count, reason: reason, at: at)
-        entry.tell(.member(room: id, event))
+        entry.emit(.member(room: id, event))
     }
 
     /// The local users in the mirrors of a host's rooms, ordered by room and user.
-    func seated(inRoomsOf host: ClusterName) -> [(room: UniqueID, user: String)] {
+    func localUsers(inRoomsOf host: ClusterName) -> [(room: UniqueID, user: String)] {
         var found: [(room: UniqueID, user: String)] = []
         for (id, room) in table where room.host == host {
-            for (user, seats) in room.members where seats > 0 { found.append((id, user.text)) }
+            for (user, connectionCount) in room.members where connectionCount > 0 {
+                found.append((id, user.text))
+            }
         }
         return found
     }
@@ -152,16 +156,16 @@ extension Rooms {
     /// The room's memberships, for any user, on every connection through which `user` is in it.
     func memberships(with user: TextKey, in room: UniqueID) -> [Membership] {
         var found: [Membership] = []
-        for seat in seats(in: room) where seats[seat]?.contains(user) == true {
-            found += (seats[seat] ?? []).map {
-                Membership(connection: seat.member, room: room, user: $0.text)
+        for key in keys(in: room) where usersByKey[key]?.contains(user) == true {
+            found += (usersByKey[key] ?? []).map {
+                Membership(connection: key.member, room: room, user: $0.text)
             }
         }
         return found
     }
 
     /// Any local user in a mirror.
-    func seatedUser(in id: UniqueID) -> String? {
+    func anyLocalUser(in id: UniqueID) -> String? {
         table.read(id) { room in room.members.first { $0.value > 0 }?.key.text } ?? nil
     }
 }

@@ -23,25 +23,25 @@ extension ChatAgent {
 
     // MARK: Lists
 
-    mutating func list(for asker: Federation.Listing.Asker, _ node: inout NodeCore) {
-        federation.list(for: asker, &node)
+    mutating func list(for requester: Federation.Listing.Requester, _ node: inout NodeCore) {
+        federation.list(for: requester, &node)
         finishListings(&node)
     }
 
     private mutating func finishListings(_ node: inout NodeCore) {
         while let listing = federation.takeListing() {
-            switch listing.asker {
+            switch listing.requester {
             case .discovery(let request):
                 lists.foreign = listing.rooms
                 lists.reach = listing.reach
                 enqueue(request, &node)
-            case .join(let asked, let room):
+            case .join(let pending, let room):
                 if let host = listing.rooms.joined().first(where: { $0.id == room })?.host {
-                    join(asked, at: host, &node)
+                    join(pending, at: host, &node)
                 } else if let away = listing.reach.unavailable.first {
-                    fail(asked, .unavailable, away: away, &node)
+                    fail(pending, .unavailable, away: away, &node)
                 } else {
-                    fail(asked, .roomNotFound, &node)
+                    fail(pending, .roomNotFound, &node)
                 }
             }
         }
@@ -50,27 +50,31 @@ extension ChatAgent {
     // MARK: Joins
 
     /// Looks up a room that is unknown locally in the other clusters.
-    mutating func lookUp(_ room: UniqueID, for asked: Asked, _ node: inout NodeCore) {
+    mutating func lookUp(_ room: UniqueID, for pending: PendingCommand, _ node: inout NodeCore) {
         if let host = federation.hosts[room] {
-            join(asked, at: host, &node)
+            join(pending, at: host, &node)
         } else {
-            list(for: .join(asked, room), &node)
+            list(for: .join(pending, room), &node)
         }
     }
 
-    private mutating func join(_ asked: Asked, at host: ClusterName, _ node: inout NodeCore) {
-        guard case .join(let room, let user, let connection, let at) = asked.command else { return }
+    private mutating func join(
+        _ pending: PendingCommand, at host: ClusterName, _ node: inout NodeCore
+    ) {
+        guard case .join(let room, let user, let connection, let at) = pending.command else {
+            return
+        }
         let operation = FederationOperation.joinForeign(
             room: room, host: host, user: user, connection: connection, at: at)
-        submit(.federation(operation), for: asked, &node)
+        submit(.federation(operation), for: pending, &node)
     }
 
     /// Waits for the host's answer to a join, which arrives as `RoomEvent.foreignJoin`.
-    mutating func awaitJoin(_ asked: Asked, _ node: inout NodeCore) {
+    mutating func awaitJoin(_ pending: PendingCommand, _ node: inout NodeCore) {
         let deadline =
             node.now + node.configuration.federation.callTimeout
             + node.configuration.limits.requestTimeout
-        federation.joins.append(Federation.WaitingJoin(asked: asked, deadline: deadline))
+        federation.joins.append(Federation.WaitingJoin(pending: pending, deadline: deadline))
         federation.wake(deadline)
         // An installed snapshot may already contain the answer.
         answerJoinsInState(&node)
@@ -81,24 +85,24 @@ extension ChatAgent {
         _ node: inout NodeCore
     ) {
         guard by.session == node.session else { return }
-        func isMeant(_ waiting: Federation.WaitingJoin) -> Bool {
-            guard case .join(room, let name, by.connection, _) = waiting.asked.command else {
+        func matches(_ waiting: Federation.WaitingJoin) -> Bool {
+            guard case .join(room, let name, by.connection, _) = waiting.pending.command else {
                 return false
             }
             return TextKey(name) == TextKey(user)
         }
         // A client that sent the join several times gets an answer to each.
-        let waiting = federation.joins.filter(isMeant)
-        federation.joins.removeAll(where: isMeant)
+        let waiting = federation.joins.filter(matches)
+        federation.joins.removeAll(where: matches)
         if let refused {
             if refused == .roomNotFound { federation.forget(room) }
             // This node has validated the request, so `malformed` means that the host has no
             // capacity for the user.
             let error = refused == .malformed ? .unavailable : RequestError(refused)
-            for join in waiting { fail(join.asked, error, &node) }
+            for join in waiting { fail(join.pending, error, &node) }
             // The client was in the room, but the host refused to readmit it. If the room was
             // deleted, the client is notified of that next instead.
-            if refused != .roomNotFound, !node.state.rooms.hasSeat(by, in: room),
+            if refused != .roomNotFound, !node.state.rooms.hasMembership(by, in: room),
                 fanOut.receivers(in: room).contains(by.connection)
             {
                 drop(by.connection, &node)
@@ -106,7 +110,7 @@ extension ChatAgent {
         } else if !node.clients.isOpen(by.connection) {
             endMemberships(of: by.connection, &node)
         } else if !waiting.isEmpty {
-            for join in waiting { onJoined(room, join.asked, by.connection, &node) }
+            for join in waiting { onJoined(room, join.pending, by.connection, &node) }
         } else {
             // The client was told `OUTCOME_UNKNOWN`, and must not stay a member without knowing it.
             submit(
@@ -119,7 +123,7 @@ extension ChatAgent {
     mutating func answerJoinsInState(_ node: inout NodeCore) {
         guard let session = node.session else { return }
         for waiting in federation.joins {
-            guard case .join(let room, let user, let connection, _) = waiting.asked.command else {
+            guard case .join(let room, let user, let connection, _) = waiting.pending.command else {
                 continue
             }
             let by = MemberConnection(session: session, connection: connection)
@@ -139,7 +143,7 @@ extension ChatAgent {
             }
             federation.joins.removeAll { $0 == waiting }
             node.mark(.requestTimedOut)
-            fail(waiting.asked, .outcomeUnknown, &node)
+            fail(waiting.pending, .outcomeUnknown, &node)
         }
     }
 }

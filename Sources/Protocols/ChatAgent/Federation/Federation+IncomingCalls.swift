@@ -14,12 +14,12 @@ extension Federation {
             return node.reply(connection, .answer(heartbeat(context, node)))
         }
         if let from = call.caller, !node.configuration.federation.peers.contains(from) {
-            return node.reply(connection, .answer(answer(call, ofStranger: from, node)))
+            return node.reply(connection, .answer(answer(call, fromUnknownCluster: from, node)))
         }
         if let (refusal, text) = refusal(of: call, pendingCount, node) {
             return node.reply(connection, .answer(.refused(refusal, text)))
         }
-        if let caller = call.caller ?? context.caller { hear(caller, &node) }
+        if let caller = call.caller ?? context.caller { probeIfAway(caller, &node) }
         if let operation = operation(for: call, context, &node) {
             submit(operation, since: context.since, for: connection, &node)
         } else {
@@ -39,16 +39,16 @@ extension Federation {
     }
 
     /// Sends an immediate heartbeat to a cluster that calls while it is marked as away.
-    private mutating func hear(_ caller: ClusterName, _ node: inout NodeCore) {
+    private mutating func probeIfAway(_ caller: ClusterName, _ node: inout NodeCore) {
         guard node.state.clusters.table[caller]?.isAway == true else { return }
-        standings.update(caller) { $0.heartbeatAt = min($0.heartbeatAt, node.now) }
+        peerStatuses.update(caller) { $0.heartbeatAt = min($0.heartbeatAt, node.now) }
         wake(node.now)
     }
 
     /// The answer to a cluster that is not a configured peer. It cannot have users here, because
     /// this node has no address to send room events to.
     private func answer(
-        _ call: FederationCall, ofStranger name: ClusterName, _ node: NodeCore
+        _ call: FederationCall, fromUnknownCluster name: ClusterName, _ node: NodeCore
     ) -> FederationAnswer {
         switch call {
         case .joinRoom(let room, _, _) where node.state.room(room) != nil:
@@ -72,7 +72,7 @@ extension Federation {
         of call: FederationCall, _ pendingCount: Int, _ node: NodeCore
     ) -> (FederationRefusal, String)? {
         let limits = node.configuration.limits
-        if node.upkeep.isDraining { return (.unavailable, "The node is stopping") }
+        if node.maintenance.isDraining { return (.unavailable, "The node is stopping") }
         // Allow twice the client limit, because all client requests may be waiting for the calling
         // cluster.
         guard pendingCount / 2 < limits.pendingRequests, node.requests.bytes < limits.pendingBytes
@@ -92,21 +92,27 @@ extension Federation {
             let isMember = node.state.room(room)?.members.contains(TextKey(user)) == true
             spare = isMember ? nil : 0
         case .leaveRoom(_, let user, _), .memberDisconnected(_, let user, _, _):
-            guard TextRules.isLabel(user) else { return (.invalidRequest, "The name is too long") }
+            guard TextRules.hasValidNameLength(user) else {
+                return (.invalidRequest, "The name is too long")
+            }
         case .forwardMessage(_, let user, let content, _):
-            guard TextRules.isLabel(user) else { return (.invalidRequest, "The name is too long") }
-            guard TextRules.fits(content), TextRules.isContent(content) else {
+            guard TextRules.hasValidNameLength(user) else {
+                return (.invalidRequest, "The name is too long")
+            }
+            guard TextRules.fitsContentLimit(content), TextRules.isContent(content) else {
                 return (.invalidContent, "The content must have 1 to 5,000 characters")
             }
             spare = 0
         case .messageBroadcast(_, let message):
-            guard TextRules.isLabel(message.user), TextRules.fits(message.content) else {
+            guard TextRules.hasValidNameLength(message.user),
+                TextRules.fitsContentLimit(message.content)
+            else {
                 return (.invalidRequest, "The message is too long")
             }
             // The message will not be resent, so mirrors may exceed the limit by an eighth.
             spare = max(1 << 20, limits.stateBytes / 8)
         case .memberEventBroadcast(_, let event):
-            guard TextRules.isLabel(event.user) else {
+            guard TextRules.hasValidNameLength(event.user) else {
                 return (.invalidRequest, "The name is too long")
             }
         case .heartbeat, .hostedRooms, .prepareDeletion, .commitDeletion, .rollbackDeletion: break
@@ -124,21 +130,21 @@ extension Federation {
         for call: FederationCall, _ context: CallContext, _ node: inout NodeCore
     ) -> FederationOperation? {
         let at = node.wallTime
-        func place(_ caller: ClusterName) -> CallPlace {
+        func position(_ caller: ClusterName) -> CallPosition {
             // The stream and number are valid only for the cluster that the context names.
-            guard context.caller == caller else { return CallPlace(caller: caller) }
-            return CallPlace(
+            guard context.caller == caller else { return CallPosition(caller: caller) }
+            return CallPosition(
                 caller: caller, stream: context.stream ?? 0, number: context.number ?? 0)
         }
         switch call {
         case .heartbeat, .hostedRooms: return nil
         case .joinRoom(let room, let user, let from):
-            return .join(place(from), room: room, user: user, at: at)
+            return .join(position(from), room: room, user: user, at: at)
         case .leaveRoom(let room, let user, let from):
-            return .leave(place(from), room: room, user: user, reason: .requested, at: at)
+            return .leave(position(from), room: room, user: user, reason: .requested, at: at)
         case .memberDisconnected(let room, let user, let from, let reason):
             let reason = reason == .requested ? .disconnected : reason
-            return .leave(place(from), room: room, user: user, reason: reason, at: at)
+            return .leave(position(from), room: room, user: user, reason: reason, at: at)
         case .forwardMessage(let room, let user, let content, let from):
             let submission = MessageSubmission(
                 room: room, user: user, connection: .guest, id: UniqueID(drawing: &node.prng),
@@ -146,9 +152,9 @@ extension Federation {
                 at: at)
             return .send(from: from, submission)
         case .messageBroadcast(let room, let message):
-            return .message(context.caller.map(place), room: room, message)
+            return .message(context.caller.map(position), room: room, message)
         case .memberEventBroadcast(let room, let event):
-            return .memberEvent(context.caller.map(place), room: room, event)
+            return .memberEvent(context.caller.map(position), room: room, event)
         case .prepareDeletion(let room, let transaction, let coordinator):
             return .prepareDeletion(
                 room: room, transaction: transaction, coordinator: coordinator)
@@ -165,27 +171,28 @@ extension Federation {
 
     /// Answers the call whose command has this outcome.
     mutating func onOutcome(_ outcome: Outcome, of number: UInt64, _ node: inout NodeCore) {
-        guard let asked = asked.removeValue(forKey: number), asked.caller != nil else { return }
+        guard let pending = pendingCommands.removeValue(forKey: number), pending.caller != nil
+        else { return }
         let result = outcome.ofChat
-        guard let (cluster, item) = news(before: asked, result, node),
+        guard let (cluster, item) = outboxItem(before: pending, result, node),
             let number = node.state.clusters.table[cluster]?.outbox.lastNumber(of: item)
-        else { return reply(to: asked, result, &node) }
+        else { return reply(to: pending, result, &node) }
         let deadline = node.now + node.configuration.federation.callTimeout
         heldAnswers.append(
             HeldAnswer(
-                asked: asked, result: result, cluster: cluster, number: number,
+                pending: pending, result: result, cluster: cluster, number: number,
                 deadline: deadline))
         wake(deadline)
     }
 
     /// Refuses the call whose command has timed out.
-    mutating func onGivenUp(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore) {
-        guard let caller = asked.removeValue(forKey: number)?.caller else { return }
+    mutating func onAbandoned(_ number: UInt64, _ mayHaveHappened: Bool, _ node: inout NodeCore) {
+        guard let caller = pendingCommands.removeValue(forKey: number)?.caller else { return }
         refuse(caller, mayHaveHappened ? .unknown : .unavailable, &node)
     }
 
     /// Sends the rooms hosted here to another cluster.
-    mutating func mayRead(_ number: UInt64, _ node: inout NodeCore) {
+    mutating func onReadReady(_ number: UInt64, _ node: inout NodeCore) {
         guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
             return
         }
@@ -193,7 +200,7 @@ extension Federation {
     }
 
     /// No leader confirmed that the list of rooms is current.
-    mutating func cannotRead(_ number: UInt64, _ node: inout NodeCore) {
+    mutating func onReadFailed(_ number: UInt64, _ node: inout NodeCore) {
         guard let caller = reads.removeValue(forKey: number), node.clients.isOpen(caller) else {
             return
         }
@@ -207,10 +214,10 @@ extension Federation {
     }
 
     private func reply(
-        to asked: Asked, _ result: Result<ChatAnswer, Refusal>, _ node: inout NodeCore
+        to pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: inout NodeCore
     ) {
-        guard let operation = asked.operation, let caller = asked.caller else { return }
-        node.reply(caller, .answer(answer(to: operation, since: asked.since, result, node)))
+        guard let operation = pending.operation, let caller = pending.caller else { return }
+        node.reply(caller, .answer(answer(to: operation, since: pending.since, result, node)))
     }
 
     /// The outbox item that a legacy system must receive before the answer to its call.
@@ -218,19 +225,19 @@ extension Federation {
     /// Such a system handles broadcasts in one thread and the answers to `forward_message` and
     /// `join_room` in another, and both write to its clients. It is recognized by messages without
     /// a client id and joins without an outbox position.
-    private func news(
-        before asked: Asked, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
+    private func outboxItem(
+        before pending: PendingCommand, _ result: Result<ChatAnswer, Refusal>, _ node: NodeCore
     ) -> (ClusterName, OutboxItem)? {
-        switch (asked.operation, result) {
+        switch (pending.operation, result) {
         case (.send(let cluster, let submission), .success(.sent(let room, _, let sequence, _)))
         where submission.clientMessageID == nil:
             return (cluster, .message(room: room, sequence: sequence))
-        case (.join(let place, let room, let user, let at), .success(.joined))
-        where place.number == 0:
+        case (.join(let position, let room, let user, let at), .success(.joined))
+        where position.number == 0:
             let event = MemberEvent(
                 kind: .joined, user: user, memberCount: node.state.room(room)?.memberCount ?? 0,
                 at: at)
-            return (place.caller, .memberEvent(room: room, event))
+            return (position.caller, .memberEvent(room: room, event))
         default: return nil
         }
     }
@@ -243,14 +250,14 @@ extension Federation {
             }
             // The leader learns of deliveries before the replicas do, and only the leader learns of
             // failures.
-            let standing = standings[held.cluster]
-            let isOver = max(standing?.cursor ?? 0, standing?.failed ?? 0) >= held.number
-            guard waits != true || isOver || held.deadline <= node.now else {
+            let status = peerStatuses[held.cluster]
+            let isFinished = max(status?.cursor ?? 0, status?.failed ?? 0) >= held.number
+            guard waits != true || isFinished || held.deadline <= node.now else {
                 wake(held.deadline)
                 continue
             }
-            heldAnswers.removeAll { $0.asked.caller == held.asked.caller }
-            reply(to: held.asked, held.result, &node)
+            heldAnswers.removeAll { $0.pending.caller == held.pending.caller }
+            reply(to: held.pending, held.result, &node)
         }
     }
 
@@ -271,9 +278,9 @@ extension Federation {
         case (.leave, .failure(.notMember)): return .notInRoom
         case (.send(_, let submission), .success(.sent(_, let id, let sequence, let at))):
             // A legacy system, whose messages have no client id, does not support epochs.
-            let isOlder = submission.clientMessageID == nil
+            let isLegacy = submission.clientMessageID == nil
             return .forwarded(
-                id: id, sequence: isOlder ? History.place(of: sequence) : sequence, at: at)
+                id: id, sequence: isLegacy ? History.numberInEpoch(of: sequence) : sequence, at: at)
         case (.send, .failure(.nameTaken)):
             // Use a final error. `nameTaken` would map to `unknown`, but a retry would get the same
             // answer.
@@ -301,7 +308,7 @@ extension Federation {
         if since != nil { hosted.lastSequence = room.history.lastSequence }
         return .joined(
             hosted, members: node.state.members(of: id),
-            messages: since.map { page(of: id, after: $0, node) } ?? wholeHistory(of: id, node))
+            messages: since.map { page(of: id, after: $0, node) } ?? fullHistory(of: id, node))
     }
 
     /// The messages after `since`, as many as fit in one answer. The cluster requests the rest with
@@ -320,7 +327,7 @@ extension Federation {
 
     /// The newest messages that fit in one answer, for a legacy system. It asks only once, and its
     /// clients display a message only after all earlier ones.
-    private func wholeHistory(of room: UniqueID, _ node: NodeCore) -> [ChatMessage] {
+    private func fullHistory(of room: UniqueID, _ node: NodeCore) -> [ChatMessage] {
         let perMessage = 700
         var bytes = 0
         let newest = node.state.lastMessages(
@@ -329,7 +336,7 @@ extension Federation {
             bytes += perMessage + 2 * message.content.utf8.count
             return bytes <= Federation.maximumHostedBytes
         }
-        return fitting.reversed().map(\.shown)
+        return fitting.reversed().map(\.withoutEpoch)
     }
 
     /// The rooms hosted here, as many as fit in one answer.
@@ -365,9 +372,9 @@ extension FederationAnswer {
 extension ChatMessage {
     /// The message as sent to a legacy system, whose clients expect numbers from 1 without an
     /// epoch.
-    var shown: ChatMessage {
+    var withoutEpoch: ChatMessage {
         var message = self
-        message.sequence = History.place(of: sequence)
+        message.sequence = History.numberInEpoch(of: sequence)
         return message
     }
 }

@@ -30,7 +30,7 @@ extension Federation {
         guard node.state.clusters.table[host]?.isAway == false else { return refuse(.unavailable) }
         // Messages are sent one at a time, so limit each client's share of the common queue.
         let waiting = forwards.count { $0.connection == connection }
-        guard waiting < Federation.mostForwards else { return refuse(.overloaded) }
+        guard waiting < Federation.maxForwards else { return refuse(.overloaded) }
         forwards.append(
             Forward(
                 connection: connection, room: room, user: user, content: content,
@@ -52,22 +52,22 @@ extension Federation {
     mutating func forwardNext(_ node: inout NodeCore) {
         guard !forwards.isEmpty else { return }
         var busy: Set<ConnectionID> = []
-        var place = 0
-        while place < forwards.count {
-            let forward = forwards[place]
-            place += 1
+        var index = 0
+        while index < forwards.count {
+            let forward = forwards[index]
+            index += 1
             guard busy.insert(forward.connection).inserted else { continue }
-            guard !forward.isCalled else { continue }
+            guard !forward.isInFlight else { continue }
             guard forward.deadline > node.now else {
-                place -= 1
+                index -= 1
                 busy.remove(forward.connection)
-                forwards.remove(at: place)
+                forwards.remove(at: index)
                 fail(forward, .unavailable, &node)
                 continue
             }
             // Wait for a heartbeat to show whether the host supports contexts, which it needs to
             // deduplicate retries.
-            guard standings[forward.host]?.isHeard == true else {
+            guard peerStatuses[forward.host]?.hasResponded == true else {
                 wake(forward.deadline)
                 continue
             }
@@ -75,7 +75,7 @@ extension Federation {
                 wake(min(forward.retryAt, forward.deadline))
                 continue
             }
-            forwards[place - 1].isCalled = true
+            forwards[index - 1].isInFlight = true
             let name = node.configuration.federation.name
             call(
                 forward.host,
@@ -89,13 +89,13 @@ extension Federation {
     mutating func onForwarded(
         _ result: CallResult, _ connection: ConnectionID, _ node: inout NodeCore
     ) {
-        let place = forwards.firstIndex { $0.connection == connection && $0.isCalled }
-        guard let place else { return }
-        let forward = forwards[place]
-        let canRepeat = standings[forward.host]?.understandsContext ?? false
+        let index = forwards.firstIndex { $0.connection == connection && $0.isInFlight }
+        guard let index else { return }
+        let forward = forwards[index]
+        let canRepeat = peerStatuses[forward.host]?.understandsContext ?? false
         switch result {
         case .answered(.forwarded(let id, let sequence, let at)):
-            forwards.remove(at: place)
+            forwards.remove(at: index)
             guard node.clients.isOpen(connection) else { break }
             node.reply(
                 connection,
@@ -103,34 +103,34 @@ extension Federation {
                     room: forward.room, id: id, sequence: sequence, at: at,
                     clientMessageID: forward.clientMessageID))
         case .answered(.refused(.unavailable, _)), .failed(wasSent: false):
-            retry(place, &node)
+            retry(index, &node)
         case .failed(wasSent: true) where canRepeat:
-            forwards[place].mayHaveHappened = true
-            retry(place, &node)
+            forwards[index].mayHaveHappened = true
+            retry(index, &node)
         case .answered(.refused(.notMember, _))
         where isMember(forward.user, of: forward.room, connection, node):
             // The host has removed this cluster's users, perhaps because they were idle. Rejoin
             // them, then resend the message.
             node.mark(.federationRejoined)
-            retry(place, &node)
+            retry(index, &node)
             submit(.rejoin(room: forward.room), &node)
         case .answered(.refused(let refusal, _)):
-            forwards.remove(at: place)
+            forwards.remove(at: index)
             if refusal == .roomNotFound {
                 // Rejoin, so that the host's answer removes the mirror.
                 submit(.rejoin(room: forward.room), &node)
             }
             fail(forward, RequestError(refusal), &node)
         case .answered, .fault, .failed:
-            forwards.remove(at: place)
+            forwards.remove(at: index)
             fail(forward, .outcomeUnknown, &node)
         }
     }
 
-    private mutating func retry(_ place: Int, _ node: inout NodeCore) {
+    private mutating func retry(_ index: Int, _ node: inout NodeCore) {
         node.mark(.federationRetried)
-        forwards[place].isCalled = false
-        forwards[place].retryAt = node.now + node.configuration.federation.retryPause
+        forwards[index].isInFlight = false
+        forwards[index].retryAt = node.now + node.configuration.federation.retryPause
     }
 
     private func fail(_ forward: Forward, _ error: RequestError, _ node: inout NodeCore) {

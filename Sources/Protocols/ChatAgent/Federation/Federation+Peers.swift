@@ -6,12 +6,12 @@ extension Federation {
         let leads = node.raft.role == .leader && node.session != nil
         if leads != isLeading {
             isLeading = leads
-            stopLeading(&node)
-            if leads { partFromFormer(&node) }
+            resetLeaderState(&node)
+            if leads { markFormerPeersAway(&node) }
         }
         for peer in node.configuration.federation.peers {
             // Every node needs to know what the peer supports. Only the leader marks it as away.
-            askHeartbeat(peer, &node)
+            sendHeartbeat(peer, &node)
             if leads { deliver(to: peer, &node) }
         }
         if leads { collectVotes(&node) }
@@ -27,7 +27,7 @@ extension Federation {
         _ operation: FederationOperation, since: UInt64? = nil, for caller: ConnectionID? = nil,
         _ node: inout NodeCore
     ) {
-        asked[node.submit(.chat(.federation(operation)))] = Asked(
+        pendingCommands[node.submit(.chat(.federation(operation)))] = PendingCommand(
             operation: operation, caller: caller, since: since)
     }
 
@@ -43,10 +43,10 @@ extension Federation {
         let deadline = node.now + limit
         let id = open(OpenCall(cluster: cluster, purpose: purpose, deadline: deadline))
         var (call, context) = (call, context)
-        if standings[cluster]?.understandsContext != true {
+        if peerStatuses[cluster]?.understandsContext != true {
             context = CallContext()
             if case .messageBroadcast(let room, let message) = call {
-                call = .messageBroadcast(room: room, message.shown)
+                call = .messageBroadcast(room: room, message.withoutEpoch)
             }
         }
         node.emit(.call(id, cluster, call, context))
@@ -89,7 +89,7 @@ extension Federation {
 
     /// On gaining or losing leadership, abandons the calls made in the previous role and restarts
     /// from the replicated state.
-    private mutating func stopLeading(_ node: inout NodeCore) {
+    private mutating func resetLeaderState(_ node: inout NodeCore) {
         for (id, call) in calls {
             switch call.purpose {
             case .heartbeat, .outbox, .vote:
@@ -100,24 +100,24 @@ extension Federation {
         }
         votes = OrderedMap()
         for peer in node.configuration.federation.peers {
-            standings.update(peer) { standing in
-                standing.heartbeatAt = node.now
-                standing.misses = 0
-                standing.missAt = node.now
-                standing.cursor = 0
-                standing.confirmed = 0
-                standing.failed = 0
-                standing.isDelivering = false
-                standing.isAsking = false
-                standing.isHeard = false
-                standing.retryAt = node.now
-                standing.proposeAt = node.now
+            peerStatuses.update(peer) { status in
+                status.heartbeatAt = node.now
+                status.misses = 0
+                status.missAt = node.now
+                status.cursor = 0
+                status.confirmed = 0
+                status.failed = 0
+                status.isDelivering = false
+                status.isHeartbeatPending = false
+                status.hasResponded = false
+                status.retryAt = node.now
+                status.proposeAt = node.now
             }
         }
     }
 
     /// Marks the clusters that are no longer peers as away.
-    private mutating func partFromFormer(_ node: inout NodeCore) {
+    private mutating func markFormerPeersAway(_ node: inout NodeCore) {
         let peers = node.configuration.federation.peers
         for (name, cluster) in node.state.clusters.table where !peers.contains(name) {
             let hasGuests = !node.state.rooms.memberships(of: cluster.visit).isEmpty
@@ -128,12 +128,12 @@ extension Federation {
 
     // MARK: Heartbeats
 
-    private mutating func askHeartbeat(
+    private mutating func sendHeartbeat(
         _ peer: ClusterName, _ node: inout NodeCore
     ) {
-        guard let standing = standings[peer], !standing.isAsking else { return }
-        guard standing.heartbeatAt <= node.now else { return wake(standing.heartbeatAt) }
-        standings.update(peer) { $0.isAsking = true }
+        guard let status = peerStatuses[peer], !status.isHeartbeatPending else { return }
+        guard status.heartbeatAt <= node.now else { return wake(status.heartbeatAt) }
+        peerStatuses.update(peer) { $0.isHeartbeatPending = true }
         call(
             peer, .heartbeat, CallContext(caller: node.configuration.federation.name),
             for: .heartbeat, &node)
@@ -150,14 +150,14 @@ extension Federation {
             // Clients wait for the peer's first response, so retry sooner until then. The
             // additional misses are not counted.
             let pause = node.configuration.federation.retryPause
-            standings.update(peer) { standing in
-                standing.isAsking = false
-                standing.heartbeatAt = standing.isHeard ? next : min(next, node.now + pause)
-                guard node.now >= standing.missAt else { return }
-                standing.misses += 1
-                standing.missAt = next
+            peerStatuses.update(peer) { status in
+                status.isHeartbeatPending = false
+                status.heartbeatAt = status.hasResponded ? next : min(next, node.now + pause)
+                guard node.now >= status.missAt else { return }
+                status.misses += 1
+                status.missAt = next
             }
-            let misses = standings[peer]?.misses ?? 0
+            let misses = peerStatuses[peer]?.misses ?? 0
             // A cluster that is marked as away may have returned briefly and left guests here.
             let hasGuests =
                 known.map { !node.state.rooms.memberships(of: $0.visit).isEmpty } ?? false
@@ -169,21 +169,21 @@ extension Federation {
         }
         // If the peer's support for contexts has changed, send another heartbeat immediately, with
         // a context if supported.
-        let isNews = answer.understandsContext != standings[peer]?.understandsContext
-        standings.update(peer) { standing in
-            standing.isAsking = false
-            standing.heartbeatAt = isNews ? node.now : next
-            standing.misses = 0
-            standing.missAt = node.now
-            standing.understandsContext = answer.understandsContext
-            standing.isHeard = !isNews || !answer.understandsContext
+        let hasChanged = answer.understandsContext != peerStatuses[peer]?.understandsContext
+        peerStatuses.update(peer) { status in
+            status.isHeartbeatPending = false
+            status.heartbeatAt = hasChanged ? node.now : next
+            status.misses = 0
+            status.missAt = node.now
+            status.understandsContext = answer.understandsContext
+            status.hasResponded = !hasChanged || !answer.understandsContext
         }
         guard isLeading else { return }
         if known?.isAway == true {
             node.emit(.note(.clusterBack(peer)))
             submit(.setAway(peer, false, at: node.wallTime), &node)
         }
-        if let visit = answer.visit, visit > known?.ownVisit ?? 0 {
+        if let visit = answer.visit, visit > known?.outgoingVisit ?? 0 {
             submit(.visit(peer, visit), &node)
         }
     }
@@ -203,26 +203,26 @@ extension Federation {
     private mutating func deliver(
         to peer: ClusterName, _ node: inout NodeCore
     ) {
-        guard let standing = standings[peer], !standing.isDelivering, standing.isHeard
+        guard let status = peerStatuses[peer], !status.isDelivering, status.hasResponded
         else { return }
         let isAway = node.state.clusters.table.read(peer) { $0.isAway } ?? true
         guard !isAway else { return }
         let items = outbox(of: peer, node)
-        var cursor = standing.cursor
+        var cursor = status.cursor
         if case .join? = items[cursor] {
             // Nothing may overtake a join until its answer is in the log, because it may have to be
             // resent.
             return confirm(peer, through: cursor, &node)
         }
-        if standing.retryAt <= node.now {
+        if status.retryAt <= node.now {
             for (number, item) in items.elements(from: cursor + 1) {
                 // A join waits until all items before it are confirmed.
                 if case .join = item, items.first?.key != number { break }
                 cursor = number
                 guard let call = call(for: item, node) else { continue }
-                standings.update(peer) { standing in
-                    standing.cursor = number - 1
-                    standing.isDelivering = true
+                peerStatuses.update(peer) { status in
+                    status.cursor = number - 1
+                    status.isDelivering = true
                 }
                 var context = CallContext(
                     caller: node.configuration.federation.name,
@@ -238,9 +238,9 @@ extension Federation {
                     peer, call, context, for: .outbox(number, since: mirrored), &node)
                 return
             }
-            standings.update(peer) { $0.cursor = cursor }
+            peerStatuses.update(peer) { $0.cursor = cursor }
         } else if items.last?.key ?? 0 > cursor {
-            return wake(standing.retryAt)
+            return wake(status.retryAt)
         }
         confirm(peer, through: cursor, &node)
     }
@@ -252,14 +252,14 @@ extension Federation {
 
     /// The call that delivers an item; `nil` for a message that the history no longer has.
     private func call(for item: OutboxItem, _ node: NodeCore) -> FederationCall? {
-        let own = node.configuration.federation.name
+        let localName = node.configuration.federation.name
         switch item {
         case .join(let room, let user, _):
-            return .joinRoom(room: room, user: user, from: own)
+            return .joinRoom(room: room, user: user, from: localName)
         case .leave(let room, let user, .requested):
-            return .leaveRoom(room: room, user: user, from: own)
+            return .leaveRoom(room: room, user: user, from: localName)
         case .leave(let room, let user, let reason):
-            return .memberDisconnected(room: room, user: user, from: own, reason: reason)
+            return .memberDisconnected(room: room, user: user, from: localName, reason: reason)
         case .message(let room, let sequence):
             return node.state.room(room)?.history[sequence].map {
                 .messageBroadcast(room: room, $0)
@@ -277,33 +277,33 @@ extension Federation {
         _ number: UInt64, _ since: UInt64?, _ result: CallResult, to peer: ClusterName,
         _ node: inout NodeCore
     ) {
-        standings.update(peer) { $0.isDelivering = false }
+        peerStatuses.update(peer) { $0.isDelivering = false }
         let isJoin = if case .join? = outbox(of: peer, node)[number] { true } else { false }
         let answer: FederationAnswer
         switch result {
         case .answered(.refused(.unavailable, _)), .failed(wasSent: false):
-            return deliverAgain(number, to: peer, &node)
-        case .failed where !isJoin: return deliverAgain(number, to: peer, &node)
-        case .answered(.refused(.unknown, _)) where !hasGivenUp(peer),
-            .fault where !hasGivenUp(peer), .failed where !hasGivenUp(peer):
+            return retryDelivery(number, to: peer, &node)
+        case .failed where !isJoin: return retryDelivery(number, to: peer, &node)
+        case .answered(.refused(.unknown, _)) where !hasExhaustedRetries(peer),
+            .fault where !hasExhaustedRetries(peer), .failed where !hasExhaustedRetries(peer):
             // A peer that supports contexts is retried until it can report the outcome.
-            standings.update(peer) { $0.faults += 1 }
-            return deliverAgain(number, to: peer, &node)
+            peerStatuses.update(peer) { $0.faults += 1 }
+            return retryDelivery(number, to: peer, &node)
         case .answered(let given): answer = given
         case .fault(_, let text): answer = .refused(.unknown, text)
         // A legacy system answers a join with all of the room's messages, which may be too large to
         // read.
         case .failed: answer = .refused(.unknown, "There is no answer that can be read")
         }
-        standings.update(peer) { standing in
-            standing.cursor = number
-            standing.faults = 0
-            standing.pause = Federation.shortestPause
+        peerStatuses.update(peer) { status in
+            status.cursor = number
+            status.faults = 0
+            status.backoff = Federation.initialBackoff
         }
         if isJoin {
             submit(
                 .joinAnswered(
-                    peer, number: number, answer.fitting, since: since, at: node.wallTime),
+                    peer, number: number, answer.truncated, since: since, at: node.wallTime),
                 &node)
         }
         if let first = outbox(of: peer, node).first?.key, number - min(first, number) >= 64 {
@@ -311,15 +311,15 @@ extension Federation {
         }
     }
 
-    private mutating func deliverAgain(
+    private mutating func retryDelivery(
         _ number: UInt64, to peer: ClusterName, _ node: inout NodeCore
     ) {
         node.mark(.federationRetried)
-        let longest = node.configuration.federation.retryPause
-        standings.update(peer) { standing in
-            standing.failed = number
-            standing.retryAt = node.now + min(standing.pause, longest)
-            standing.pause = min(standing.pause * 2, longest)
+        let maxBackoff = node.configuration.federation.retryPause
+        peerStatuses.update(peer) { status in
+            status.failed = number
+            status.retryAt = node.now + min(status.backoff, maxBackoff)
+            status.backoff = min(status.backoff * 2, maxBackoff)
         }
     }
 
@@ -328,21 +328,21 @@ extension Federation {
         _ peer: ClusterName, through cursor: UInt64, _ node: inout NodeCore
     ) {
         guard let (first, item) = outbox(of: peer, node).first, first <= cursor,
-            let standing = standings[peer]
+            let status = peerStatuses[peer]
         else { return }
-        guard standing.proposeAt <= node.now || standing.confirmed < cursor else {
-            return wake(standing.proposeAt)
+        guard status.proposeAt <= node.now || status.confirmed < cursor else {
+            return wake(status.proposeAt)
         }
         let pause = node.configuration.limits.proposalRetry
-        standings.update(peer) { standing in
-            standing.proposeAt = node.now + pause
-            standing.confirmed = cursor
+        peerStatuses.update(peer) { status in
+            status.proposeAt = node.now + pause
+            status.confirmed = cursor
         }
         wake(node.now + pause)
         if case .join = item {
             if !isAnswering(peer, first) {
                 // The answer never reached the log, so resend the join.
-                standings.update(peer) { $0.cursor = first - 1 }
+                peerStatuses.update(peer) { $0.cursor = first - 1 }
             }
             return
         }
@@ -351,7 +351,7 @@ extension Federation {
 
     /// True while the command with the answer to this join is pending.
     private func isAnswering(_ cluster: ClusterName, _ number: UInt64) -> Bool {
-        asked.contains {
+        pendingCommands.contains {
             guard case .joinAnswered(cluster, number, _, _, _)? = $0.value.operation else {
                 return false
             }
@@ -385,8 +385,8 @@ extension Federation {
                 wake(known.retryAt)
                 continue
             }
-            for peer in missing where !known.asked.contains(peer) {
-                votes.update(transaction) { $0.asked.append(peer) }
+            for peer in missing where !known.requested.contains(peer) {
+                votes.update(transaction) { $0.requested.append(peer) }
                 call(
                     peer,
                     .prepareDeletion(
@@ -414,7 +414,7 @@ extension Federation {
             decide(room, transaction, .abort(by: peer, reason: reason), &node)
         case .answered, .fault, .failed:
             votes.update(transaction) { votes in
-                votes.asked.removeAll { $0 == peer }
+                votes.requested.removeAll { $0 == peer }
                 votes.retryAt = node.now + pause
             }
         }
@@ -429,6 +429,6 @@ extension Federation {
         let again = node.now + node.configuration.limits.requestTimeout
         votes.update(transaction) { $0.proposeAt = again }
         let decision = ChatCommand.decideDeletion(room: room, transaction: transaction, verdict)
-        asked[node.submit(.chat(decision))] = Asked()
+        pendingCommands[node.submit(.chat(decision))] = PendingCommand()
     }
 }

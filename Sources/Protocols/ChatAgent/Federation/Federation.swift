@@ -25,7 +25,7 @@ struct Federation: Equatable, Sendable {
     }
 
     /// A submitted command whose outcome is not yet known.
-    struct Asked: Equatable, Sendable {
+    struct PendingCommand: Equatable, Sendable {
         /// `nil` for the decision on a deletion.
         var operation: FederationOperation?
         /// The incoming call to answer with the outcome.
@@ -35,7 +35,7 @@ struct Federation: Equatable, Sendable {
     }
 
     /// This node's local view of another cluster.
-    struct Standing: Equatable, Sendable {
+    struct PeerStatus: Equatable, Sendable {
         /// The peer has reported that it supports `CallContext`.
         var understandsContext = false
         /// When to send the next heartbeat.
@@ -52,13 +52,13 @@ struct Federation: Equatable, Sendable {
         var isDelivering = false
         /// The peer has answered a heartbeat since this node's role last changed, so its
         /// capabilities are known.
-        var isHeard = false
-        var isAsking = false
+        var hasResponded = false
+        var isHeartbeatPending = false
         /// How often the current delivery has failed with an unspecific error.
         var faults = 0
         /// When the leader may retry after a failure, and the backoff after the next failure.
         var retryAt: Instant
-        var pause = Federation.shortestPause
+        var backoff = Federation.initialBackoff
         /// When the leader may confirm deliveries again.
         var proposeAt: Instant
         /// A request for the peer's rooms is in flight.
@@ -77,7 +77,7 @@ struct Federation: Equatable, Sendable {
         var key: String
         var host: ClusterName
         var deadline: Instant
-        var isCalled = false
+        var isInFlight = false
         var retryAt: Instant
         /// It was sent at least once without an answer.
         var mayHaveHappened = false
@@ -86,7 +86,7 @@ struct Federation: Equatable, Sendable {
     /// An answer to a legacy system. It is held until the broadcast of the same message or join has
     /// been delivered to that system, or has failed.
     struct HeldAnswer: Equatable, Sendable {
-        var asked: Asked
+        var pending: PendingCommand
         var result: Result<ChatAnswer, Refusal>
         var cluster: ClusterName
         /// The number of that broadcast in the cluster's outbox.
@@ -96,20 +96,20 @@ struct Federation: Equatable, Sendable {
 
     /// A client's join that was sent to the room's host through the outbox.
     struct WaitingJoin: Equatable, Sendable {
-        var asked: ChatAgent.Asked
+        var pending: ChatAgent.PendingCommand
         var deadline: Instant
     }
 
     /// A request for the rooms of all other clusters.
     struct Listing: Equatable, Sendable {
-        enum Asker: Equatable, Sendable {
+        enum Requester: Equatable, Sendable {
             /// A client that wants a list of all rooms.
             case discovery(RoomLists.Request)
             /// A client that joins a room which this cluster does not know.
-            case join(ChatAgent.Asked, UniqueID)
+            case join(ChatAgent.PendingCommand, UniqueID)
         }
 
-        var asker: Asker
+        var requester: Requester
         var waitingFor: [ClusterName]
         /// The rooms of each cluster that has answered.
         var rooms: [[HostedRoom]] = []
@@ -119,7 +119,7 @@ struct Federation: Equatable, Sendable {
     /// The leader's progress in collecting the votes on a deletion.
     struct Votes: Equatable, Sendable {
         var ready: [ClusterName] = []
-        var asked: [ClusterName] = []
+        var requested: [ClusterName] = []
         var retryAt: Instant
         /// When the decision may be proposed again.
         var proposeAt: Instant
@@ -127,10 +127,10 @@ struct Federation: Equatable, Sendable {
 
     private(set) var calls = OrderedMap<CallID, OpenCall>()
     private var lastCall: UInt64 = 0
-    var asked = OrderedMap<UInt64, Asked>()
+    var pendingCommands = OrderedMap<UInt64, PendingCommand>()
     /// Incoming calls that request the rooms hosted here.
     var reads = OrderedMap<UInt64, ConnectionID>()
-    var standings = SortedMap<ClusterName, Standing>()
+    var peerStatuses = SortedMap<ClusterName, PeerStatus>()
     var forwards: [Forward] = []
     var joins: [WaitingJoin] = []
     var listings: [Listing] = []
@@ -145,26 +145,26 @@ struct Federation: Equatable, Sendable {
 
     static let hostLimit = 10_000
     /// The backoff after a failed delivery. It doubles with each further failure.
-    static let shortestPause = Interval.milliseconds(20)
+    static let initialBackoff = Interval.milliseconds(20)
     /// How often to retry a delivery that a legacy system answers with an unspecific error. After
     /// that, the item is skipped so that it does not block the rest.
     static let maximumFaults = 10
     /// The maximum number of queued messages per connection.
-    static let mostForwards = 64
+    static let maxForwards = 64
 
     init(_ configuration: FederationConfiguration, _ now: Instant) {
         for peer in configuration.peers {
-            standings[peer] = Standing(
+            peerStatuses[peer] = PeerStatus(
                 heartbeatAt: now, missAt: now, retryAt: now, proposeAt: now)
         }
     }
 
     /// True when this cluster is federated with any other.
-    var isActive: Bool { standings.count > 0 }
+    var isActive: Bool { peerStatuses.count > 0 }
 
-    func hasGivenUp(_ peer: ClusterName) -> Bool {
-        guard let standing = standings[peer], !standing.understandsContext else { return false }
-        return standing.faults >= Federation.maximumFaults
+    func hasExhaustedRetries(_ peer: ClusterName) -> Bool {
+        guard let status = peerStatuses[peer], !status.understandsContext else { return false }
+        return status.faults >= Federation.maximumFaults
     }
 
     /// The number of clients that wait for other clusters, plus incoming calls whose answer is
@@ -174,14 +174,14 @@ struct Federation: Equatable, Sendable {
     /// True while a client waits for another cluster, or another cluster for this one.
     func isWaiting(_ connection: ConnectionID) -> Bool {
         forwards.contains { $0.connection == connection }
-            || joins.contains { $0.asked.connection == connection }
+            || joins.contains { $0.pending.connection == connection }
             || listings.contains {
-                switch $0.asker {
+                switch $0.requester {
                 case .discovery(let request): request.connection == connection
-                case .join(let asked, _): asked.connection == connection
+                case .join(let pending, _): pending.connection == connection
                 }
             }
-            || asked.contains { $0.value.caller == connection }
+            || pendingCommands.contains { $0.value.caller == connection }
             || reads.contains { $0.value == connection }
     }
 
@@ -210,10 +210,10 @@ struct Federation: Equatable, Sendable {
         digest.combine(calls.count)
         digest.combine(waitingCount)
         digest.combine(isLeading)
-        for (_, standing) in standings {
-            digest.combine(standing.cursor)
-            digest.combine(standing.misses)
-            digest.combine(standing.understandsContext)
+        for (_, status) in peerStatuses {
+            digest.combine(status.cursor)
+            digest.combine(status.misses)
+            digest.combine(status.understandsContext)
         }
     }
 }

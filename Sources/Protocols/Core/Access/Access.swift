@@ -35,12 +35,12 @@ public struct Access: Equatable, Sendable {
     public static let leeway = Interval.seconds(60)
 
     /// About 200 years from now; an `Interval` cannot reach much further.
-    private static let latest = WallTime(milliseconds: 8_000_000_000_000)
+    private static let maxExpiry = WallTime(milliseconds: 8_000_000_000_000)
 
     /// The permissions of clients that upload images in frames. They authenticate with
     /// ENCRYPTION_KEY.
     public static let forFrames = Access(
-        issuer: "frames", expires: latest,
+        issuer: "frames", expires: maxExpiry,
         write: [Scope("image*:")].compactMap { $0 })
 
     public init(
@@ -48,7 +48,7 @@ public struct Access: Equatable, Sendable {
         write: [Scope] = [], read: [Scope] = []
     ) {
         // A token may contain any number.
-        let expires = min(max(expires, WallTime(milliseconds: 0)), Self.latest)
+        let expires = min(max(expires, WallTime(milliseconds: 0)), Self.maxExpiry)
         let caller = user.map { "\(issuer)/\($0)" } ?? issuer
         claims = [
             Claims(
@@ -69,12 +69,12 @@ public struct Access: Equatable, Sendable {
     }
 
     /// True if the token has expired, allowing for clock skew.
-    public func isOver(at time: WallTime) -> Bool {
+    public func isExpired(at time: WallTime) -> Bool {
         time.milliseconds > expires.milliseconds + Self.leeway.milliseconds
     }
 
     /// How long the token remains valid.
-    package func remaining(at time: WallTime) -> Interval {
+    package func remainingLifetime(at time: WallTime) -> Interval {
         .milliseconds(expires.milliseconds - time.milliseconds) + Self.leeway
     }
 
@@ -85,11 +85,13 @@ public struct Access: Equatable, Sendable {
             && other.read.allSatisfy { read.contains($0) || write.contains($0) }
     }
 
-    public func allows(_ need: Need) -> Bool {
+    public func allows(_ permission: Permission) -> Bool {
         // A token that names a user may act as that user.
-        if need.kind == Need.user, need.name != nil, isUser(need.name) { return true }
-        return write.contains { $0.covers(need) }
-            || !need.isWrite && read.contains { $0.covers(need) }
+        if permission.kind == Permission.user, permission.name != nil, isUser(permission.name) {
+            return true
+        }
+        return write.contains { $0.covers(permission) }
+            || !permission.isWrite && read.contains { $0.covers(permission) }
     }
 }
 
@@ -129,13 +131,13 @@ public struct Scope: Equatable, Sendable {
     }
 
     /// Matches kind and name; ignores `isWrite`.
-    package func covers(_ need: Need) -> Bool {
+    package func covers(_ permission: Permission) -> Bool {
         if kind == "*" { return true }
-        guard kind == need.kind else { return false }
-        guard let wanted = need.name else { return isPrefix && name.isEmpty }
+        guard kind == permission.kind else { return false }
+        guard let requested = permission.name else { return isPrefix && name.isEmpty }
         // Compare bytes: canonically equivalent names are different names.
         return isPrefix
-            ? wanted.utf8.starts(with: name.utf8) : wanted.utf8.elementsEqual(name.utf8)
+            ? requested.utf8.starts(with: name.utf8) : requested.utf8.elementsEqual(name.utf8)
     }
 }
 

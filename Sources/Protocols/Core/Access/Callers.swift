@@ -4,28 +4,30 @@ package struct Callers: Equatable, Sendable {
     private struct Caller: Equatable, Sendable {
         var connections = 0
         /// When its rate-limit bucket will be full again.
-        var spentUntil = Instant.zero
+        var bucketFullAt = Instant.zero
     }
 
     private var table = OrderedMap<TextKey, Caller>()
     /// When callers without a connection can be forgotten.
-    private var absent = TimerHeap<Instant, TextKey>()
+    private var idleExpiries = TimerHeap<Instant, TextKey>()
     /// When each long-lived connection, such as a chat connection, must have presented a newer
     /// token.
-    private var ends = TimerHeap<Instant, ConnectionID>()
+    private var tokenDeadlines = TimerHeap<Instant, ConnectionID>()
     /// When the token of each other connection, such as an HTTP one, expires and ends its waits.
-    private var waitEnds = TimerHeap<Instant, ConnectionID>()
+    private var waitDeadlines = TimerHeap<Instant, ConnectionID>()
 
     /// How long a chat client has to present its first token.
-    package static let patience = Interval.seconds(10)
+    package static let authenticationTimeout = Interval.seconds(10)
 
     @inline(__always)
-    var deadline: Instant? { earliest(ends.next, waitEnds.next) }
+    var deadline: Instant? { earliest(tokenDeadlines.next, waitDeadlines.next) }
 
     package func connections(of access: Access) -> Int { table[access.callerKey]?.connections ?? 0 }
 
     /// True if the connection is closed when its token expires.
-    package func lasts(_ connection: ConnectionID) -> Bool { ends.time(of: connection) != nil }
+    package func isLongLived(_ connection: ConnectionID) -> Bool {
+        tokenDeadlines.time(of: connection) != nil
+    }
 
     /// Moves a connection from one caller to another; nil stands for no caller.
     package mutating func move(from old: Access?, to new: Access?) {
@@ -35,60 +37,64 @@ package struct Callers: Equatable, Sendable {
         table.update(key) { $0.connections -= 1 }
         // Keep the caller until its bucket is full, so that reconnecting does not reset the rate
         // limit.
-        if caller.connections == 1 { absent.schedule(key, at: caller.spentUntil) }
+        if caller.connections == 1 { idleExpiries.schedule(key, at: caller.bucketFullAt) }
     }
 
     /// Removes callers that have no connection and whose bucket is full again.
-    package mutating func tidy(_ now: Instant) {
-        while let (key, _) = absent.popFirst(through: now) {
+    package mutating func removeIdle(_ now: Instant) {
+        while let (key, _) = idleExpiries.popFirst(through: now) {
             if table[key]?.connections == 0 { table.removeValue(forKey: key) }
         }
     }
 
     /// Charges a request to the caller's rate limit; false if it is exceeded. See
     /// `Clients.tryConsume`.
-    package mutating func spend(
+    package mutating func tryConsume(
         _ access: Access, _ cost: Int, rate: Int, burst: Int, _ now: Instant
     ) -> Bool {
         guard rate > 0 else { return true }
         let token = Interval.seconds(1) / Int64(rate)
         return table.update(access.callerKey) { caller in
-            let full = max(caller.spentUntil, now)
+            let full = max(caller.bucketFullAt, now)
             guard full - now <= token * Int64(max(burst, 1) - 1) else { return false }
-            caller.spentUntil = full + token * Int64(cost)
+            caller.bucketFullAt = full + token * Int64(cost)
             return true
         } ?? true
     }
 
-    package mutating func expect(_ connection: ConnectionID, until time: Instant) {
-        ends.schedule(connection, at: time)
-        waitEnds.cancel(connection)
+    package mutating func setTokenDeadline(_ connection: ConnectionID, until time: Instant) {
+        tokenDeadlines.schedule(connection, at: time)
+        waitDeadlines.cancel(connection)
     }
 
     /// Sets when the token of a short-lived connection expires; nil if it has none.
-    package mutating func endWaits(of connection: ConnectionID, at time: Instant?) {
-        if let time { waitEnds.schedule(connection, at: time) } else { waitEnds.cancel(connection) }
+    package mutating func setWaitDeadline(of connection: ConnectionID, at time: Instant?) {
+        if let time {
+            waitDeadlines.schedule(connection, at: time)
+        } else {
+            waitDeadlines.cancel(connection)
+        }
     }
 
     /// The next connection whose waiting requests may have to end.
-    package mutating func overdueWaits(_ now: Instant) -> ConnectionID? {
-        waitEnds.popFirst(through: now)?.id
+    package mutating func popOverdueWait(_ now: Instant) -> ConnectionID? {
+        waitDeadlines.popFirst(through: now)?.id
     }
 
     /// The short-lived connections that have a token, ascending.
-    package var transient: [ConnectionID] { waitEnds.ids }
+    package var shortLived: [ConnectionID] { waitDeadlines.ids }
 
     /// The next long-lived connection whose deadline has passed.
-    package mutating func overdue(_ now: Instant) -> ConnectionID? {
-        ends.popFirst(through: now)?.id
+    package mutating func popOverdue(_ now: Instant) -> ConnectionID? {
+        tokenDeadlines.popFirst(through: now)?.id
     }
 
     /// The long-lived connections, ascending.
-    package var lasting: [ConnectionID] { ends.ids }
+    package var longLived: [ConnectionID] { tokenDeadlines.ids }
 
     package mutating func close(_ connection: ConnectionID, of access: Access?) {
         move(from: access, to: nil)
-        ends.cancel(connection)
-        waitEnds.cancel(connection)
+        tokenDeadlines.cancel(connection)
+        waitDeadlines.cancel(connection)
     }
 }

@@ -11,7 +11,7 @@ extension NodeCore {
     /// Whether the client may receive the command's outcome. A command that may wait still needs a
     /// valid token.
     package mutating func mayAnswer(_ command: PendingCommand, _ connection: ConnectionID) -> Bool {
-        clients.isOpen(connection) && (command.patience == .zero || !hasLostAccess(connection))
+        clients.isOpen(connection) && (command.maxWait == .zero || !hasLostAccess(connection))
     }
 
     /// Refuses a connection's waiting requests. It stays open, since its next request may have
@@ -26,10 +26,10 @@ extension NodeCore {
     }
 
     /// The error for a caller that lacks a valid token or one of these permissions; otherwise nil.
-    package func refusal(of needs: [Need], by access: Access?) -> RequestError? {
-        guard let access, !access.isOver(at: wallTime), !state.isRevoked(access) else {
+    package func refusal(of permissions: [Permission], by access: Access?) -> RequestError? {
+        guard let access, !access.isExpired(at: wallTime), !state.isRevoked(access) else {
             return .unauthenticated
         }
-        return needs.allSatisfy(access.allows) ? nil : .forbidden
+        return permissions.allSatisfy(access.allows) ? nil : .forbidden
     }
 }

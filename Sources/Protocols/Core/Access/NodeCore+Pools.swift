@@ -20,16 +20,16 @@ extension NodeCore {
     }
 
     /// Why the current caller's request may not grow the replicated state; nil if it may.
-    package mutating func growthRefusal(_ facts: RequestFacts) -> RequestError? {
-        guard facts.growth != .none else { return nil }
+    package mutating func growthRefusal(_ info: RequestInfo) -> RequestError? {
+        guard info.growth != .none else { return nil }
         let used = state.byteCount
         let budget = configuration.limits.stateBytes
-        let limit = facts.growth == .full ? budget : budget + max(1 << 20, budget / 8)
+        let limit = info.growth == .full ? budget : budget + max(1 << 20, budget / 8)
         // Workers must be able to wait for messages however full the state is.
-        let isWait = facts.growth == .transient && facts.name == nil
+        let isWait = info.growth == .transient && info.idempotencyKey == nil
         guard used < limit || isWait else { return .stateFull }
         guard configuration.access == .closed, let caller,
-            state.spokenVersion >= Command.callerSince
+            state.effectiveVersion >= Command.callerSince
         else { return nil }
         // The caller may send as much to each of the other nodes at the same time.
         let load = requests.loads[caller]
@@ -38,19 +38,19 @@ extension NodeCore {
             load.pendingBytes == 0
             ? 0 : (load.pendingBytes + load.pending * Self.commandOverhead) * members
         let start = Reserve.start(limit: budget)
-        guard used + facts.size * members + inFlight > start else { return nil }
+        guard used + info.size * members + inFlight > start else { return nil }
         let holdings = ledger.holdings(of: caller)
-        let held = facts.growth == .transient ? holdings.transientBytes : holdings.bytes
+        let held = info.growth == .transient ? holdings.transientBytes : holdings.bytes
         // Requests that drain the state must fit even when the reserve is used up.
-        let allowance = facts.growth == .full ? 0 : max(64 << 10, budget / 512)
+        let allowance = info.growth == .full ? 0 : max(64 << 10, budget / 512)
         let share = Reserve.share(used: used, limit: budget) + allowance
         // If all nodes admit a large request at once, half of the reserve must remain.
         let overrun = max(budget - max(used, start), 0) / 2 + allowance
-        let room = min(
+        let available = min(
             max(start - used, share - held),
-            max(start - used, 0) + overrun - facts.size * (members - 1))
-        guard facts.size + inFlight > room else { return nil }
-        guard facts.size > room else { return .overloaded }
+            max(start - used, 0) + overrun - info.size * (members - 1))
+        guard info.size + inFlight > available else { return nil }
+        guard info.size > available else { return .overloaded }
         mark(.reserveRefused)
         return .stateFull
     }
@@ -67,8 +67,8 @@ extension NodeCore {
     public func exceedsRequestShare(_ caller: TextKey, pendingCount: Int, waits: Bool) -> Bool {
         let limits = configuration.limits
         let load = requests.loads[caller]
-        func exceeds(_ own: Int, _ used: Int, _ limit: Int) -> Bool {
-            own > 0 && own >= limit - used
+        func exceeds(_ callerUsed: Int, _ used: Int, _ limit: Int) -> Bool {
+            callerUsed > 0 && callerUsed >= limit - used
         }
         let pending = load.pending + clients.listLoads[caller].pending
         if exceeds(pending, pendingCount - requests.endingWaits, limits.pendingRequests)
@@ -80,7 +80,7 @@ extension NodeCore {
         return exceeds(load.waitingBytes, requests.waiting.bytes, limits.pendingBytes)
             || exceeds(
                 load.waiting + watches.loads[caller].waiting,
-                waitCount, Waiting.limit)
+                waitCount, WaitingCommands.limit)
     }
 
     package var callerWithMostWaits: String? {

@@ -4,12 +4,12 @@
 /// example after a key has leaked or a user was banned. Each node checks its local copy.
 public struct Revocations: TableService {
     /// Keyed by caller.
-    public var table = EndingTable<Revocation>()
+    public var table = ExpiringTable<Revocation>()
 
     public static let number: UInt8 = 9
     public static let name = "revocation"
     /// Revoking is part of cluster administration.
-    public static let scope = Need.node
+    public static let scope = Permission.node
     public static let since: UInt32 = 9
     /// The first cluster version that can revoke by issue time.
     static let issuedBeforeSince: UInt32 = 11
@@ -23,11 +23,11 @@ public struct Revocations: TableService {
 
     /// An operator must be able to revoke the caller who has filled the state. `limit` bounds the growth.
     public static func traits(of command: RevocationCommand) -> CommandTraits {
-        guard case .revokeIssued = command else { return CommandTraits(adds: false) }
-        return CommandTraits(adds: false, since: issuedBeforeSince)
+        guard case .revokeIssued = command else { return CommandTraits(growsState: false) }
+        return CommandTraits(growsState: false, since: issuedBeforeSince)
     }
 
-    public func has(_ access: Access) -> Bool {
+    public func isRevoked(_ access: Access) -> Bool {
         guard count > 0 else { return false }
         func revokes(_ name: TextKey) -> Bool { table[name]?.covers(access) ?? false }
         if revokes(TextKey(access.issuer)) || revokes(access.callerKey) { return true }
@@ -40,7 +40,7 @@ public struct Revocations: TableService {
     /// Adds or removes a revocation. A second revocation of a caller never covers less than the
     /// first.
     public mutating func apply(
-        _ command: RevocationCommand, to key: String, _ entry: inout Applied
+        _ command: RevocationCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<RevocationAnswer> {
         let name = TextKey(key)
         switch command {
@@ -70,7 +70,7 @@ public struct Revocations: TableService {
 }
 
 /// The revocation of one caller's tokens.
-public struct Revocation: EndingValue {
+public struct Revocation: ExpiringValue {
     public var at: ClusterTime
     /// Tokens issued after this time are accepted; nil if all are revoked.
     public var issuedBefore: WallTime?
@@ -171,7 +171,7 @@ public enum RevocationAnswer: Wire {
 
 extension ReplicatedState {
     package func isRevoked(_ access: Access) -> Bool {
-        services.state(of: Revocations.self)?.has(access) ?? false
+        services.state(of: Revocations.self)?.isRevoked(access) ?? false
     }
 
     /// True if an entry with these changes may have revoked something.

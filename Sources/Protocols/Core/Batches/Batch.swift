@@ -12,7 +12,7 @@ public struct Batch: Wire {
     package static let since = IdempotencyKeys.since
     /// The maximum number of commands in a batch that grant something, such as queue messages.
     /// Their answers may be large.
-    package static let mostGiving = 8
+    package static let maxGrants = 8
     public static let maximumCount = CommandLimits.batchCount
 
     public init(_ commands: [ServiceMessage], key: String? = nil) {
@@ -27,8 +27,9 @@ public struct Batch: Wire {
     }
 
     /// True if the number of commands and the key are within their bounds.
-    package var isSound: Bool {
-        (1...Batch.maximumCount).contains(commands.count) && key.map(TextRules.isLabel) ?? true
+    package var isValid: Bool {
+        (1...Batch.maximumCount).contains(commands.count)
+            && key.map(TextRules.hasValidNameLength) ?? true
     }
 }
 
@@ -48,8 +49,8 @@ public enum BatchAnswer: Wire {
     public func write(to writer: inout ByteWriter) {
         switch self {
         case .done(let answers): writer.write(kind: 0, answers)
-        case .refused(let place, let refusal): writer.write(kind: 1, place, refusal)
-        case .stopped(let place, let answer): writer.write(kind: 2, place, answer)
+        case .refused(let index, let refusal): writer.write(kind: 1, index, refusal)
+        case .stopped(let index, let answer): writer.write(kind: 2, index, answer)
         case .keyReused: writer.write(byte: 3)
         case .tooManyKeys: writer.write(byte: 4)
         }

@@ -17,15 +17,15 @@
 /// time through a slot occupies one key, however fast it sends. A delayed copy of request 17 is
 /// then refused rather than executed again.
 public struct IdempotencyKeys: TableService {
-    public var table = EndingTable<RememberedAnswer>()
+    public var table = ExpiringTable<StoredAnswer>()
 
     public static let number: UInt8 = 6
     public static let name = "idempotency_key"
     /// Clients never address this service directly.
-    public static let scope = Need.everything
+    public static let scope = Permission.everything
     public static let since: UInt32 = 3
     /// How long an answer is remembered.
-    static let life = Interval.seconds(600)
+    static let lifetime = Interval.seconds(600)
     /// The maximum number of keys.
     static let limit = 100_000
     /// The first cluster version that supports slots.
@@ -34,10 +34,10 @@ public struct IdempotencyKeys: TableService {
     public init() {}
 
     /// There are no commands: only batches change this state.
-    public static func isSound(_ command: Nothing, for key: String) -> Bool { false }
+    public static func isValid(_ command: Nothing, for key: String) -> Bool { false }
     /// Never called, since no command is valid.
     public mutating func apply(
-        _ command: Nothing, to key: String, _ entry: inout Applied
+        _ command: Nothing, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<Nothing> { throw .malformed }
     /// There are no queries.
     public func answer(_ query: Nothing, of key: String, at time: ClusterTime) -> Nothing {
@@ -61,11 +61,11 @@ public struct IdempotencyKeys: TableService {
     /// The stored answer for this key. Nil if the key is new; an error if it was used for different
     /// commands or the table is full.
     func answer(
-        to commands: [ServiceMessage], named key: String, _ entry: borrowing Applied
+        to commands: [ServiceMessage], forKey key: String, _ entry: borrowing AppliedEntry
     ) -> BatchAnswer? {
-        if let known = table[TextKey(key)] {
-            let isSame = known.request == IdempotencyKeys.fingerprint(of: commands)
-            return isSame ? try? BatchAnswer(decoding: known.answer) : .keyReused
+        if let stored = table[TextKey(key)] {
+            let isSame = stored.commandsHash == IdempotencyKeys.fingerprint(of: commands)
+            return isSame ? try? BatchAnswer(decoding: stored.answer) : .keyReused
         }
         if let slot = IdempotencySlot(key, version: entry.version) {
             let used = requests(in: slot)
@@ -76,26 +76,27 @@ public struct IdempotencyKeys: TableService {
         guard let caller = entry.caller else { return count < limit ? nil : .tooManyKeys }
         let share = Reserve.share(used: count, limit: limit)
         let fits = Reserve.admits(
-            1, held: keys(beginningWith: Self.scope("", to: caller), limit: share).count,
+            1, held: keys(withPrefix: Self.scope("", to: caller), limit: share).count,
             used: count,
             limit: limit)
         return fits ? nil : .tooManyKeys
     }
 
-    mutating func remember(
-        _ answer: BatchAnswer, to commands: [ServiceMessage], named key: String,
-        _ entry: inout Applied
+    mutating func store(
+        _ answer: BatchAnswer, to commands: [ServiceMessage], forKey key: String,
+        _ entry: inout AppliedEntry
     ) {
         if let slot = IdempotencySlot(key, version: entry.version) {
             for earlier in requests(in: slot) { set(earlier.key, nil, &entry) }
         }
-        let remembered = RememberedAnswer(
-            request: IdempotencyKeys.fingerprint(of: commands),
-            until: entry.stamp + IdempotencyKeys.life, answer: answer.encoded())
-        set(TextKey(key), remembered, &entry)
+        let stored = StoredAnswer(
+            commandsHash: IdempotencyKeys.fingerprint(of: commands),
+            expiresAt: entry.stamp + IdempotencyKeys.lifetime, answer: answer.encoded())
+        set(TextKey(key), stored, &entry)
     }
 
-    private mutating func set(_ key: TextKey, _ answer: RememberedAnswer?, _ entry: inout Applied) {
+    private mutating func set(_ key: TextKey, _ answer: StoredAnswer?, _ entry: inout AppliedEntry)
+    {
         let before = byteCount
         table.set(key, answer)
         entry.meter(byteCount - before, of: Self.number, keys: [key], isTransient: true)
@@ -104,7 +105,7 @@ public struct IdempotencyKeys: TableService {
     /// The stored requests of a slot: at most one, unless they predate the cluster's support for
     /// slots.
     private func requests(in slot: IdempotencySlot) -> [(key: TextKey, sequence: UInt64)] {
-        keys(beginningWith: slot.prefix, limit: .max).compactMap { key in
+        keys(withPrefix: slot.prefix, limit: .max).compactMap { key in
             guard let other = IdempotencySlot(key.text, version: Self.slotsSince),
                 other.prefix.utf8.elementsEqual(slot.prefix.utf8)
             else { return nil }
@@ -112,7 +113,7 @@ public struct IdempotencyKeys: TableService {
         }
     }
 
-    private func keys(beginningWith prefix: String, limit: Int) -> [TextKey] {
+    private func keys(withPrefix prefix: String, limit: Int) -> [TextKey] {
         var keys: [TextKey] = []
         for (key, _) in table.values.elements(from: TextKey(prefix)) {
             guard keys.count < limit, key.text.utf8.starts(with: prefix.utf8) else { break }
@@ -151,23 +152,25 @@ public struct IdempotencyKeys: TableService {
 }
 
 /// The answer to a request with an idempotency key.
-public struct RememberedAnswer {
+public struct StoredAnswer {
     /// A hash of the commands.
-    let request: UInt64
-    let until: ClusterTime
+    let commandsHash: UInt64
+    let expiresAt: ClusterTime
     let answer: [UInt8]
 }
 
-extension RememberedAnswer: EndingValue {
-    public var end: ClusterTime? { until }
+extension StoredAnswer: ExpiringValue {
+    public var end: ClusterTime? { expiresAt }
     public var weight: Int { 250 + answer.count }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: request, until, answer)
+        writer.write(fields: commandsHash, expiresAt, answer)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
-        self.init(request: try reader.read(), until: try reader.read(), answer: try reader.read())
+        self.init(
+            commandsHash: try reader.read(), expiresAt: try reader.read(), answer: try reader.read()
+        )
     }
 }
 

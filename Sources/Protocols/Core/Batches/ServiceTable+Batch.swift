@@ -5,62 +5,66 @@ extension ServiceTable {
     }
 
     /// Applies `Service.finalize` to the answer of a command, or to each answer of a batch.
-    func told(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+    func finalized(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
         guard case .done(let answers)? = answer.batchAnswer else {
-            return complete(answer, at: time)
+            return finalize(answer, at: time)
         }
-        let told = answers.indices.map { place in
-            let answer = answers[place]
+        let finalized = answers.indices.map { index in
+            let answer = answers[index]
             let isUndone =
                 type(of: answer.service)?.canUndoInBatch == true
-                && answers[(place + 1)...].contains {
+                && answers[(index + 1)...].contains {
                     $0.service == answer.service && $0.key == answer.key
                 }
-            return isUndone ? answer : complete(answer, at: time)
+            return isUndone ? answer : finalize(answer, at: time)
         }
-        return told == answers ? answer : answer.answered(BatchAnswer.done(told).encoded())
+        return finalized == answers
+            ? answer : answer.answered(BatchAnswer.done(finalized).encoded())
     }
 
     /// Applies all commands of a batch, or none. For a known idempotency key, returns the stored
     /// answer instead.
-    mutating func apply(_ batch: Batch, _ entry: inout Applied) -> BatchAnswer {
+    mutating func apply(_ batch: Batch, _ entry: inout AppliedEntry) -> BatchAnswer {
         let commands = batch.commands
         guard let key = batch.key else { return apply(commands, &entry) }
-        if let known = change(IdempotencyKeys.self, { $0.answer(to: commands, named: key, entry) }),
-            let known
+        if let stored = change(
+            IdempotencyKeys.self, { $0.answer(to: commands, forKey: key, entry) }),
+            let stored
         {
-            return known
+            return stored
         }
         let answer = apply(commands, &entry)
         if case .done = answer {
-            change(IdempotencyKeys.self) { $0.remember(answer, to: commands, named: key, &entry) }
+            change(IdempotencyKeys.self) { $0.store(answer, to: commands, forKey: key, &entry) }
         }
         return answer
     }
 
     private mutating func apply(
-        _ commands: [ServiceMessage], _ entry: inout Applied
+        _ commands: [ServiceMessage], _ entry: inout AppliedEntry
     ) -> BatchAnswer {
         // The state is a value, so restoring this copy rolls everything back.
-        let before = areSure(commands) ? nil : self
+        let before = cannotFail(commands) ? nil : self
         let effects = entry.effects.count
         let settled = entry.settled.count
         let stateChanges = entry.stateChanges.count
         var answers: [ServiceMessage] = []
-        for (place, command) in commands.enumerated() {
+        for (index, command) in commands.enumerated() {
             var failure: BatchAnswer?
             do throws(Refusal) {
                 switch try apply(command, &entry) {
-                case .done(let answer, isDone: true): answers.append(command.answered(answer))
-                case .done(let answer, isDone: false):
-                    failure = .stopped(at: place, command.answered(answer))
-                case .waiting: failure = .refused(at: place, .malformed)
+                case .done(let answer, isSuccess: true): answers.append(command.answered(answer))
+                case .done(let answer, isSuccess: false):
+                    failure = .stopped(at: index, command.answered(answer))
+                case .waiting: failure = .refused(at: index, .malformed)
                 }
             } catch {
-                failure = .refused(at: place, error)
+                failure = .refused(at: index, error)
             }
             guard let failure else { continue }
-            guard let before else { preconditionFailure("\(command) was sure to be done") }
+            guard let before else {
+                preconditionFailure("\(command) failed although cannotFail was true")
+            }
             self = before
             entry.effects.removeSubrange(effects...)
             entry.settled.removeSubrange(settled...)
@@ -70,13 +74,13 @@ extension ServiceTable {
         return .done(answers)
     }
 
-    private func areSure(_ commands: [ServiceMessage]) -> Bool {
+    private func cannotFail(_ commands: [ServiceMessage]) -> Bool {
         guard commands.count <= Batch.maximumCount else { return false }
-        var named = OrderedMap<ServiceKey, Nothing>()
+        var seen = OrderedMap<ServiceKey, Nothing>()
         for command in commands {
-            let known = named.count
-            named[ServiceKey(command.service, TextKey(command.key))] = Nothing()
-            guard isSure(command, isFirst: named.count > known) else { return false }
+            let seenCount = seen.count
+            seen[ServiceKey(command.service, TextKey(command.key))] = Nothing()
+            guard cannotFail(command, isFirst: seen.count > seenCount) else { return false }
         }
         return true
     }

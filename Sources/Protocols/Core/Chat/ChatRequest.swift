@@ -6,7 +6,7 @@ public enum ChatRequest: Wire {
     case discoverRooms
     case createRoom(name: String, creator: String, description: String)
     /// Joins a room. The history follows: all of it, or the messages after `since`, whose epoch may
-    /// be `History.presentEpoch`. `limit` keeps only the newest of these.
+    /// be `History.currentEpoch`. `limit` keeps only the newest of these.
     case joinRoom(room: UniqueID, user: String, since: UInt64?, limit: UInt64? = nil)
     case leaveRoom(room: UniqueID, user: String)
     /// Only the room's creator may delete it.

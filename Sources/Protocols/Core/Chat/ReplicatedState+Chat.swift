@@ -20,7 +20,7 @@ extension ReplicatedState {
     public func room(_ id: UniqueID) -> Room? { rooms.table[id] }
 
     public func summary(of room: UniqueID) -> RoomSummary? {
-        rooms.table[room].map { summary($0, standIn: standIn) }
+        rooms.table[room].map { summary($0, fallbackAdmin: fallbackAdmin) }
     }
 
     /// The rooms hosted here, in order of creation.
@@ -29,24 +29,25 @@ extension ReplicatedState {
     /// The oldest rooms hosted here, at most `limit`: those that `admin` administers, or all.
     public func roomSummaries(admin: NodeID? = nil, limit: Int) -> [RoomSummary] {
         var found: [RoomSummary] = []
-        let standIn = self.standIn
+        let fallbackAdmin = self.fallbackAdmin
         for id in hostedRooms {
             guard found.count < limit, let room = rooms.table[id] else { break }
-            let summary = summary(room, standIn: standIn)
+            let summary = summary(room, fallbackAdmin: fallbackAdmin)
             if admin == nil || summary.admin == admin.map({ .node($0) }) { found.append(summary) }
         }
         return found
     }
 
     /// The node that administers the rooms of absent nodes: the lowest ID with a session.
-    package var standIn: NodeID? {
+    package var fallbackAdmin: NodeID? {
         for (node, record) in sessions.nodes where record.session != nil { return node }
         return nil
     }
 
-    private func summary(_ room: Room, standIn: NodeID?) -> RoomSummary {
+    private func summary(_ room: Room, fallbackAdmin: NodeID?) -> RoomSummary {
         // The node that created the room, or the fallback while that node has no session.
-        let admin = sessions.session(of: room.admin) == nil ? standIn ?? room.admin : room.admin
+        let admin =
+            sessions.session(of: room.admin) == nil ? fallbackAdmin ?? room.admin : room.admin
         return RoomSummary(
             id: room.id, name: room.name, description: room.description, creator: room.creator,
             memberCount: room.memberCount,

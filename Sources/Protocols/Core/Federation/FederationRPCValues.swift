@@ -20,11 +20,11 @@ extension RPCValue {
     }
 
     static func memberEvent(_ event: MemberEvent, in room: RPCValue) -> RPCValue {
-        let isReasonTold = event.kind == .left && event.reason != .requested
+        let includesReason = event.kind == .left && event.reason != .requested
         return .record([
             "room_id": room, "username": .string(event.user),
             "member_count": .int(Int64(event.memberCount)), "timestamp": .time(event.at),
-            "reason": isReasonTold ? .string(event.reason.wireText) : nil,
+            "reason": includesReason ? .string(event.reason.wireText) : nil,
         ])
     }
 

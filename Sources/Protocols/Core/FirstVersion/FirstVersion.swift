@@ -23,7 +23,7 @@ package enum FirstVersion {
     /// The cluster version in the first entry of such a cluster.
     package static let number: UInt32 = 1
     /// The first byte of its commands.
-    private static let commandForm: UInt8 = 1
+    private static let commandFormatVersion: UInt8 = 1
 
     // MARK: - Startup
 
@@ -31,9 +31,9 @@ package enum FirstVersion {
     /// translated.
     package static func open(_ durable: DurableState) throws(StartRefusal) -> DurableState {
         var durable = durable
-        if let snapshot = durable.snapshot, FirstSnapshot.isOne(snapshot.chunks) {
+        if let snapshot = durable.snapshot, FirstVersionSnapshot.matches(snapshot.chunks) {
             do throws(DecodeError) {
-                durable.snapshot?.chunks = try FirstSnapshot.translate(snapshot.chunks)
+                durable.snapshot?.chunks = try FirstVersionSnapshot.translate(snapshot.chunks)
             } catch {
                 throw .snapshotUnreadable(error)
             }
@@ -43,7 +43,7 @@ package enum FirstVersion {
             if isCommand(entry) {
                 // A version 1 command after entries of a later release means that the node was
                 // downgraded and ran without understanding those entries.
-                guard !hasEnded, (try? FirstCommand.read(entry.payload)) != nil else {
+                guard !hasEnded, (try? FirstVersionCommand.read(entry.payload)) != nil else {
                     throw .outdatedDirectory
                 }
             } else if entry.kind == .command || entry.kind == .clusterVersion {
@@ -54,7 +54,7 @@ package enum FirstVersion {
     }
 
     private static func isCommand(_ entry: Entry) -> Bool {
-        entry.kind == .command && entry.payload.first == commandForm
+        entry.kind == .command && entry.payload.first == commandFormatVersion
     }
 
     // MARK: - Applying
@@ -72,7 +72,7 @@ package enum FirstVersion {
             // Digests of version 1 are not comparable with current ones.
             kind = .noop
         case .command where isCommand(entry):
-            if let command = try? FirstCommand.read(payload) { payload = command.encoded() }
+            if let command = try? FirstVersionCommand.read(payload) { payload = command.encoded() }
         case .command, .clusterVersion: end(&state)
         }
         return Entry(
@@ -102,7 +102,7 @@ package enum FirstVersion {
         // Normalize the defaults to nil, so that all members agree.
         if state.historyLimits == state.limits.history { state.services.chat.historyLimits = nil }
         startNewVisits(&state.clusters, after: state.applied.index)
-        state.services.change(Registers.self) { $0 = FirstRegisters.inOrder($0) }
+        state.services.change(Registers.self) { $0 = FirstVersionRegisters.repacked($0) }
 
         state.clusterVersion = NodeConfiguration.oldestVersion
         state.checkpoints = []
@@ -115,22 +115,22 @@ package enum FirstVersion {
     }
 
     private static func rooms(of state: ReplicatedState) -> Rooms {
-        let life = state.limits.messageKeyLife
+        let lifetime = state.limits.messageKeyLife
         let age = state.historyLimits.age
         let hosted = state.rooms.table.map(\.value).filter { $0.host == nil }
             .sorted { ($0.createdAt, $0.id) < ($1.createdAt, $1.id) }
         var rooms = Rooms()
-        for (place, room) in hosted.enumerated() {
+        for (index, room) in hosted.enumerated() {
             let creation = RoomCreation(
                 id: room.id, name: room.name, creator: room.creator, description: room.description,
                 admin: room.admin, at: room.createdAt)
-            var kept = Room(creation, madeAt: LogIndex(UInt64(place) + 1))
+            var kept = Room(creation, creationIndex: LogIndex(UInt64(index) + 1))
             kept.deletion = room.deletion
             kept.history = room.history
             if age > .zero { _ = kept.history.expire(at: state.stamp, age: age) }
             kept.keys = room.keys
-            kept.keys.expire(at: state.stamp, life: life, limit: .max)
-            kept.sweepAt = kept.keys.oldest.map { $0 + life }
+            kept.keys.expire(at: state.stamp, lifetime: lifetime, limit: .max)
+            kept.sweepAt = kept.keys.oldest.map { $0 + lifetime }
             rooms.insert(kept)
         }
         return rooms
@@ -143,14 +143,14 @@ package enum FirstVersion {
         writer.write(fields: index.rawValue << 16, 0 as UInt64)
         var reader = ByteReader(writer.bytes)
         guard let outbox = try? ForeignOutbox(reading: &reader) else {
-            preconditionFailure("an empty outbox can be read")
+            preconditionFailure("cannot decode an empty outbox")
         }
         for name in clusters.table.keys {
             let visit = clusters.beginVisit()
             clusters.table.update(name) { cluster in
                 cluster.visit = visit
-                cluster.ownVisit = 0
-                cluster.heard = (0, 0)
+                cluster.outgoingVisit = 0
+                cluster.watermark = (0, 0)
                 cluster.outbox = outbox
             }
         }

@@ -6,9 +6,9 @@ public enum ImageMessage: Wire {
     case store(StoredPiece)
     /// The sender has all bytes of this lease up to `through` on disk. If `isBehind`, it could not
     /// accept later pieces and needs them again.
-    case stored(id: String, turn: UInt64, through: UInt64, isBehind: Bool)
+    case stored(id: String, lease: UInt64, through: UInt64, isBehind: Bool)
     /// Requests a range of a safe piece.
-    case ask(id: String, offset: UInt64, count: UInt64)
+    case fetch(id: String, offset: UInt64, count: UInt64)
     /// The requested bytes; empty if the sender does not have them.
     case fetched(id: String, offset: UInt64, bytes: [UInt8])
 
@@ -16,9 +16,9 @@ public enum ImageMessage: Wire {
         switch self {
         case .bully(let message): writer.write(kind: 0, message)
         case .store(let piece): writer.write(kind: 1, piece)
-        case .stored(let id, let turn, let through, let isBehind):
-            writer.write(kind: 2, id, turn, through, isBehind)
-        case .ask(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
+        case .stored(let id, let lease, let through, let isBehind):
+            writer.write(kind: 2, id, lease, through, isBehind)
+        case .fetch(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
         case .fetched(let id, let offset, let bytes):
             writer.write(kind: 4, id, offset, bytes)
         }
@@ -30,10 +30,10 @@ public enum ImageMessage: Wire {
         case 1: self = .store(try reader.read())
         case 2:
             self = .stored(
-                id: try reader.read(), turn: try reader.read(), through: try reader.read(),
+                id: try reader.read(), lease: try reader.read(), through: try reader.read(),
                 isBehind: try reader.read())
         case 3:
-            self = .ask(
+            self = .fetch(
                 id: try reader.read(), offset: try reader.read(), count: try reader.read())
         case 4:
             self = .fetched(
@@ -48,15 +48,15 @@ public struct StoredPiece {
     package var id: String
     /// The lease under which the client sent the piece, and the offset at which that lease started.
     /// Bytes after that offset from earlier leases are invalid.
-    package var turn: UInt64
-    package var turnStart: UInt64
+    package var lease: UInt64
+    package var leaseStart: UInt64
     package var offset: UInt64
     package var bytes: [UInt8]
 
-    package init(id: String, turn: UInt64, turnStart: UInt64, offset: UInt64, bytes: [UInt8]) {
+    package init(id: String, lease: UInt64, leaseStart: UInt64, offset: UInt64, bytes: [UInt8]) {
         self.id = id
-        self.turn = turn
-        self.turnStart = turnStart
+        self.lease = lease
+        self.leaseStart = leaseStart
         self.offset = offset
         self.bytes = bytes
     }
@@ -64,12 +64,12 @@ public struct StoredPiece {
 
 extension StoredPiece: Wire {
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: id, turn, turnStart, offset, bytes)
+        writer.write(fields: id, lease, leaseStart, offset, bytes)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
-            id: try reader.read(), turn: try reader.read(), turnStart: try reader.read(),
+            id: try reader.read(), lease: try reader.read(), leaseStart: try reader.read(),
             offset: try reader.read(), bytes: try reader.read())
     }
 }
@@ -79,7 +79,7 @@ extension StoredPiece: Wire {
 public enum ImageRequest: Wire {
     /// Starts a series of pieces at this offset. With `hasChecksum`, none of them is added to the
     /// image before `finish`.
-    case append(id: String, at: UInt64, isChecked: Bool)
+    case append(id: String, at: UInt64, hasChecksum: Bool)
     /// The next piece, with its SHA-256.
     case piece([UInt8], hash: [UInt8])
     /// Ends this series of pieces. The image need not be complete.
@@ -91,8 +91,8 @@ public enum ImageRequest: Wire {
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .append(let id, let offset, let isChecked):
-            writer.write(kind: 0, id, offset, isChecked)
+        case .append(let id, let offset, let hasChecksum):
+            writer.write(kind: 0, id, offset, hasChecksum)
         case .piece(let bytes, let hash): writer.write(kind: 1, bytes, hash)
         case .finish: writer.write(byte: 2)
         case .read(let id, let offset, let count): writer.write(kind: 3, id, offset, count)
@@ -102,7 +102,7 @@ public enum ImageRequest: Wire {
 
     /// True for requests that continue or end a transfer in progress. They are exempt from the
     /// limits on client requests.
-    package var isAwaited: Bool {
+    package var isExpected: Bool {
         switch self {
         case .append: false
         case .piece, .finish, .discard, .read: true
@@ -113,7 +113,7 @@ public enum ImageRequest: Wire {
         switch try reader.byte() {
         case 0:
             self = .append(
-                id: try reader.read(), at: try reader.read(), isChecked: try reader.read())
+                id: try reader.read(), at: try reader.read(), hasChecksum: try reader.read())
         case 1: self = .piece(try reader.read(), hash: try reader.read())
         case 2: self = .finish
         case 3:
@@ -128,25 +128,25 @@ public enum ImageRequest: Wire {
 /// An answer to an `ImageRequest`.
 public enum ImageReply: Writable {
     /// The client may send the next piece, of at most this many bytes.
-    case wantsPiece(Int)
+    case readyForPiece(Int)
     /// All pieces of this series are safe. The image has this many safe bytes now.
-    case safe(UInt64, isWhole: Bool)
+    case safe(UInt64, isComplete: Bool)
     /// The client must continue at this offset instead, which is the number of safe bytes.
-    case elsewhere(UInt64)
+    case wrongOffset(UInt64)
     /// The requested bytes, or fewer if the piece ends sooner.
     case bytes([UInt8])
-    case absent
+    case notFound
     /// The bytes after the last safe piece may be lost. The client should query the offset and
     /// resume there.
     case failed(RequestError)
 
     public func write(to writer: inout ByteWriter) {
         switch self {
-        case .wantsPiece(let most): writer.write(kind: 0, UInt64(most))
-        case .safe(let offset, let isWhole): writer.write(kind: 1, offset, isWhole)
-        case .elsewhere(let offset): writer.write(kind: 2, offset)
+        case .readyForPiece(let maxBytes): writer.write(kind: 0, UInt64(maxBytes))
+        case .safe(let offset, let isComplete): writer.write(kind: 1, offset, isComplete)
+        case .wrongOffset(let offset): writer.write(kind: 2, offset)
         case .bytes(let bytes): writer.write(kind: 3, bytes)
-        case .absent: writer.write(byte: 4)
+        case .notFound: writer.write(byte: 4)
         case .failed(let error): writer.write(kind: 5, error)
         }
     }
@@ -158,7 +158,7 @@ public enum ImageFileStep: Writable {
     case write(id: String, offset: UInt64, [UInt8])
     case read(id: String, offset: UInt64, count: UInt64)
     /// Give the file of a complete image its readable name, unless it already has it.
-    case keep(id: String, name: String)
+    case assignName(id: String, name: String)
     /// Remove the file, if there is one.
     case remove(id: String)
     /// List the ids of all images that have files.
@@ -168,7 +168,7 @@ public enum ImageFileStep: Writable {
         switch self {
         case .write(let id, let offset, let bytes): writer.write(kind: 0, id, offset, bytes)
         case .read(let id, let offset, let count): writer.write(kind: 1, id, offset, count)
-        case .keep(let id, let name): writer.write(kind: 2, id, name)
+        case .assignName(let id, let name): writer.write(kind: 2, id, name)
         case .remove(let id): writer.write(kind: 3, id)
         case .list: writer.write(byte: 4)
         }

@@ -10,11 +10,11 @@
 /// `membership` entries, which alone determine who votes (`Raft+Members`).
 public struct Members: TableService {
     /// All known nodes, by name.
-    public var table = EndingTable<MemberRow>()
+    public var table = ExpiringTable<MemberRow>()
 
     public static let number: UInt8 = 8
     public static let name = "member"
-    public static let scope = Need.node
+    public static let scope = Permission.node
     public static let since: UInt32 = 5
     /// The maximum number of rows.
     static let limit = 1_000
@@ -27,29 +27,29 @@ public struct Members: TableService {
     public var rows: [MemberRow] { table.values.map(\.value) }
 
     /// The key must be a node ID in its canonical form.
-    public static func isSound(_ command: MemberCommand, for key: String) -> Bool {
+    public static func isValid(_ command: MemberCommand, for key: String) -> Bool {
         NodeID(name: key) != nil
     }
 
-    public static func isDone(_ answer: MemberAnswer) -> Bool { answer == .accepted }
+    public static func isSuccess(_ answer: MemberAnswer) -> Bool { answer == .accepted }
 
     /// Members must be replaceable even when the state is full.
     public static func traits(of command: MemberCommand) -> CommandTraits {
-        CommandTraits(adds: false)
+        CommandTraits(growsState: false)
     }
 
     public mutating func apply(
-        _ command: MemberCommand, to key: String, _ entry: inout Applied
+        _ command: MemberCommand, to key: String, _ entry: inout AppliedEntry
     ) throws(Refusal) -> Reply<MemberAnswer> {
         guard let id = NodeID(name: key) else { throw .malformed }
         let member = entry.members.first { $0.id == id }
         // A founder may not have announced itself yet.
-        let silent =
+        let implicitRow =
             entry.version >= 8 ? member.map { MemberRow(id: id, incarnation: $0.incarnation) } : nil
-        let known = self[id] ?? silent
+        let known = self[id] ?? implicitRow
         switch command {
         case .announce(let incarnation, let address):
-            if known == nil, count >= Members.limit, entry.version >= 7 { forgetUnwanted() }
+            if known == nil, count >= Members.limit, entry.version >= 7 { evictCandidate() }
             guard known != nil || count < Members.limit else { return .done(.refused) }
             var row = known ?? MemberRow(id: id, incarnation: incarnation)
             if row.incarnation == Incarnation(0) { row.incarnation = incarnation }
@@ -59,15 +59,17 @@ public struct Members: TableService {
         case .add(let replaced):
             // Adding a member whose removal is still pending cancels the removal.
             let mayStay = entry.version >= 8 && member != nil
-            guard var row = known, row.wish != .leaves || mayStay else { return .done(.unknown) }
+            guard var row = known, row.desiredState != .leaves || mayStay else {
+                return .done(.unknown)
+            }
             if let replaced {
                 guard replaced != id else { return .done(.refused) }
-                leave(replaced)
+                markForRemoval(replaced)
             }
-            row.wish = .stays
+            row.desiredState = .stays
             set(row)
         case .remove:
-            leave(id)
+            markForRemoval(id)
         case .lead:
             guard var row = known else { return .done(.unknown) }
             // The leader transfers leadership after it has applied this entry.
@@ -79,18 +81,18 @@ public struct Members: TableService {
 
     /// Frees a row by evicting a new incarnation that asked to join and was not added. It may ask
     /// again.
-    private mutating func forgetUnwanted() {
+    private mutating func evictCandidate() {
         let row = table.values.first {
-            $0.value.wish == .none && $0.value.id.formerDirectory != nil
+            $0.value.desiredState == .none && $0.value.id.formerDirectory != nil
         }
         if let row { table.set(row.key, nil) }
     }
 
     /// Marks the node for removal. It may have no row: a founder can fail before it announces
     /// itself.
-    mutating func leave(_ id: NodeID) {
+    mutating func markForRemoval(_ id: NodeID) {
         var row = self[id] ?? MemberRow(id: id, incarnation: Incarnation(0))
-        row.wish = .leaves
+        row.desiredState = .leaves
         set(row)
     }
 
@@ -106,7 +108,7 @@ public struct Members: TableService {
 /// A current, former or prospective member of the cluster.
 public struct MemberRow {
     /// Whether an operator wants the node in the cluster.
-    public enum Wish: UInt8, WireCase {
+    public enum DesiredState: UInt8, WireCase {
         /// No operator has decided: founders stay, other nodes wait.
         case none = 0
         /// The node should be a member.
@@ -120,24 +122,24 @@ public struct MemberRow {
     public var incarnation: Incarnation
     /// Its peer address, as announced by the node itself.
     public var address = ""
-    public internal(set) var wish = Wish.none
+    public internal(set) var desiredState = DesiredState.none
     /// The index of the entry that requested a leadership transfer to this node; 0 for none.
     public internal(set) var leadsFrom: UInt64 = 0
 }
 
-extension MemberRow: EndingValue {
+extension MemberRow: ExpiringValue {
     /// Rows never expire.
     public var end: ClusterTime? { nil }
     public var weight: Int { 120 + address.utf8.count }
 
     public func write(to writer: inout ByteWriter) {
-        writer.write(fields: id, incarnation, address, wish, leadsFrom)
+        writer.write(fields: id, incarnation, address, desiredState, leadsFrom)
     }
 
     public init(from reader: inout ByteReader) throws(DecodeError) {
         self.init(
             id: try reader.read(), incarnation: try reader.read(), address: try reader.read(),
-            wish: try reader.read(), leadsFrom: try reader.read())
+            desiredState: try reader.read(), leadsFrom: try reader.read())
     }
 }
 

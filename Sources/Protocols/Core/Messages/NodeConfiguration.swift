@@ -42,7 +42,7 @@ public struct NodeConfiguration: Equatable, Sendable {
     }
 
     /// Why this node must not bootstrap a cluster. An unmounted disk looks like a new one.
-    var reasonNotToFound: HaltReason? { hasImages ? .hasImages : nil }
+    var bootstrapBlocker: HaltReason? { hasImages ? .hasImages : nil }
 }
 
 /// The federated clusters, and the timeouts for calls to them.

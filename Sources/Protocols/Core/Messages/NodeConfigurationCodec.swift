@@ -1,12 +1,12 @@
 /// The binary encoding of a node's configuration.
 extension NodeConfiguration {
     /// Adding or removing a field requires a new version.
-    static let formVersion: UInt8 = 7
+    static let formatVersion: UInt8 = 7
     static let maximumMembers = 1_024
 
     package func write(to writer: inout ByteWriter) {
         writer.write(
-            kind: NodeConfiguration.formVersion, id, members, incarnation, address, boot)
+            kind: NodeConfiguration.formatVersion, id, members, incarnation, address, boot)
         writer.write(fixed64: seed)
         raft.write(to: &writer)
         state.write(to: &writer)
@@ -18,7 +18,7 @@ extension NodeConfiguration {
 
     /// Rejects a configuration from which no node could be created.
     package init(from reader: inout ByteReader) throws(DecodeError) {
-        guard try reader.byte() == NodeConfiguration.formVersion else { throw .malformed }
+        guard try reader.byte() == NodeConfiguration.formatVersion else { throw .malformed }
         let id: NodeID = try reader.read()
         let members: [NodeID] = try reader.ascending(limit: NodeConfiguration.maximumMembers)
         guard members.contains(id) else { throw .malformed }
@@ -99,7 +99,7 @@ extension FieldGroup {
             case let field as KeyPath<Self, UInt64>: writer.write(self[keyPath: field])
             case let field as KeyPath<Self, HistoryLimits?>:
                 writer.write(fields: self[keyPath: field])
-            default: preconditionFailure("\(field) has no form")
+            default: preconditionFailure("\(field) has no encoding")
             }
         }
     }
@@ -116,7 +116,7 @@ extension FieldGroup {
                 self[keyPath: field] = try reader.read()
             case let field as WritableKeyPath<Self, HistoryLimits?>:
                 self[keyPath: field] = try reader.read()
-            default: preconditionFailure("\(field) has no form")
+            default: preconditionFailure("\(field) has no encoding")
             }
         }
     }

@@ -206,7 +206,7 @@ public enum PeerMessage: Equatable, Sendable {
     case raft(RaftMessage)
     case images(ImageMessage)
     /// The receiver has a new data directory and must take this ID.
-    case takeName(NodeID)
+    case assignID(NodeID)
     /// The receiver was removed from the cluster.
     case removed
 }

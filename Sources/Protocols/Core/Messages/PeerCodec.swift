@@ -16,7 +16,7 @@ extension PeerMessage {
         case .hello(let hello): writer.write(kind: Kind.hello.rawValue, hello)
         case .raft(let message): message.write(to: &writer)
         case .images(let message): writer.write(kind: Kind.images.rawValue, message)
-        case .takeName(let id): writer.write(kind: Kind.takeName.rawValue, id)
+        case .assignID(let id): writer.write(kind: Kind.assignID.rawValue, id)
         case .removed: writer.write(byte: Kind.removed.rawValue)
         }
         return writer.bytes
@@ -30,7 +30,7 @@ extension PeerMessage {
         switch kind {
         case .hello: self = .hello(try reader.read())
         case .images: self = .images(try reader.read())
-        case .takeName: self = .takeName(try reader.read())
+        case .assignID: self = .assignID(try reader.read())
         case .removed: self = .removed
         default: self = .raft(try RaftMessage(kind, from: &reader))
         }

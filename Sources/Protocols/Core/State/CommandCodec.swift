@@ -7,13 +7,13 @@
 /// format (2) · session · sequence · acknowledgedBelow · [6 · caller] · kind of operation · its fields
 /// ```
 extension Command {
-    public static let form: UInt8 = 2
+    public static let formatVersion: UInt8 = 2
     /// Precedes the caller; no operation has this kind.
     private static let callerTag: UInt8 = 6
 
     public func encoded() -> [UInt8] {
-        var writer = ByteWriter(capacity: 24 + operation.weight)
-        writer.write(byte: Command.form)
+        var writer = ByteWriter(capacity: 24 + operation.estimatedSize)
+        writer.write(byte: Command.formatVersion)
         writer.write(session.rawValue)
         writer.write(sequence)
         writer.write(acknowledgedBelow)
@@ -46,14 +46,14 @@ extension Command {
 extension RequestNumbering {
     /// Reads the header of a command, which is readable even if the operation is not.
     init(ofCommand reader: inout ByteReader) throws(DecodeError) {
-        guard try reader.byte() == Command.form else { throw .malformed }
+        guard try reader.byte() == Command.formatVersion else { throw .malformed }
         self = try reader.read()
     }
 }
 
 extension Operation: Wire {
     /// The approximate size in bytes, both in the log and while pending.
-    var weight: Int {
+    var estimatedSize: Int {
         switch self {
         case .openNodeSession, .openClientSession, .keepAlive, .expireSessions, .withdrawWaits: 64
         case .service(let command): 64 + command.key.utf8.count + command.body.count

@@ -24,8 +24,8 @@ public struct OutcomeWindow: Equatable, Sendable {
 
     public subscript(sequence: UInt64) -> Outcome? {
         guard let last = items.last, sequence <= last.sequence else { return nil }
-        let place = lowerBound(of: sequence)
-        return items[place].sequence == sequence ? items[place].outcome : nil
+        let index = lowerBound(of: sequence)
+        return items[index].sequence == sequence ? items[index].outcome : nil
     }
 
     var live: ArraySlice<Item> { items[head...] }
@@ -45,10 +45,10 @@ public struct OutcomeWindow: Equatable, Sendable {
 
     /// Replaces an outcome, if it is still stored. Returns the change in size, in bytes.
     mutating func replace(at sequence: UInt64, by outcome: Outcome) -> Int {
-        let place = lowerBound(of: sequence)
-        guard place < items.count, items[place].sequence == sequence else { return 0 }
-        let change = outcome.byteCount - items[place].outcome.byteCount
-        items[place] = Item(sequence: sequence, outcome: outcome)
+        let index = lowerBound(of: sequence)
+        guard index < items.count, items[index].sequence == sequence else { return 0 }
+        let change = outcome.byteCount - items[index].outcome.byteCount
+        items[index] = Item(sequence: sequence, outcome: outcome)
         byteCount += change
         return change
     }

@@ -59,7 +59,7 @@ public struct ReplicatedState: Equatable, Sendable {
     public let newestVersion: UInt32
 
     /// Scratch space for `updateRollingDigest`, empty between entries; kept for its storage.
-    private var written = ByteWriter()
+    private var scratch = ByteWriter()
 
     /// How many checkpoints are remembered.
     public static let checkpointLimit = 64
@@ -70,7 +70,7 @@ public struct ReplicatedState: Equatable, Sendable {
         newestVersion: UInt32
     ) {
         self.services = services
-        precondition(checkpointEntries > 0, "checkpoints need a distance")
+        precondition(checkpointEntries > 0, "checkpointEntries must be positive")
         self.limits = limits
         self.checkpointEntries = checkpointEntries
         self.newestVersion = newestVersion
@@ -83,7 +83,7 @@ public struct ReplicatedState: Equatable, Sendable {
     public var byteCount: Int { sessions.byteCount + services.byteCount }
 
     /// The cluster version, clamped to what this program supports. Entries may use its features.
-    public var spokenVersion: UInt32 {
+    public var effectiveVersion: UInt32 {
         min(max(clusterVersion, NodeConfiguration.oldestVersion), newestVersion)
     }
 
@@ -115,8 +115,8 @@ public struct ReplicatedState: Equatable, Sendable {
         var report = ApplyReport()
         stamp = max(stamp, logged.stamp)
         applied = SnapshotPoint(index: logged.index, term: logged.term)
-        var entry = Applied(
-            index: logged.index, stamp: stamp, epoch: epoch, version: spokenVersion,
+        var entry = AppliedEntry(
+            index: logged.index, stamp: stamp, epoch: epoch, version: effectiveVersion,
             members: members, ticket: Ticket(session: SessionID(0), sequence: 0), limits: limits,
             effects: [],
             firstEffect: effects.count)
@@ -131,7 +131,7 @@ public struct ReplicatedState: Equatable, Sendable {
         }
         services.finish(&entry)
         settle(&entry)
-        roll(logged, effects: entry.effects[entry.firstEffect...])
+        updateRollingDigest(logged, effects: entry.effects[entry.firstEffect...])
         swap(&entry.effects, &effects)
         report.marks = entry.marks
         report.changed = entry.changed
@@ -139,12 +139,12 @@ public struct ReplicatedState: Equatable, Sendable {
         return report
     }
 
-    private mutating func applyMembership(_ payload: [UInt8], _ entry: inout Applied) {
+    private mutating func applyMembership(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let membership = try? MembershipPayload(decoding: payload) else { return }
-        if spokenVersion >= 8 {
+        if effectiveVersion >= 8 {
             // Keep the row consistent if the removal was canceled while this entry was in flight.
             for member in members where !membership.members.contains(member) {
-                services.change(Members.self) { $0.leave(member.id) }
+                services.change(Members.self) { $0.markForRemoval(member.id) }
             }
         }
         members = membership.members
@@ -156,7 +156,7 @@ public struct ReplicatedState: Equatable, Sendable {
         entry.marks.insert(.membershipAdopted)
     }
 
-    private mutating func applyClusterVersion(_ payload: [UInt8], _ entry: inout Applied) {
+    private mutating func applyClusterVersion(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         guard let raised = try? ClusterVersionPayload(decoding: payload),
             raised.clusterVersion > clusterVersion
         else { return }
@@ -165,24 +165,24 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     private mutating func applyCheckpoint(
-        _ payload: [UInt8], _ report: inout ApplyReport, _ entry: inout Applied
+        _ payload: [UInt8], _ report: inout ApplyReport, _ entry: inout AppliedEntry
     ) {
         guard let leader = try? CheckpointPayload(decoding: payload),
-            let own = digest(at: leader.index)
+            let local = digest(at: leader.index)
         else { return }
         entry.marks.insert(.checkpointCompared)
-        if own != leader.digest { report.mismatch = leader.index }
+        if local != leader.digest { report.mismatch = leader.index }
     }
 
-    private mutating func roll(_ logged: Entry, effects: ArraySlice<StateEffect>) {
+    private mutating func updateRollingDigest(_ logged: Entry, effects: ArraySlice<StateEffect>) {
         var digest = Digest(rollingDigest)
         digest.combine(logged.index.rawValue)
         digest.combine(logged.term.rawValue << 8 | UInt64(logged.kind.rawValue))
         digest.combine(UInt64(bitPattern: stamp.nanoseconds))
         if !effects.isEmpty {
-            for effect in effects { effect.write(to: &written) }
-            digest.combine(written.bytes)
-            written.bytes.removeAll(keepingCapacity: true)
+            for effect in effects { effect.write(to: &scratch) }
+            digest.combine(scratch.bytes)
+            scratch.bytes.removeAll(keepingCapacity: true)
         }
         digest.combine(byteCount)
         rollingDigest = digest.value
@@ -193,7 +193,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     // MARK: - Commands
 
-    private mutating func applyCommand(_ payload: [UInt8], _ entry: inout Applied) {
+    private mutating func applyCommand(_ payload: [UInt8], _ entry: inout AppliedEntry) {
         var reader = ByteReader(payload)
         guard let header = try? RequestNumbering(ofCommand: &reader) else { return }
         entry.ticket = header.ticket
@@ -210,18 +210,18 @@ public struct ReplicatedState: Equatable, Sendable {
             return withdrawWaits(of: session, &entry)
         }
         let sessionBytes = sessions.byteCount
-        let outcome = decide(header, operation, &entry)
+        let outcome = executeOnce(header, operation, &entry)
         if entry.isMetered { meterSession(header.session, outcome, since: sessionBytes, &entry) }
         // Move the outcome ahead of the events that the command caused. There are rarely many.
         entry.effects.append(.outcome(session: header.session, sequence: header.sequence, outcome))
-        for place in (entry.firstEffect..<entry.effects.count - 1).reversed() {
-            entry.effects.swapAt(place, place + 1)
+        for index in (entry.firstEffect..<entry.effects.count - 1).reversed() {
+            entry.effects.swapAt(index, index + 1)
         }
     }
 
     /// A client session and its stored outcomes are charged to the caller who uses it.
     private func meterSession(
-        _ session: SessionID, _ outcome: Outcome, since bytes: Int, _ entry: inout Applied
+        _ session: SessionID, _ outcome: Outcome, since bytes: Int, _ entry: inout AppliedEntry
     ) {
         let session = if case .sessionOpened(let opened) = outcome { opened } else { session }
         guard sessions.table.read(session, { $0.node == nil }) == true else { return }
@@ -229,8 +229,8 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     /// Executes a request if it is new, and remembers its outcome.
-    private mutating func decide(
-        _ header: RequestNumbering, _ operation: Operation?, _ entry: inout Applied
+    private mutating func executeOnce(
+        _ header: RequestNumbering, _ operation: Operation?, _ entry: inout AppliedEntry
     ) -> Outcome {
         if header.session.rawValue == 0, case .expireSessions(let at) = operation {
             // This is idempotent, and must work when no session is left.
@@ -252,10 +252,10 @@ public struct ReplicatedState: Equatable, Sendable {
         }
     }
 
-    private mutating func execute(_ operation: Operation, _ entry: inout Applied) -> Outcome {
+    private mutating func execute(_ operation: Operation, _ entry: inout AppliedEntry) -> Outcome {
         switch operation {
         case .openNodeSession:
-            preconditionFailure("a node's session is opened without one")
+            preconditionFailure("openNodeSession runs outside any session")
         case .openClientSession:
             return openClient(&entry)
         case .keepAlive:
@@ -270,21 +270,21 @@ public struct ReplicatedState: Equatable, Sendable {
             let batch = command.batch
             let since = batch.map { services.since($0) } ?? services.since(command.service)
             // All members must decide alike, including those that do not know the service yet.
-            guard since <= spokenVersion else { return .refused(.malformed) }
+            guard since <= effectiveVersion else { return .refused(.malformed) }
             if let batch {
                 let answer = services.apply(batch, &entry)
                 if case .done = answer {
-                    for command in batch.commands { noteChange(by: command, &entry) }
+                    for command in batch.commands { recordChange(by: command, &entry) }
                 }
                 return .answered(answer.encoded())
             }
             do throws(Refusal) {
                 switch try services.apply(command, &entry) {
-                case .done(let answer, let isDone):
-                    if isDone { noteChange(by: command, &entry) }
+                case .done(let answer, let isSuccess):
+                    if isSuccess { recordChange(by: command, &entry) }
                     return .answered(answer)
                 case .waiting:
-                    noteChange(by: command, &entry)
+                    recordChange(by: command, &entry)
                     sessions.tickets.wait(entry.ticket, for: command)
                     return .waiting
                 }
@@ -302,13 +302,13 @@ public struct ReplicatedState: Equatable, Sendable {
 
     /// Records each key once, however many commands touch it.
     @inline(__always)  // A call would copy the state.
-    private func noteChange(by command: ServiceMessage, _ entry: inout Applied) {
+    private func recordChange(by command: ServiceMessage, _ entry: inout AppliedEntry) {
         let key = ServiceKey(command.service, TextKey(command.key))
         if !entry.changed.contains(key) { entry.changed.append(key) }
     }
 
     /// Emits the outcomes of waiting commands that this entry answered.
-    private mutating func settle(_ entry: inout Applied) {
+    private mutating func settle(_ entry: inout AppliedEntry) {
         for late in entry.settled {
             guard sessions.settle(late.ticket, late.answer, at: stamp, version: entry.version)
             else { continue }
@@ -324,7 +324,7 @@ public struct ReplicatedState: Equatable, Sendable {
 
     private mutating func openNode(
         _ node: NodeID, incarnation: Incarnation, boot: Boot, at: WallTime,
-        _ entry: inout Applied
+        _ entry: inout AppliedEntry
     ) {
         let opening = sessions.openNode(
             node, incarnation: incarnation, boot: boot, members: members + learners,
@@ -333,7 +333,7 @@ public struct ReplicatedState: Equatable, Sendable {
         case .open(let session, let superseded):
             if let superseded {
                 entry.marks.insert(.nodeSessionSuperseded)
-                end(superseded, SessionEnd(isNode: true, at: at), &entry)
+                endSession(superseded, SessionEnd(isNode: true, at: at), &entry)
                 entry.effects.append(.nodeSessionEnded(node: node, superseded))
             }
             entry.effects.append(.nodeSessionOpened(node: node, boot: boot, session))
@@ -345,41 +345,41 @@ public struct ReplicatedState: Equatable, Sendable {
         }
     }
 
-    private mutating func openClient(_ entry: inout Applied) -> Outcome {
+    private mutating func openClient(_ entry: inout AppliedEntry) -> Outcome {
         let id = entry.newSession
         for ended in sessions.openClient(id: id, limit: limits.clientSessions, at: stamp) {
-            end(ended, SessionEnd(isNode: false, at: WallTime(milliseconds: 0)), &entry)
+            endSession(ended, SessionEnd(isNode: false, at: WallTime(milliseconds: 0)), &entry)
         }
         return .sessionOpened(id)
     }
 
-    private mutating func expire(at: WallTime, _ entry: inout Applied) {
+    private mutating func expire(at: WallTime, _ entry: inout AppliedEntry) {
         services.expire(&entry)
         let ended = sessions.expire(
-            at: stamp, limits: limits, keepsWaiting: spokenVersion >= Members.since)
+            at: stamp, limits: limits, keepsWaiting: effectiveVersion >= Members.since)
         for (session, node) in ended {
             entry.marks.insert(.sessionExpired)
-            end(session, SessionEnd(isNode: node != nil, at: at), &entry)
+            endSession(session, SessionEnd(isNode: node != nil, at: at), &entry)
             if let node { entry.effects.append(.nodeSessionEnded(node: node, session)) }
         }
     }
 
     /// Releases what the services hold for a session that has ended.
-    private mutating func end(
-        _ session: SessionID, _ why: SessionEnd, _ entry: inout Applied
+    private mutating func endSession(
+        _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
     ) {
         for (ticket, held) in sessions.tickets.removeAll(of: session) {
             cancel(ticket, of: held.service, held.key, &entry)
-            if why.isNode { continue }
+            if reason.isNode { continue }
             entry.effects.append(
                 .outcome(session: session, sequence: ticket.sequence, .refused(.sessionExpired)))
         }
-        services.end(session, why, &entry)
+        services.endSession(session, reason, &entry)
         entry.meter(-Int.max, of: 0, keys: [TextKey("\(session.rawValue)")])
     }
 
     /// Removes a session's commands from their wait queues. The session stays open.
-    private mutating func withdrawWaits(of session: SessionID, _ entry: inout Applied) {
+    private mutating func withdrawWaits(of session: SessionID, _ entry: inout AppliedEntry) {
         let outcome = Outcome.refused(.hostUnavailable)
         for (ticket, held) in sessions.withdrawWaits(of: session, as: outcome) {
             entry.marks.insert(.waitWithdrawn)
@@ -389,7 +389,7 @@ public struct ReplicatedState: Equatable, Sendable {
     }
 
     private mutating func cancel(
-        _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout Applied
+        _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout AppliedEntry
     ) {
         services.cancel(ticket, of: service, key, &entry)
         entry.changed.append(ServiceKey(service, TextKey(key)))

@@ -51,7 +51,7 @@ public struct ServiceTable: Sendable {
     public func since(_ service: UInt8) -> UInt32 { type(of: service)?.since ?? .max }
 
     public func traits(of request: ServiceMessage) -> CommandTraits {
-        type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isSound: false)
+        type(of: request.service)?.traits(ofEncoded: request) ?? CommandTraits(isValid: false)
     }
 
     // MARK: Reading
@@ -74,14 +74,14 @@ public struct ServiceTable: Sendable {
     }
 
     /// See `Service.finalize`.
-    func complete(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
-        index(of: answer.service).map { others[$0].complete(answer, at: time) } ?? answer
+    func finalize(_ answer: ServiceMessage, at time: ClusterTime) -> ServiceMessage {
+        index(of: answer.service).map { others[$0].finalize(answer, at: time) } ?? answer
     }
 
     /// See `Service.cannotFail`.
-    func isSure(_ command: ServiceMessage, isFirst: Bool) -> Bool {
+    func cannotFail(_ command: ServiceMessage, isFirst: Bool) -> Bool {
         guard let index = index(of: command.service) else { return false }
-        return others[index].isSure(encoded: command, isFirst: isFirst)
+        return others[index].cannotFail(encoded: command, isFirst: isFirst)
     }
 
     /// See `Service.obstacle(toLeaving:others:)`.
@@ -95,7 +95,7 @@ public struct ServiceTable: Sendable {
     // MARK: Changing
 
     public mutating func apply(
-        _ command: ServiceMessage, _ entry: inout Applied
+        _ command: ServiceMessage, _ entry: inout AppliedEntry
     ) throws(Refusal) -> ServiceReply {
         if command.service == Chat.number { return try chat.apply(encoded: command, &entry) }
         guard let index = index(of: command.service) else { throw .malformed }
@@ -119,23 +119,27 @@ public struct ServiceTable: Sendable {
     }
 
     mutating func cancel(
-        _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout Applied
+        _ ticket: Ticket, of service: UInt8, _ key: String, _ entry: inout AppliedEntry
     ) {
         guard let index = index(of: service) else { return }
         metering(index, &entry, key: key) { $0.cancel(ticket, of: key, &$1) }
     }
 
-    mutating func expire(_ entry: inout Applied) {
+    mutating func expire(_ entry: inout AppliedEntry) {
         for index in others.indices { metering(index, &entry) { $0.expire(&$1) } }
     }
 
-    mutating func end(_ session: SessionID, _ why: SessionEnd, _ entry: inout Applied) {
-        meteringChat(&entry) { $0.end(session, why, &$1) }
-        for index in others.indices { metering(index, &entry) { $0.end(session, why, &$1) } }
+    mutating func endSession(
+        _ session: SessionID, _ reason: SessionEnd, _ entry: inout AppliedEntry
+    ) {
+        meteringChat(&entry) { $0.endSession(session, reason, &$1) }
+        for index in others.indices {
+            metering(index, &entry) { $0.endSession(session, reason, &$1) }
+        }
     }
 
     /// Called at the end of every entry.
-    mutating func finish(_ entry: inout Applied) { meteringChat(&entry) { $0.finish(&$1) } }
+    mutating func finish(_ entry: inout AppliedEntry) { meteringChat(&entry) { $0.finish(&$1) } }
 
     /// Restores the next part of a service from a snapshot.
     mutating func restore(
@@ -150,8 +154,8 @@ public struct ServiceTable: Sendable {
     /// Modifies a service and meters the change in size under `key`, or else under the keys that
     /// the service reports as changed.
     private mutating func metering(
-        _ index: Int, _ entry: inout Applied, key: String? = nil,
-        _ change: (inout any Service, inout Applied) -> Void
+        _ index: Int, _ entry: inout AppliedEntry, key: String? = nil,
+        _ change: (inout any Service, inout AppliedEntry) -> Void
     ) {
         let (before, known) = (summaries[index], entry.changed.count)
         change(&others[index], &entry)
@@ -163,7 +167,7 @@ public struct ServiceTable: Sendable {
 
     @inline(__always)
     private mutating func meteringChat(
-        _ entry: inout Applied, _ change: (inout Chat, inout Applied) -> Void
+        _ entry: inout AppliedEntry, _ change: (inout Chat, inout AppliedEntry) -> Void
     ) {
         guard entry.isMetered else { return change(&chat, &entry) }
         let before = chat.byteCount
@@ -196,14 +200,14 @@ extension ServiceTable {
     struct Parts: SnapshotParts {
         /// The last one is written next.
         fileprivate var services: [(number: UInt8, parts: any SnapshotParts)]
-        fileprivate var isBegun = false
+        fileprivate var hasStarted = false
 
         mutating func writeNext(to writer: inout SnapshotWriter) -> Bool {
             guard let last = services.indices.last else { return false }
             let number = services[last].number
-            if !isBegun { writer.item { $0.write(byte: number) } }
-            isBegun = services[last].parts.writeNext(to: &writer)
-            if !isBegun {
+            if !hasStarted { writer.item { $0.write(byte: number) } }
+            hasStarted = services[last].parts.writeNext(to: &writer)
+            if !hasStarted {
                 writer.item { $0.write(byte: 0) }
                 services.removeLast()
             }

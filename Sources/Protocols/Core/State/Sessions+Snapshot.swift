@@ -56,14 +56,14 @@ extension Sessions {
         var session = Session(node: node, lastActive: lastActive)
         session.acknowledgedBelow = try reader.stream.number()
         guard session.acknowledgedBelow > 0 else { throw .malformed }
-        var least = session.acknowledgedBelow
+        var minSequence = session.acknowledgedBelow
         var isExhausted = false
         for _ in 0..<(try reader.count()) {
             let sequence = try reader.stream.number()
-            guard !isExhausted, sequence >= least else { throw .malformed }
+            guard !isExhausted, sequence >= minSequence else { throw .malformed }
             _ = session.outcomes.insert(try Outcome(from: &reader.stream), at: sequence)
             isExhausted = sequence == .max
-            least = sequence &+ 1
+            minSequence = sequence &+ 1
         }
         return session
     }

@@ -46,7 +46,7 @@ public struct Sessions: Equatable, Sendable {
     /// Commands that wait.
     package var tickets = Tickets()
     /// An estimate of the memory that sessions and outcomes take.
-    private var ownBytes = 0
+    private var tableBytes = 0
 
     /// Client sessions by last use; derived from `table`.
     private var idleClients = TimerHeap<ClusterTime, SessionID>()
@@ -59,7 +59,7 @@ public struct Sessions: Equatable, Sendable {
     // MARK: - Queries
 
     /// An estimate of the memory in use.
-    public var byteCount: Int { ownBytes + tickets.byteCount }
+    public var byteCount: Int { tableBytes + tickets.byteCount }
 
     /// The outcome of a request, if it is still stored.
     package func outcome(of ticket: Ticket) -> Outcome? {
@@ -74,22 +74,22 @@ public struct Sessions: Equatable, Sendable {
     /// When the next session expires.
     public func nextExpiry(_ limits: StateLimits) -> ClusterTime? {
         earliest(
-            idlestNode.map { $0.since + limits.nodeSessionLife },
+            longestIdleNode.map { $0.since + limits.nodeSessionLife },
             idleClients.next.map { $0 + limits.clientSessionLife })
     }
 
     /// The least recently used node session. There are few nodes and each command touches a
     /// session, so a linear scan is cheaper than keeping them sorted.
-    private var idlestNode: (since: ClusterTime, id: SessionID)? {
-        var idlest: (since: ClusterTime, id: SessionID)?
+    private var longestIdleNode: (since: ClusterTime, id: SessionID)? {
+        var longestIdle: (since: ClusterTime, id: SessionID)?
         for node in nodes.values {
             guard let id = node.session, let since = table.read(id, { $0.lastActive }) else {
                 continue
             }
-            if let idlest, idlest < (since, id) { continue }
-            idlest = (since, id)
+            if let longestIdle, longestIdle < (since, id) { continue }
+            longestIdle = (since, id)
         }
-        return idlest
+        return longestIdle
     }
 
     // MARK: - Requests
@@ -118,7 +118,7 @@ public struct Sessions: Equatable, Sendable {
             return .duplicate(outcome)
         }
         guard let admission else { return .refused(.sessionExpired) }
-        ownBytes -= freed
+        tableBytes -= freed
         if !isNode { idleClients.schedule(header.session, at: stamp) }
         return admission
     }
@@ -137,7 +137,7 @@ public struct Sessions: Equatable, Sendable {
                 change -= session.outcomes.remove(below: lowest + 1)
             }
         }
-        ownBytes += change
+        tableBytes += change
     }
 
     /// Prevents a command from executing later, unless it has executed already.
@@ -150,7 +150,7 @@ public struct Sessions: Equatable, Sendable {
             change = session.outcomes.insert(
                 .refused(.alreadyAcknowledged), at: ticket.sequence)
         }
-        ownBytes += change
+        tableBytes += change
     }
 
     /// Records the answer to a waiting command. Returns false if the command is not waiting.
@@ -162,7 +162,7 @@ public struct Sessions: Equatable, Sendable {
         table.update(ticket.session) { session in
             change = session.outcomes.replace(at: ticket.sequence, by: .answered(answer))
         }
-        ownBytes += change
+        tableBytes += change
         return true
     }
 
@@ -177,14 +177,14 @@ public struct Sessions: Equatable, Sendable {
                 change += session.outcomes.replace(at: ticket.sequence, by: outcome)
             }
         }
-        ownBytes += change
+        tableBytes += change
         return waiting
     }
 
     // MARK: - Opening and ending
 
     /// The result of opening a node's session.
-    enum NodeOpening: Equatable {
+    enum OpenNodeResult: Equatable {
         /// `superseded` is the session of the previous boot, which the caller must end first.
         case open(SessionID, superseded: SessionID?)
         case refused(Refusal)
@@ -194,7 +194,7 @@ public struct Sessions: Equatable, Sendable {
     mutating func openNode(
         _ node: NodeID, incarnation: Incarnation, boot: Boot, members: [Member], id: SessionID,
         at stamp: ClusterTime
-    ) -> NodeOpening {
+    ) -> OpenNodeResult {
         if !members.isEmpty, !members.contains(Member(id: node, incarnation: incarnation)) {
             return .refused(.foreignIncarnation)
         }
@@ -211,7 +211,7 @@ public struct Sessions: Equatable, Sendable {
             }
             superseded = known.session
         } else {
-            ownBytes += Sessions.nodeBytes
+            tableBytes += Sessions.nodeBytes
         }
         if let superseded { end(superseded) }
         nodes[node] = NodeRecord(incarnation: incarnation, boot: boot, session: id)
@@ -221,7 +221,7 @@ public struct Sessions: Equatable, Sendable {
 
     /// Allows new data directories to use the IDs of all known nodes, after a restore from a
     /// backup.
-    package mutating func forgetDirectories() {
+    package mutating func resetIncarnations() {
         for node in nodes.map(\.key) {
             nodes.update(node) {
                 $0.incarnation = Incarnation(0)
@@ -252,7 +252,7 @@ public struct Sessions: Equatable, Sendable {
         at stamp: ClusterTime, limits: StateLimits, keepsWaiting: Bool
     ) -> [(id: SessionID, node: NodeID?)] {
         var ended: [(id: SessionID, node: NodeID?)] = []
-        while let (since, id) = idlestNode, stamp - since >= limits.nodeSessionLife {
+        while let (since, id) = longestIdleNode, stamp - since >= limits.nodeSessionLife {
             if let session = end(id) { ended.append((id, session.node)) }
         }
         while let (id, time) = idleClients.first, stamp - time >= limits.clientSessionLife {
@@ -268,20 +268,20 @@ public struct Sessions: Equatable, Sendable {
     /// Adds an open session. The snapshot decoder uses this, too.
     mutating func insert(_ session: Session, as id: SessionID) {
         if session.node == nil { idleClients.schedule(id, at: session.lastActive) }
-        ownBytes += Sessions.sessionBytes + session.outcomes.byteCount
+        tableBytes += Sessions.sessionBytes + session.outcomes.byteCount
         table[id] = session
     }
 
     /// For the snapshot decoder.
     mutating func insert(_ record: NodeRecord, for node: NodeID) {
         nodes[node] = record
-        ownBytes += Sessions.nodeBytes
+        tableBytes += Sessions.nodeBytes
     }
 
     @discardableResult
     private mutating func end(_ id: SessionID) -> Session? {
         guard let session = table.removeValue(forKey: id) else { return nil }
-        ownBytes -= Sessions.sessionBytes + session.outcomes.byteCount
+        tableBytes -= Sessions.sessionBytes + session.outcomes.byteCount
         if let node = session.node {
             nodes.update(node) { $0.session = nil }
         } else {

@@ -13,8 +13,8 @@ package struct StateEncoder: Sendable {
     init(_ state: ReplicatedState) {
         point = state.applied
         sessions = state.sessions.table.makeIterator()
-        services = state.services.makeParts(version: state.spokenVersion)
-        state.encodeHead(into: &writer)
+        services = state.services.makeParts(version: state.effectiveVersion)
+        state.encodeHeader(into: &writer)
     }
 
     /// About how much is written so far, in bytes.
@@ -53,7 +53,7 @@ package struct StateDecoder: Sendable {
     package init(_ chunks: [[UInt8]], into empty: ReplicatedState) throws(DecodeError) {
         state = empty
         reader = try SnapshotReader(chunks)
-        try state.readHead(from: &reader)
+        try state.readHeader(from: &reader)
         sessions = try reader.count()
     }
 
@@ -112,13 +112,13 @@ extension ReplicatedState {
     }
 
     /// Writes the small fields and the number of sessions.
-    fileprivate func encodeHead(into writer: inout SnapshotWriter) {
+    fileprivate func encodeHeader(into writer: inout SnapshotWriter) {
         writer.item { stream in
-            stream.write(byte: SnapshotReader.form)
+            stream.write(byte: SnapshotReader.formatVersion)
             stream.write(fixed64: 0)  // the stream's length, known at its end
             stream.write(fields: stamp, applied)
             stream.write(fields: clusterVersion, founders)
-            if spokenVersion >= Members.since { stream.write(fields: members, learners) }
+            if effectiveVersion >= Members.since { stream.write(fields: members, learners) }
             stream.write(epoch)
             stream.write(fixed64: rollingDigest)
             stream.write(count: checkpoints.count)
@@ -131,7 +131,7 @@ extension ReplicatedState {
         writer.item { $0.write(count: sessions.table.count) }
     }
 
-    fileprivate mutating func readHead(from reader: inout SnapshotReader) throws(DecodeError) {
+    fileprivate mutating func readHeader(from reader: inout SnapshotReader) throws(DecodeError) {
         stamp = ClusterTime(nanoseconds: try reader.stream.signed())
         applied = SnapshotPoint(
             index: LogIndex(try reader.stream.number()), term: Term(try reader.stream.number()))
@@ -140,7 +140,7 @@ extension ReplicatedState {
         guard clusterVersion <= newestVersion else { throw .malformed }
         founders = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         members = founders
-        if spokenVersion >= Members.since {
+        if effectiveVersion >= Members.since {
             members = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
             learners = try reader.stream.ascending(limit: MembershipPayload.memberLimit)
         }

@@ -19,17 +19,17 @@ package struct Tickets: Equatable, Sendable {
     /// The part of `byteCount` used by answered commands.
     private var answeredBytes = 0
     /// When answers are forgotten.
-    private var ends = TimerHeap<ClusterTime, Ticket>()
+    private var expiries = TimerHeap<ClusterTime, Ticket>()
 
     /// How long an answer is kept for a node that installs a snapshot in the meantime. This is
     /// longer than the session of a silent node lasts.
-    static let answerLife = Interval.seconds(20)
-    private static let longestAnswer = 16 << 10
+    static let answerLifetime = Interval.seconds(20)
+    private static let maxAnswerBytes = 16 << 10
     private static let ticketBytes = 112
     /// The maximum memory for answers, from cluster version 11 on. No caller is charged for them.
     private static let answeredLimit = 1 << 20
 
-    package var waitingCount: Int { table.count - ends.count }
+    package var waitingCount: Int { table.count - expiries.count }
 
     /// The outcome of a command that is waiting or was answered recently; nil for all others.
     package func outcome(of ticket: Ticket) -> Outcome? {
@@ -58,7 +58,7 @@ package struct Tickets: Equatable, Sendable {
         guard let held = table[ticket], held.answer == nil else { return false }
         // Large answers would take too much memory. In the rare case that one is needed, the client
         // gets `outcomeUnknown`.
-        guard answer.count <= Tickets.longestAnswer,
+        guard answer.count <= Tickets.maxAnswerBytes,
             answeredBytes < Tickets.answeredLimit || version < Command.callerSince
         else {
             remove(ticket)
@@ -67,7 +67,7 @@ package struct Tickets: Equatable, Sendable {
         table.update(ticket) { $0.answer = answer }
         byteCount += answer.count
         answeredBytes += held.byteCount + answer.count
-        ends.schedule(ticket, at: stamp + Tickets.answerLife)
+        expiries.schedule(ticket, at: stamp + Tickets.answerLifetime)
         return true
     }
 
@@ -76,7 +76,7 @@ package struct Tickets: Equatable, Sendable {
         guard let held = table.removeValue(forKey: ticket) else { return nil }
         byteCount -= held.byteCount
         if held.answer != nil { answeredBytes -= held.byteCount }
-        ends.cancel(ticket)
+        expiries.cancel(ticket)
         return held
     }
 
@@ -106,8 +106,8 @@ package struct Tickets: Equatable, Sendable {
     /// Removes up to two expired answers. It runs for every entry, so later entries remove the
     /// rest.
     mutating func sweep(at stamp: ClusterTime) {
-        if let (ticket, _) = ends.popFirst(through: stamp) { remove(ticket) }
-        if let (ticket, _) = ends.popFirst(through: stamp) { remove(ticket) }
+        if let (ticket, _) = expiries.popFirst(through: stamp) { remove(ticket) }
+        if let (ticket, _) = expiries.popFirst(through: stamp) { remove(ticket) }
     }
 
     package static func == (a: Tickets, b: Tickets) -> Bool { a.table == b.table }
@@ -119,7 +119,7 @@ package struct Tickets: Equatable, Sendable {
         for (ticket, held) in table {
             writer.item { stream in
                 stream.write(fields: ticket, held.service, held.key, held.answer)
-                if held.answer != nil { stream.write(fields: ends.time(of: ticket) ?? .zero) }
+                if held.answer != nil { stream.write(fields: expiries.time(of: ticket) ?? .zero) }
             }
         }
     }
@@ -133,7 +133,7 @@ package struct Tickets: Equatable, Sendable {
             let held = Held(
                 service: try reader.stream.read(), key: try reader.stream.read(),
                 answer: try reader.stream.read())
-            if held.answer != nil { ends.schedule(ticket, at: try reader.stream.read()) }
+            if held.answer != nil { expiries.schedule(ticket, at: try reader.stream.read()) }
             table[ticket] = held
             byteCount += held.byteCount
             if held.answer != nil { answeredBytes += held.byteCount }

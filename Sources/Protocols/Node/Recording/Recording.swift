@@ -56,8 +56,8 @@ public enum Recording {
     /// another thread can do it.
     public static func seal(_ block: inout [UInt8]) {
         let crc = CRC32C.extend(0, block, in: 8..<block.count)
-        for place in 0..<4 {
-            block[4 + place] = UInt8(truncatingIfNeeded: crc >> UInt32(8 * place))
+        for offset in 0..<4 {
+            block[4 + offset] = UInt8(truncatingIfNeeded: crc >> UInt32(8 * offset))
         }
     }
 
@@ -86,15 +86,15 @@ public struct RecordingWriter: Sendable {
     /// The maximum number of steps between two checks.
     public static let checkPeriod: UInt64 = 256
     /// The payload size at which a block is full. The driver may also take it sooner.
-    public static let usualBlock = 64 << 10
+    public static let targetBlockBytes = 64 << 10
     /// The size of log and state up to which a full check is cheap.
-    public static let cheapState = 4 << 20
+    public static let cheapCheckBytes = 4 << 20
 
     /// How many events were recorded.
     public private(set) var steps: UInt64 = 0
     /// The number of the block that is being filled, from 0.
     public private(set) var blockNumber: UInt64 = 0
-    private var block = ByteWriter(capacity: RecordingWriter.usualBlock + 4_096)
+    private var block = ByteWriter(capacity: RecordingWriter.targetBlockBytes + 4_096)
     private var effects = Digest()
     private var last: Instant
     private var checkedAt: UInt64 = 0
@@ -106,7 +106,7 @@ public struct RecordingWriter: Sendable {
     }
 
     public var hasRecords: Bool { block.bytes.count > Recording.blockHeaderLength }
-    public var isBlockFull: Bool { block.bytes.count >= RecordingWriter.usualBlock }
+    public var isBlockFull: Bool { block.bytes.count >= RecordingWriter.targetBlockBytes }
 
     private mutating func beginBlock() {
         block.bytes.append(contentsOf: repeatElement(0, count: Recording.blockHeaderLength))
@@ -116,14 +116,14 @@ public struct RecordingWriter: Sendable {
     public mutating func takeBlock() -> [UInt8] {
         let length = block.bytes.count - Recording.blockHeaderLength
         precondition(length <= Recording.maximumPayload, "a record of \(length) bytes")
-        for place in 0..<4 {
-            block.bytes[place] = UInt8(truncatingIfNeeded: length >> (8 * place))
+        for offset in 0..<4 {
+            block.bytes[offset] = UInt8(truncatingIfNeeded: length >> (8 * offset))
         }
-        for place in 0..<8 {
-            block.bytes[8 + place] = UInt8(truncatingIfNeeded: blockNumber >> UInt64(8 * place))
+        for offset in 0..<8 {
+            block.bytes[8 + offset] = UInt8(truncatingIfNeeded: blockNumber >> UInt64(8 * offset))
         }
         blockNumber += 1
-        var next = ByteWriter(capacity: RecordingWriter.usualBlock + 4_096)
+        var next = ByteWriter(capacity: RecordingWriter.targetBlockBytes + 4_096)
         swap(&next, &block)
         beginBlock()
         return next.bytes
@@ -159,7 +159,7 @@ public struct RecordingWriter: Sendable {
     /// Records that the node was created, with its digest.
     public mutating func writeStarted(_ node: Node) {
         block.write(byte: Recording.Kind.started.rawValue)
-        block.write(fixed64: node.wholeDigest)
+        block.write(fixed64: node.fullDigest)
     }
 
     // MARK: Steps
@@ -176,7 +176,7 @@ public struct RecordingWriter: Sendable {
     }
 
     /// Adds a step's effects to the rolling digest.
-    public mutating func take(_ step: [NodeEffect]) {
+    public mutating func addEffects(_ step: [NodeEffect]) {
         for effect in step { effect.digest(into: &effects) }
     }
 
@@ -195,10 +195,10 @@ public struct RecordingWriter: Sendable {
     }
 
     /// Also writes the digest of the whole node, which takes time linear in its size.
-    public mutating func checkWhole(_ node: Node) {
+    public mutating func fullCheck(_ node: Node) {
         check(node)
         block.write(fields: Recording.Kind.fullCheck, steps)
-        block.write(fixed64: node.wholeDigest)
+        block.write(fixed64: node.fullDigest)
     }
 
     public mutating func end(_ reason: RecordingEnd) {
@@ -207,7 +207,7 @@ public struct RecordingWriter: Sendable {
 }
 
 extension Node {
-    public var wholeDigest: UInt64 {
+    public var fullDigest: UInt64 {
         var digest = Digest()
         self.digest(into: &digest)
         return digest.value

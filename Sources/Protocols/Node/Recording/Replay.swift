@@ -40,7 +40,7 @@ public struct Replay: Sendable {
     /// The value of `steps` at the last comparison.
     public private(set) var checkedAt: UInt64 = 0
     /// When the node was created.
-    public private(set) var began = Instant.zero
+    public private(set) var startedAt = Instant.zero
     /// The time of the last event.
     public private(set) var now = Instant.zero
     /// The rolling digest of all effects.
@@ -62,7 +62,7 @@ public struct Replay: Sendable {
     }
 
     /// Records must be applied in the order of the recording.
-    public mutating func take(_ item: RecordedItem) throws(ReplayError) {
+    public mutating func apply(_ item: RecordedItem) throws(ReplayError) {
         switch (phase, item) {
         case (.running, .event(let event, let time, let low)): try step(event, time, low)
         case (.running, .check(let count, let control, let recorded)):
@@ -73,7 +73,7 @@ public struct Replay: Sendable {
             try compare(control, digest.value, .control)
         case (.running, .fullCheck(let count, let digest)):
             try expect(count)
-            try compare(digest, node?.wholeDigest ?? 0, .state)
+            try compare(digest, node?.fullDigest ?? 0, .state)
         case (.running, .end(let reason)): phase = .ended(reason)
         default: try start(item)
         }
@@ -115,7 +115,7 @@ public struct Replay: Sendable {
         switch (phase, item) {
         case (.configuration, .configuration(let configuration, let time)):
             self.configuration = configuration
-            began = time
+            startedAt = time
             now = time
             phase = .durable
         case (
@@ -137,23 +137,23 @@ public struct Replay: Sendable {
             }
             durable.entries.append(entry)
             phase = .content(chunks: 0, entries: entries - 1)
-        case (.content(0, 0), .started(let digest)): try make(digest)
+        case (.content(0, 0), .started(let digest)): try makeNode(digest)
         default: throw .outOfOrder(after: steps)
         }
     }
 
-    private mutating func make(_ digest: UInt64) throws(ReplayError) {
+    private mutating func makeNode(_ digest: UInt64) throws(ReplayError) {
         guard let configuration else { throw .outOfOrder(after: 0) }
-        let made: Node
+        let created: Node
         do throws(StartRefusal) {
-            made = try Node(configuration, durable: durable, now: began)
+            created = try Node(configuration, durable: durable, now: startedAt)
         } catch {
             throw .cannotStart(error)
         }
         self.configuration = nil
         durable = DurableState()
-        node = made
+        node = created
         phase = .running
-        try compare(digest, made.wholeDigest, .state)
+        try compare(digest, created.fullDigest, .state)
     }
 }

@@ -101,7 +101,7 @@ extension HTTP1Parser {
     private mutating func checkHost() throws(HTTP1Error) {
         let count = draft.fields.count(of: "host")
         guard count == 1 || (count == 0 && draft.version == .http10) else { throw .badHost }
-        guard let range = draft.fields.firstValue(of: "host") else { return }
+        guard let range = draft.fields.firstValueRange(of: "host") else { return }
         let value = draft.fields.bytes[range]
         guard HTTP1Parser.isHost(value) else { throw .badHost }
         if draft.host.isEmpty { draft.host = String(decoding: value, as: UTF8.self) }
@@ -130,14 +130,14 @@ extension HTTP1Parser {
     }
 
     private func contentLength(fields count: Int) throws(HTTP1Error) -> Int {
-        guard count == 1, let range = draft.fields.firstValue(of: "content-length"),
+        guard count == 1, let range = draft.fields.firstValueRange(of: "content-length"),
             !range.isEmpty, draft.fields.bytes[range].allSatisfy(HTTP1Parser.isDigit)
         else { throw .badContentLength }
         var length = 0
-        let longest = streamsDraft ? Int.max / 16 : limits.maximumBodyBytes
+        let maxLength = shouldStreamBody ? Int.max / 16 : limits.maximumBodyBytes
         for digit in draft.fields.bytes[range] {
             length = length * 10 + Int(digit - 0x30)
-            guard length <= longest else {
+            guard length <= maxLength else {
                 throw .bodyTooLarge
             }
         }

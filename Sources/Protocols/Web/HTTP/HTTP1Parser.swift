@@ -35,7 +35,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         /// Before a status line; used only when parsing responses.
         case statusLine
         /// In a response body that is delimited by the close of the connection.
-        case openBody
+        case closeDelimitedBody
         case failed(HTTP1Error)
     }
 
@@ -69,7 +69,7 @@ public struct HTTP1Parser: Equatable, Sendable {
     /// True if the head of a request is complete and its body is not.
     public var isInBody: Bool {
         switch phase {
-        case .fixedBody, .chunkSize, .chunkData, .chunkEnd, .trailers, .openBody: true
+        case .fixedBody, .chunkSize, .chunkData, .chunkEnd, .trailers, .closeDelimitedBody: true
         case .requestLine, .fields, .statusLine, .failed: false
         }
     }
@@ -135,7 +135,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         case .chunkEnd(let position): return try readChunkEnd(position)
         case .trailers: return try readTrailerLine()
         case .statusLine: return try readStatusLine()
-        case .openBody: return try readOpenBody()
+        case .closeDelimitedBody: return try readCloseDelimitedBody()
         case .failed(let error): throw error
         }
     }
@@ -170,12 +170,12 @@ public struct HTTP1Parser: Equatable, Sendable {
         if response != nil { return try finishResponseHead() }
         // Some clients can only send POST, and put the intended method in this field.
         if limits.streamsPatches, draft.method == .post,
-            let range = draft.fields.firstValue(of: "x-http-method-override"),
+            let range = draft.fields.firstValueRange(of: "x-http-method-override"),
             let method = HTTPMethod(draft.fields.bytes[range]), [.patch, .delete].contains(method)
         {
             draft.method = method
         }
-        let streams = streamsDraft
+        let streams = shouldStreamBody
         let expects = try finishHead()
         guard !streams else { return beginStreaming() }
         return expects ? .expectsContinue : bodyIsEmpty ? finishRequest() : nil
@@ -183,7 +183,7 @@ public struct HTTP1Parser: Equatable, Sendable {
 
     var bodyIsEmpty: Bool { phase == .fixedBody(remaining: 0) }
 
-    var streamsDraft: Bool {
+    var shouldStreamBody: Bool {
         guard limits.streamsPatches else { return false }
         guard draft.method == .post else { return draft.method == .patch }
         return draft.target.hasPrefix("/images")
@@ -283,7 +283,7 @@ public struct HTTP1Parser: Equatable, Sendable {
         limit: Int, else tooLong: HTTP1Error
     ) throws(HTTP1Error) -> Range<Int>? {
         // Check the length first, so that the error does not depend on segmentation.
-        guard let end = buffer.firstPlace(of: 0x0A, from: max(start, searched)) else {
+        guard let end = buffer.firstIndex(of: 0x0A, from: max(start, searched)) else {
             searched = buffer.count
             guard buffer.count - start <= limit + 1 else { throw tooLong }
             return nil

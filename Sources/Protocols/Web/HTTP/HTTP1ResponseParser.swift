@@ -24,7 +24,7 @@ public struct HTTP1ResponseParser: Equatable, Sendable {
         switch try parser.next() {
         case .needsBytes: return nil
         case .expectsContinue, .part, .end:
-            preconditionFailure("a response expects nothing, and comes whole")
+            preconditionFailure("responses have no expectations and are not streamed")
         case .request(let message): return takeResponse(message)
         }
     }
@@ -32,7 +32,9 @@ public struct HTTP1ResponseParser: Equatable, Sendable {
     /// Call when the server has closed the connection. Returns the response if its body is
     /// delimited by the close, and nil between responses. Throws if a response is truncated.
     public mutating func end() throws(HTTP1Error) -> HTTPResponse? {
-        guard parser.phase == .openBody, case .request(let message) = parser.finishRequest() else {
+        guard parser.phase == .closeDelimitedBody,
+            case .request(let message) = parser.finishRequest()
+        else {
             if isIdle { return nil }
             throw .truncated
         }
@@ -44,7 +46,7 @@ public struct HTTP1ResponseParser: Equatable, Sendable {
         parser.response = HTTP1Parser.ResponseHead(isForHead: head.isForHead)
         return HTTPResponse(
             head.status, fields: message.fields, body: message.body,
-            closes: head.isOpen || !message.keepsAlive)
+            closes: head.isCloseDelimited || !message.keepsAlive)
     }
 }
 
@@ -54,7 +56,7 @@ extension HTTP1Parser {
         var isForHead = false
         var status = HTTPStatus.ok
         /// The body ends when the connection closes.
-        var isOpen = false
+        var isCloseDelimited = false
         /// The number of informational responses skipped so far.
         var skipped = 0
     }
@@ -106,8 +108,8 @@ extension HTTP1Parser {
             draft.fields.count(of: "content-length") > 0
                 || draft.fields.count(of: "transfer-encoding") > 0
         else {
-            response?.isOpen = true
-            phase = .openBody
+            response?.isCloseDelimited = true
+            phase = .closeDelimitedBody
             return nil
         }
         _ = try chooseFraming()
@@ -117,7 +119,7 @@ extension HTTP1Parser {
     }
 
     /// Consumes all buffered bytes. The body is complete when `end` is called.
-    mutating func readOpenBody() throws(HTTP1Error) -> Step? {
+    mutating func readCloseDelimitedBody() throws(HTTP1Error) -> Step? {
         guard bufferedBytes <= limits.maximumBodyBytes - draft.body.count else {
             throw .bodyTooLarge
         }

@@ -52,7 +52,7 @@ public struct HTTPFields: Equatable, Sendable {
 
     public func count(of name: String) -> Int {
         var (count, position) = (0, 0)
-        while let (next, _) = place(of: name, from: position) {
+        while let (next, _) = findField(of: name, from: position) {
             (count, position) = (count + 1, next + 1)
         }
         return count
@@ -60,7 +60,7 @@ public struct HTTPFields: Equatable, Sendable {
 
     /// The value of the first field with this name. Invalid UTF-8 is replaced with U+FFFD.
     public subscript(name: String) -> String? {
-        guard let range = firstValue(of: name) else { return nil }
+        guard let range = firstValueRange(of: name) else { return nil }
         return String(decoding: bytes[range], as: UTF8.self)
     }
 
@@ -83,9 +83,9 @@ public struct HTTPFields: Equatable, Sendable {
 
     /// The lowercased elements of the comma-separated lists in all fields with this name, in order.
     public func tokens(of name: String) -> [String] {
-        guard mayHave(name) else { return [] }
+        guard mayContain(name) else { return [] }
         var found: [String] = []
-        for value in places(of: name) {
+        for value in valueRanges(of: name) {
             for part in bytes[value].split(separator: UInt8(ascii: ",")) {
                 let trimmed = HTTPFields.trimmed(bytes, part.startIndex..<part.endIndex)
                 guard !trimmed.isEmpty else { continue }
@@ -95,16 +95,16 @@ public struct HTTPFields: Equatable, Sendable {
         return found
     }
 
-    func values(of name: String) -> [ArraySlice<UInt8>] { places(of: name).map { bytes[$0] } }
+    func values(of name: String) -> [ArraySlice<UInt8>] { valueRanges(of: name).map { bytes[$0] } }
 
     /// The range in `bytes` of the first value with this name.
-    func firstValue(of name: String) -> Range<Int>? { place(of: name, from: 0)?.value }
+    func firstValueRange(of name: String) -> Range<Int>? { findField(of: name, from: 0)?.value }
 
     /// The ranges in `bytes` of all values with this name.
-    private func places(of name: String) -> [Range<Int>] {
+    private func valueRanges(of name: String) -> [Range<Int>] {
         var found: [Range<Int>] = []
         var position = 0
-        while let (next, value) = place(of: name, from: position) {
+        while let (next, value) = findField(of: name, from: position) {
             found.append(value)
             position = next + 1
         }
@@ -112,12 +112,13 @@ public struct HTTPFields: Equatable, Sendable {
     }
 
     @inline(__always)
-    private func mayHave(_ name: String) -> Bool { lengths & 1 &<< UInt64(name.utf8.count) != 0 }
+    private func mayContain(_ name: String) -> Bool { lengths & 1 &<< UInt64(name.utf8.count) != 0 }
 
     /// The first field with this name at or after position `start`.
     @inline(__always)
-    private func place(of name: String, from start: Int) -> (position: Int, value: Range<Int>)? {
-        mayHave(name) ? search(name, from: start) : nil
+    private func findField(of name: String, from start: Int) -> (position: Int, value: Range<Int>)?
+    {
+        mayContain(name) ? search(name, from: start) : nil
     }
 
     private func search(_ name: String, from start: Int) -> (position: Int, value: Range<Int>)? {

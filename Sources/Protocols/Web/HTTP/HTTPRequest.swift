@@ -134,11 +134,11 @@ public struct HTTPTarget: Equatable, Sendable {
     private typealias Bytes = Slice<UnsafeBufferPointer<UInt8>>
 
     private mutating func read(_ bytes: UnsafeBufferPointer<UInt8>) -> Bool {
-        let mark = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
+        let pathEnd = bytes.firstIndex(of: UInt8(ascii: "?")) ?? bytes.count
         var start = bytes.first == UInt8(ascii: "/") ? 1 : 0
-        if start < mark { segments.reserveCapacity(3) } else { start = mark + 1 }
-        while start <= mark {
-            let end = bytes[start..<mark].firstIndex(of: UInt8(ascii: "/")) ?? mark
+        if start < pathEnd { segments.reserveCapacity(3) } else { start = pathEnd + 1 }
+        while start <= pathEnd {
+            let end = bytes[start..<pathEnd].firstIndex(of: UInt8(ascii: "/")) ?? pathEnd
             guard let name = Self.decoded(bytes[start..<end], plusIsSpace: false) else {
                 return false
             }

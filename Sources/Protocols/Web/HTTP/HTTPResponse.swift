@@ -4,7 +4,7 @@ public struct HTTPStatus: Hashable, Sendable {
 
     /// `code` must be in 100...599.
     public init(_ code: UInt16) {
-        precondition(code >= 100 && code <= 599, "\(code) is no HTTP status")
+        precondition(code >= 100 && code <= 599, "\(code) is not an HTTP status")
         self.code = code
     }
 
@@ -119,8 +119,8 @@ public struct HTTPResponse: Equatable, Sendable {
     ) -> [UInt8] {
         let hasBody = !omitsBody && !status.forbidsBody
         // The status line and the encoder's own fields take less than 160 bytes.
-        let most = 160 + fields.bytes.count + 4 * fields.count + (hasBody ? body.count : 0)
-        return [UInt8](unsafeUninitializedCapacity: most) { buffer, count in
+        let capacity = 160 + fields.bytes.count + 4 * fields.count + (hasBody ? body.count : 0)
+        return [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
             var out = Cursor(buffer: buffer)
             out.put("HTTP/1.1 ")
             out.put(number: Int(status.code))
@@ -148,7 +148,7 @@ public struct HTTPResponse: Equatable, Sendable {
     }
 
     private func putConnection(keepsAlive: Bool, _ version: HTTPVersion, _ out: inout Cursor) {
-        let upgrades = fields.firstValue(of: "upgrade") != nil
+        let upgrades = fields.firstValueRange(of: "upgrade") != nil
         let isFinal = status != .switchingProtocols && status != .continue
         let option: StaticString? =
             !isFinal ? nil : !keepsAlive ? "close" : version == .http10 ? "keep-alive" : nil
@@ -168,7 +168,7 @@ private struct Cursor {
 
     @inline(__always)
     mutating func put(_ bytes: UnsafeBufferPointer<UInt8>) {
-        precondition(bytes.count <= buffer.count - count, "a response is longer than was reckoned")
+        precondition(bytes.count <= buffer.count - count, "the response exceeds its computed size")
         guard let source = bytes.baseAddress, let start = buffer.baseAddress else { return }
         (start + count).initialize(from: source, count: bytes.count)
         count += bytes.count
@@ -199,9 +199,9 @@ private struct Cursor {
         put(name)
         put(": ")
         put(value)
-        for place in count - value.count..<count {
-            let byte = buffer[place]
-            if byte < 0x20 && byte != 0x09 || byte == 0x7F { buffer[place] = 0x20 }
+        for index in count - value.count..<count {
+            let byte = buffer[index]
+            if byte < 0x20 && byte != 0x09 || byte == 0x7F { buffer[index] = 0x20 }
         }
         put("\r\n")
     }

@@ -21,54 +21,55 @@ public enum WebSocketDeflate {
 
     /// The offer that Parley's clients send.
     public static let offer = WebSocketExtension(
-        name, [.init(serverStartsAnew), .init(clientStartsAnew)])
+        name, [.init(serverNoContextTakeover), .init(clientNoContextTakeover)])
 
-    private static let serverStartsAnew = "server_no_context_takeover"
-    private static let clientStartsAnew = "client_no_context_takeover"
+    private static let serverNoContextTakeover = "server_no_context_takeover"
+    private static let clientNoContextTakeover = "client_no_context_takeover"
     private static let serverWindow = "server_max_window_bits"
     private static let clientWindow = "client_max_window_bits"
 
     /// The server's response to the first offer that it can support; nil to continue uncompressed.
-    public static func answer(to offers: [WebSocketExtension]) -> WebSocketExtension? {
+    public static func response(to offers: [WebSocketExtension]) -> WebSocketExtension? {
         for offer in offers where offer.name == name {
-            guard let terms = Terms(offer, isOffer: true),
-                terms.serverWindow ?? 15 >= sentWindowBits
+            guard let parameters = Parameters(offer, isOffer: true),
+                parameters.serverWindow ?? 15 >= sentWindowBits
             else { continue }
-            var answer = WebSocketDeflate.offer
-            if terms.serverWindow != nil {
-                answer.parameters.append(.init(serverWindow, "\(sentWindowBits)"))
+            var response = WebSocketDeflate.offer
+            if parameters.serverWindow != nil {
+                response.parameters.append(.init(serverWindow, "\(sentWindowBits)"))
             }
-            return answer
+            return response
         }
         return nil
     }
 
     /// True if a server's response is a valid acceptance of `offer`.
-    public static func isAgreement(_ answer: WebSocketExtension) -> Bool {
-        guard let terms = Terms(answer, isOffer: false) else { return false }
+    public static func isValidResponse(_ response: WebSocketExtension) -> Bool {
+        guard let parameters = Parameters(response, isOffer: false) else { return false }
         // The offer does not allow limiting the client's window, so the server must not ask for it
         // (7.1.2.2).
-        return terms.serverStartsAnew && !terms.limitsClient
+        return parameters.serverNoContextTakeover && !parameters.limitsClient
     }
 
     /// The parameters of an offer or a response (RFC 7692, 7.1).
-    private struct Terms {
-        var serverStartsAnew = false
+    private struct Parameters {
+        var serverNoContextTakeover = false
         var serverWindow: Int?
         var limitsClient = false
 
-        init?(_ terms: WebSocketExtension, isOffer: Bool) {
-            let names = terms.parameters.map(\.name)
-            guard terms.name == WebSocketDeflate.name, Set(names).count == names.count else {
+        init?(_ element: WebSocketExtension, isOffer: Bool) {
+            let names = element.parameters.map(\.name)
+            guard element.name == WebSocketDeflate.name, Set(names).count == names.count else {
                 return nil
             }
-            for parameter in terms.parameters {
+            for parameter in element.parameters {
                 let isBare = parameter.value == nil
                 // A number without leading zeros.
                 let bits = (8...15).first { "\($0)" == parameter.value }
                 switch parameter.name {
-                case WebSocketDeflate.serverStartsAnew where isBare: serverStartsAnew = true
-                case WebSocketDeflate.clientStartsAnew where isBare: break
+                case WebSocketDeflate.serverNoContextTakeover where isBare:
+                    serverNoContextTakeover = true
+                case WebSocketDeflate.clientNoContextTakeover where isBare: break
                 case WebSocketDeflate.serverWindow where bits != nil: serverWindow = bits
                 // Only a client may omit the value, to signal that it supports the parameter.
                 case WebSocketDeflate.clientWindow where bits != nil || isBare && isOffer:

@@ -53,8 +53,8 @@ public struct WebSocketMask: Equatable, Sendable {
     /// The key repeated twice in memory order, rotated to align with payload offset `position`.
     private static func repeated(_ key: UInt32, at position: Int) -> UInt64 {
         let shift = UInt32(position & 3) * 8
-        let turned = shift == 0 ? key : key << shift | key >> (32 - shift)
-        return (UInt64(turned) << 32 | UInt64(turned)).bigEndian
+        let rotated = shift == 0 ? key : key << shift | key >> (32 - shift)
+        return (UInt64(rotated) << 32 | UInt64(rotated)).bigEndian
     }
 }
 
@@ -106,10 +106,10 @@ public enum WebSocketFrame {
     ) -> [UInt8] {
         precondition(
             !isCompressed || opcode == .text || opcode == .binary,
-            "a frame of \(opcode) begins no message")
+            "a frame of \(opcode) cannot start a message")
         precondition(
             !opcode.isControl || (isFinal && payload.count <= 125),
-            "a control frame is whole and at most 125 bytes, not \(payload.count)")
+            "a control frame must be final and at most 125 bytes, not \(payload.count)")
         var frame: [UInt8] = []
         frame.reserveCapacity(payload.count + 14)
         frame.append((isFinal ? 0x80 : 0) | (isCompressed ? 0x40 : 0) | opcode.rawValue)

@@ -63,7 +63,7 @@ public enum WebSocketHandshake {
         var fields: HTTPFields = [
             "Upgrade": "websocket", "Sec-WebSocket-Accept": acceptance(of: key),
         ]
-        if allowed, let agreed = WebSocketDeflate.answer(to: offers) {
+        if allowed, let agreed = WebSocketDeflate.response(to: offers) {
             fields.append(WebSocketExtension.field, agreed.encoded)
         }
         let first = request.fields["sec-websocket-protocol"]?.split(separator: ",").first
@@ -119,7 +119,7 @@ public enum WebSocketHandshake {
         guard let agreed = WebSocketExtension.list(in: reply.fields), agreed.count == 1 else {
             return false
         }
-        return WebSocketDeflate.isAgreement(agreed[0])
+        return WebSocketDeflate.isValidResponse(agreed[0])
     }
 
     private static func agreesToExtension(_ reply: UpgradeReply) -> Bool {

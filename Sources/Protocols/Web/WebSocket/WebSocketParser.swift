@@ -71,7 +71,8 @@ public struct WebSocketParser: Equatable, Sendable {
     public init(
         role: Role, maximumMessageBytes: Int = 65_536, allowsCompression: Bool = false
     ) {
-        precondition(maximumMessageBytes >= 0, "a limit is not negative: \(maximumMessageBytes)")
+        precondition(
+            maximumMessageBytes >= 0, "the limit must not be negative: \(maximumMessageBytes)")
         self.role = role
         self.maximumMessageBytes = maximumMessageBytes
         self.allowsCompression = allowsCompression
@@ -200,7 +201,7 @@ public struct WebSocketParser: Equatable, Sendable {
             message = []
             return close
         case .continuation, .text, .binary:
-            preconditionFailure("\(header.opcode) is no control frame")
+            preconditionFailure("\(header.opcode) is not a control frame")
         }
     }
 
@@ -224,9 +225,9 @@ public struct WebSocketParser: Equatable, Sendable {
         let isText = messageKind == .text && !isCompressed
         let count = min(header.length - header.position, buffer.count - start)
         // Fast path: an unfragmented message that is fully buffered takes one pass and one copy.
-        let isWhole = header.isFinal && message.isEmpty && count == header.length
-        var chunk = isWhole ? takeUnmasked(count, key: header.key) : []
-        if isWhole {
+        let isComplete = header.isFinal && message.isEmpty && count == header.length
+        var chunk = isComplete ? takeUnmasked(count, key: header.key) : []
+        if isComplete {
             guard !isText || chunk.withUnsafeBytes({ utf8.accept($0) }) else {
                 throw .invalidUTF8
             }
@@ -250,7 +251,7 @@ public struct WebSocketParser: Equatable, Sendable {
         phase = .header
         guard header.isFinal else { return nil }
         guard utf8.isAtBoundary else { throw .invalidUTF8 }
-        if !isWhole { swap(&chunk, &message) }
+        if !isComplete { swap(&chunk, &message) }
         let kind = messageKind ?? header.opcode
         messageKind = nil
         if isCompressed {

@@ -43,8 +43,10 @@ public struct Answers: Equatable, Sendable {
     }
 
     /// Records an observation. Returns a line for the trace, or nil if it does not merit one.
-    package mutating func take(_ what: Observation, of client: Int, room: String?) -> String? {
-        switch what {
+    package mutating func record(_ observation: Observation, of client: Int, room: String?)
+        -> String?
+    {
+        switch observation {
         case .invoked(let operation, let request):
             answers.append(
                 Answer(
@@ -52,7 +54,7 @@ public struct Answers: Equatable, Sendable {
                     about: request.key, name: "\(operation)", word: Answers.unknown))
             return nil
         case .returned(let operation, let answer):
-            let word = answer.map { RegisterUse.word(for: $0) }
+            let word = answer.map { RegisterWorkload.word(for: $0) }
             return finish(client, "\(operation)", word ?? Answers.failed)
         case .abandoned(let operation): return finish(client, "\(operation)", Answers.unknown)
         case .submitted(_, let name):

@@ -39,21 +39,21 @@ struct RegisterHistory: Sendable {
 
 extension RegisterHistory.Operation: CustomStringConvertible {
     var description: String {
-        let asked: String
+        let request: String
         switch write {
-        case nil: asked = "get"
-        case .set(let value): asked = "set \(text(value))"
+        case nil: request = "get"
+        case .set(let value): request = "set \(text(value))"
         case .compareAndSet(let expected, let value):
-            asked = "set \(text(value)) if at version \(expected)"
+            request = "set \(text(value)) if at version \(expected)"
         }
-        let told: String
+        let answer: String
         switch result {
-        case nil: told = hasFailed ? "not done" : "unknown"
+        case nil: answer = hasFailed ? "not done" : "unknown"
         case .value(let content), .mismatch(let content):
-            told = "\(text(content.value)) at version \(content.version)"
-        case .written(let version): told = "written as version \(version)"
+            answer = "\(text(content.value)) at version \(content.version)"
+        case .written(let version): answer = "written as version \(version)"
         }
-        return "client \(client.rawValue), operation \(number): \(asked) -> \(told)"
+        return "client \(client.rawValue), operation \(number): \(request) -> \(answer)"
     }
 }
 

@@ -32,7 +32,7 @@ struct RegisterSearch {
         var value: Int
     }
 
-    private struct Level {
+    private struct Frame {
         var operation: Int
         var before: Content
         /// Operations to try instead of this one when backtracking.
@@ -41,27 +41,27 @@ struct RegisterSearch {
 
     private let history: RegisterHistory
     private var actions: [Action?] = []
-    private var called: [Int] = []
-    private var returned: [Int?] = []
+    private var invocationIndexes: [Int] = []
+    private var completionIndexes: [Int?] = []
     /// The versions with a known writer, and the highest version that any client saw.
     private var reserved: Set<UInt64> = []
     private var highest: UInt64 = 0
     private var unfinished = 0
 
     // The remaining events as a doubly linked list. The head is 0; event `i` is at `i + 1`.
-    private var following: [Int] = []
-    private var preceding: [Int] = []
+    private var nextEvent: [Int] = []
+    private var previousEvent: [Int] = []
 
     private var content = Content()
     private var high: UInt64 = 0
     private var low: UInt64 = 0
     private var seen: Set<Configuration> = []
-    private var levels: [Level] = []
+    private var stack: [Frame] = []
 
     enum Verdict: Equatable {
         case linearizable
         /// The history is not linearizable. The string explains why, for reports.
-        case impossible(String)
+        case notLinearizable(String)
         /// The search exceeded its limit.
         case undecided
     }
@@ -79,16 +79,16 @@ struct RegisterSearch {
         while unfinished > 0 {
             var candidates = nextOperations()
             if let operation = candidates.popLast() {
-                levels.append(
-                    Level(operation: operation, before: content, alternatives: candidates))
-                take(operation)
+                stack.append(
+                    Frame(operation: operation, before: content, alternatives: candidates))
+                linearize(operation)
                 if isNew() { continue }
-            } else if levels.count > deepest {
-                deepest = levels.count
-                explanation = explainStop()
+            } else if stack.count > deepest {
+                deepest = stack.count
+                explanation = explainFailure()
             }
             guard seen.count < limit else { return .undecided }
-            guard retreat() else { return .impossible(explanation) }
+            guard backtrack() else { return .notLinearizable(explanation) }
         }
         return .linearizable
     }
@@ -118,22 +118,23 @@ struct RegisterSearch {
             case (nil, nil), (nil, .written), (nil, .mismatch), (.set, .mismatch),
                 (.some, .value):
                 action = nil
-            case (nil, .value(let told)):
+            case (nil, .value(let observed)):
                 action = .observe(
-                    Content(version: told.version, value: number(told.value)), unless: nil)
-            case (.compareAndSet(let expected, _), .mismatch(let told)):
+                    Content(version: observed.version, value: number(observed.value)), unless: nil)
+            case (.compareAndSet(let expected, _), .mismatch(let observed)):
                 action = .observe(
-                    Content(version: told.version, value: number(told.value)), unless: expected)
+                    Content(version: observed.version, value: number(observed.value)),
+                    unless: expected)
             case (.set(let value), .written(let version)):
                 action = .write(value: number(value), expected: nil, version: version)
             case (.compareAndSet(let expected, let value), .written(let version)):
                 action = .write(value: number(value), expected: expected, version: version)
             case (.set(let value), nil):
-                let name = number(value)
-                action = .write(value: name, expected: nil, version: observedAt[name])
+                let valueID = number(value)
+                action = .write(value: valueID, expected: nil, version: observedAt[valueID])
             case (.compareAndSet(let expected, let value), nil):
-                let name = number(value)
-                action = .write(value: name, expected: expected, version: observedAt[name])
+                let valueID = number(value)
+                action = .write(value: valueID, expected: expected, version: observedAt[valueID])
             }
             if operation.hasFailed { action = nil }
             if case .write(_, _, let version?) = action { reserved.insert(version) }
@@ -143,23 +144,23 @@ struct RegisterSearch {
     }
 
     private mutating func linkEvents() {
-        called = Array(repeating: 0, count: actions.count)
-        returned = Array(repeating: nil, count: actions.count)
-        following = Array(repeating: 0, count: history.events.count + 1)
-        preceding = following
+        invocationIndexes = Array(repeating: 0, count: actions.count)
+        completionIndexes = Array(repeating: nil, count: actions.count)
+        nextEvent = Array(repeating: 0, count: history.events.count + 1)
+        previousEvent = nextEvent
         var tail = 0
-        for (place, event) in history.events.enumerated() where actions[event.operation] != nil {
-            following[tail] = place + 1
-            preceding[place + 1] = tail
-            tail = place + 1
+        for (index, event) in history.events.enumerated() where actions[event.operation] != nil {
+            nextEvent[tail] = index + 1
+            previousEvent[index + 1] = tail
+            tail = index + 1
             if event.isReturn {
-                returned[event.operation] = place + 1
+                completionIndexes[event.operation] = index + 1
             } else {
-                called[event.operation] = place + 1
+                invocationIndexes[event.operation] = index + 1
             }
         }
-        following[tail] = 0
-        preceding[0] = tail
+        nextEvent[tail] = 0
+        previousEvent[0] = tail
     }
 
     // MARK: Steps
@@ -167,64 +168,64 @@ struct RegisterSearch {
     /// The operations that may be linearized next, best last: those that were invoked before the
     /// first remaining completion and match the content.
     private func nextOperations() -> [Int] {
-        var fitting: [Int] = []
-        var blind: Int?
-        var place = following[0]
-        while place != 0 {
-            let event = history.events[place - 1]
+        var candidates: [Int] = []
+        var blindWrite: Int?
+        var index = nextEvent[0]
+        while index != 0 {
+            let event = history.events[index - 1]
             if event.isReturn { break }
-            place = following[place]
+            index = nextEvent[index]
             guard let action = actions[event.operation] else { continue }
             switch action {
-            case .observe(let told, let unless):
-                if told == content, unless != content.version { return [event.operation] }
+            case .observe(let observed, let unless):
+                if observed == content, unless != content.version { return [event.operation] }
             case .write(_, let expected, let version?):
                 if version == content.version + 1, expected == nil || expected == content.version {
-                    fitting.append(event.operation)
+                    candidates.append(event.operation)
                 }
             case .write(_, let expected, nil):
                 guard content.version < highest, !reserved.contains(content.version + 1) else {
                     continue
                 }
                 if let expected {
-                    if expected == content.version { fitting.append(event.operation) }
-                } else if blind == nil {
-                    blind = event.operation
+                    if expected == content.version { candidates.append(event.operation) }
+                } else if blindWrite == nil {
+                    blindWrite = event.operation
                 }
             }
         }
-        if let blind { fitting.insert(blind, at: 0) }
-        return fitting
+        if let blindWrite { candidates.insert(blindWrite, at: 0) }
+        return candidates
     }
 
-    private mutating func take(_ operation: Int) {
+    private mutating func linearize(_ operation: Int) {
         if case .write(let value, _, _) = actions[operation] {
             content = Content(version: content.version + 1, value: value)
         }
-        flip(operation)
-        unlink(called[operation])
-        if let end = returned[operation] {
+        toggleFingerprint(operation)
+        unlink(invocationIndexes[operation])
+        if let end = completionIndexes[operation] {
             unlink(end)
             unfinished -= 1
         }
     }
 
     /// Returns to the last step with an untried alternative and takes it. False if there is none.
-    private mutating func retreat() -> Bool {
-        while var level = levels.popLast() {
-            if let end = returned[level.operation] {
+    private mutating func backtrack() -> Bool {
+        while var frame = stack.popLast() {
+            if let end = completionIndexes[frame.operation] {
                 relink(end)
                 unfinished += 1
             }
-            relink(called[level.operation])
-            flip(level.operation)
-            content = level.before
-            while let other = level.alternatives.popLast() {
-                level.operation = other
-                take(other)
-                levels.append(level)
+            relink(invocationIndexes[frame.operation])
+            toggleFingerprint(frame.operation)
+            content = frame.before
+            while let other = frame.alternatives.popLast() {
+                frame.operation = other
+                linearize(other)
+                stack.append(frame)
                 if isNew() { return true }
-                return retreat()
+                return backtrack()
             }
         }
         return false
@@ -237,33 +238,34 @@ struct RegisterSearch {
     }
 
     /// Adds the operation to the fingerprint of the set, or removes it.
-    private mutating func flip(_ operation: Int) {
+    private mutating func toggleFingerprint(_ operation: Int) {
         var bits = Prng(seed: UInt64(operation) &* 0xD129_0D3B_3F4B_9E6D)
         high ^= bits.next()
         low ^= bits.next()
     }
 
-    private mutating func unlink(_ place: Int) {
-        following[preceding[place]] = following[place]
-        preceding[following[place]] = preceding[place]
+    private mutating func unlink(_ index: Int) {
+        nextEvent[previousEvent[index]] = nextEvent[index]
+        previousEvent[nextEvent[index]] = previousEvent[index]
     }
 
-    private mutating func relink(_ place: Int) {
-        following[preceding[place]] = place
-        preceding[following[place]] = place
+    private mutating func relink(_ index: Int) {
+        nextEvent[previousEvent[index]] = index
+        previousEvent[nextEvent[index]] = index
     }
 
     /// Describes the first completed operation that cannot be linearized, and the version reached.
-    private func explainStop() -> String {
-        var place = following[0]
-        while place != 0 {
-            let event = history.events[place - 1]
+    private func explainFailure() -> String {
+        var index = nextEvent[0]
+        while index != 0 {
+            let event = history.events[index - 1]
             if event.isReturn {
-                return "\(history.operations[event.operation]) fits nowhere; the register could be "
-                    + "brought to version \(content.version) by then"
+                return
+                    "\(history.operations[event.operation]) cannot be linearized; the register had "
+                    + "reached version \(content.version) by then"
             }
-            place = following[place]
+            index = nextEvent[index]
         }
-        return "nothing fits"
+        return "no operation can be linearized"
     }
 }

@@ -44,7 +44,7 @@ public enum BranchPoint: Equatable, Sendable {
     func count(in world: World) -> UInt64 {
         switch self {
         case .leaderChange: world.moments.leaderChanges
-        case .twoLeaders: world.moments.leadersBeside
+        case .twoLeaders: world.moments.concurrentLeaders
         case .suffixLeft: world.moments.suffixesLeft
         case .snapshotInFlight: world.statistics.marks[Int(Mark.snapshotSent.rawValue)]
         case .snapshotOverSuffix: world.moments.snapshotsOverSuffix

@@ -74,17 +74,17 @@ public struct Brancher: Sendable {
         _ world: inout World, level: Int, path: UInt64, _ about: ((Scenario, Outcome) -> Void)?,
         into outcome: inout Outcome
     ) {
-        var begun = world.statistics.events
+        var countedEvents = world.statistics.events
         var used: UInt64 = 0
         while level < points.count, used < perRun {
             // The first moment may come at any time of the run.
-            let patience = level > 0 ? within : nil
-            let end = patience.map { world.now + $0.nanoseconds } ?? .max
-            let isThere = advance(&world, to: points[level], until: end)
-            outcome.events += world.statistics.events - begun
-            begun = world.statistics.events
-            if !isThere, world.now >= end, world.verdict == nil { return }
-            guard isThere else { break }
+            let timeLimit = level > 0 ? within : nil
+            let end = timeLimit.map { world.now + $0.nanoseconds } ?? .max
+            let isReached = advance(&world, to: points[level], until: end)
+            outcome.events += world.statistics.events - countedEvents
+            countedEvents = world.statistics.events
+            if !isReached, world.now >= end, world.verdict == nil { return }
+            guard isReached else { break }
             used += 1
             outcome.moments[level] += 1
             for future in 1...UInt64(futures[level]) {
@@ -101,7 +101,7 @@ public struct Brancher: Sendable {
             about?(world.scenario, outcome)
         }
         let result = world.run()
-        outcome.events += world.statistics.events - begun
+        outcome.events += world.statistics.events - countedEvents
         outcome.digest.combine(result.digest)
         if result.verdict != .held { outcome.failure = (world.scenario, result) }
     }
@@ -126,19 +126,19 @@ extension World {
         while schedule.isDue(at: at.nanoseconds) { at = at + .microseconds(1) }
         let fresh = Plan.future(
             future, of: options, seed: seed, after: at, at: moments.host)
-        plan.strikes.removeSubrange(strikesDone...)
-        plan.strikes.append(Strike(at: at, .reseed(future)))
-        plan.strikes += fresh.strikes
-        plan.ending = fresh.ending
+        plan.faults.removeSubrange(injectedFaults...)
+        plan.faults.append(PlannedFault(at: at, .reseed(future)))
+        plan.faults += fresh.faults
+        plan.finalPhase = fresh.finalPhase
         planEpoch &+= 1
-        armStrike()
+        scheduleNextFault()
     }
 
     /// The scenario that repeats this run from its beginning.
     public var scenario: Scenario {
         var scenario = Scenario()
         scenario.seed = seed
-        scenario.options = options.written
+        scenario.options = options.asWritten
         scenario.plan = plan
         return scenario
     }
@@ -149,19 +149,19 @@ extension Plan {
     static func future(
         _ future: UInt64, of options: Options, seed: UInt64, after at: Interval, at host: Int
     ) -> Plan {
-        let own = seed ^ future &* 0xD134_2543_DE82_EF95
+        let futureSeed = seed ^ future &* 0xD134_2543_DE82_EF95
         var drawn = options
         // The options of a scenario have no mix, so its futures use `swarm`.
         drawn.mix = options.mix == .calm ? .swarm : options.mix
-        let other = Options.draw(mix: drawn.mix, seed: own, duration: options.duration)
+        let other = Options.draw(mix: drawn.mix, seed: futureSeed, duration: options.duration)
         drawn.meanIntervals = other.meanIntervals
         drawn.pause = other.pause
         drawn.downtime = other.downtime
         drawn.cut = other.cut
         drawn.diskStall = other.diskStall
-        var plan = Plan.draw(drawn, seed: own, after: at + .microseconds(1))
-        plan.strikes = soon(drawn, seed: own, after: at, at: host) + plan.strikes
-        plan.strikes = plan.strikes.enumerated().sorted {
+        var plan = Plan.draw(drawn, seed: futureSeed, after: at + .microseconds(1))
+        plan.faults = drawSoon(drawn, seed: futureSeed, after: at, at: host) + plan.faults
+        plan.faults = plan.faults.enumerated().sorted {
             ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
         }.map(\.element)
         return plan

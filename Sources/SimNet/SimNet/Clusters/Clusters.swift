@@ -23,7 +23,7 @@ public struct Clusters: Sendable {
     private let muted: [String]
     private var trace: [String]?
     /// When to check next whether all clusters agree.
-    private var lookAt: Int64
+    private var nextCheck: Int64
 
     /// Creates two or three clusters from a seed.
     public init(
@@ -34,52 +34,52 @@ public struct Clusters: Sendable {
         var prng = Stream.clusters.prng(seed)
         let count = prng.int(in: 2..<4)
         let names = (0..<count).map { ClusterName(["amber", "birch", "cedar"][$0]) }
-        let times = Clusters.times(&prng)
+        let timeouts = Clusters.timeouts(&prng)
         var settling = Interval.zero
-        worlds = (0..<count).map { place in
-            var own = Stream.cluster(place).prng(seed)
-            let seed = own.next()
+        worlds = (0..<count).map { index in
+            var stream = Stream.cluster(index).prng(seed)
+            let seed = stream.next()
             var options = Options.draw(mix: .clusters, seed: seed, duration: duration)
             options.leaveOut(ablation)
             options.load.only = []
             // The `presence` checker does not see what room members do in other clusters.
             options.limits.inactivityTimeout = .zero
             settling = options.settling
-            var federation = times
-            federation.name = names[place]
-            federation.peers = names.filter { $0 != names[place] }
+            var federation = timeouts
+            federation.name = names[index]
+            federation.peers = names.filter { $0 != names[index] }
             let nodes = (1...options.nodes).map { NodeID(UInt32($0)) }
             // Rooms have the same names in all clusters, so a client that looks for one may find
             // any of them.
-            let guests = (0..<own.int(in: 2..<4)).map { number in
+            let guests = (0..<stream.int(in: 2..<4)).map { number in
                 Workload.guest(
-                    number, "\(names[place].text)\(number)", in: ["garden", "harbour", "market"],
-                    nodes, own: own.split())
+                    number, "\(names[index].text)\(number)", in: ["garden", "harbour", "market"],
+                    nodes, stream: stream.split())
             }
             return World(
                 seed: seed, options: options, plan: Plan.draw(options, seed: seed),
-                guests: guests, abroad: Abroad(federation))
+                guests: guests, remoteClusters: RemoteClusters(federation))
         }
         self.names = names
-        let calm = max(duration - settling, .zero).nanoseconds
-        calls = ClusterCalls(seed: seed, clusters: count, calmAt: calm)
+        let faultsStopAt = max(duration - settling, .zero).nanoseconds
+        calls = ClusterCalls(seed: seed, clusters: count, faultsStopAt: faultsStopAt)
         checkers = ClusterCheckers(names)
-        lookAt = duration.nanoseconds
+        nextCheck = duration.nanoseconds
     }
 
     /// Draws short timeouts, so that clusters fail and recover within a run.
-    private static func times(_ prng: inout Prng) -> FederationConfiguration {
+    private static func timeouts(_ prng: inout Prng) -> FederationConfiguration {
         func draw(_ lower: Int, _ upper: Int) -> Interval {
             .milliseconds(Int64(prng.int(in: lower..<upper)))
         }
-        var times = FederationConfiguration()
-        times.heartbeatInterval = draw(500, 2_000)
-        times.heartbeatTimeout = draw(300, 1_000)
-        times.callTimeout = draw(500, 2_000)
-        times.listTimeout = draw(300, 1_000)
-        times.voteTimeout = draw(500, 3_000)
-        times.retryPause = draw(100, 400)
-        return times
+        var timeouts = FederationConfiguration()
+        timeouts.heartbeatInterval = draw(500, 2_000)
+        timeouts.heartbeatTimeout = draw(300, 1_000)
+        timeouts.callTimeout = draw(500, 2_000)
+        timeouts.listTimeout = draw(300, 1_000)
+        timeouts.voteTimeout = draw(500, 3_000)
+        timeouts.retryPause = draw(100, 400)
+        return timeouts
     }
 
     // MARK: Running
@@ -114,31 +114,31 @@ public struct Clusters: Sendable {
     /// Processes the earliest event of all clusters; false when the run is over.
     public mutating func advance() -> Bool {
         guard verdict == nil else { return false }
-        var place: Int?
-        var time = min(calls.nextTime ?? .max, lookAt)
+        var index: Int?
+        var time = min(calls.nextTime ?? .max, nextCheck)
         for number in worlds.indices {
             guard let next = worlds[number].schedule.nextTime, next < time else { continue }
             time = next
-            place = number
+            index = number
         }
         now = time
-        if let place {
-            let isOver = !worlds[place].advance()
-            take(from: place)
-            if isOver, verdict == nil { end(place) }
-        } else if calls.nextTime.map({ $0 <= lookAt }) ?? false {
-            carry()
+        if let index {
+            let isOver = !worlds[index].advance()
+            collectOutput(from: index)
+            if isOver, verdict == nil { end(index) }
+        } else if calls.nextTime.map({ $0 <= nextCheck }) ?? false {
+            handleCallEvent()
         } else {
-            look()
+            checkAgreement()
         }
         return verdict == nil
     }
 
-    private mutating func end(_ place: Int) {
-        switch worlds[place].verdict {
+    private mutating func end(_ index: Int) {
+        switch worlds[index].verdict {
         case .violated(let violation):
-            fail(Violation(violation.checker, "cluster \(names[place]): \(violation.message)"))
-        case .stuck(let why): verdict = .stuck("cluster \(names[place]): \(why)")
+            fail(Violation(violation.checker, "cluster \(names[index]): \(violation.message)"))
+        case .stuck(let why): verdict = .stuck("cluster \(names[index]): \(why)")
         case .held, nil: preconditionFailure("a cluster stopped on its own")
         }
     }
@@ -150,37 +150,41 @@ public struct Clusters: Sendable {
     }
 
     /// Passes the output of one cluster's event to the checkers, and forwards its calls.
-    private mutating func take(from place: Int) {
-        guard let abroad = worlds[place].abroad, !abroad.isEmpty else { return note(place) }
-        worlds[place].abroad = Abroad(abroad.configuration)
+    private mutating func collectOutput(from index: Int) {
+        guard let output = worlds[index].remoteClusters, !output.isEmpty else {
+            return collectTrace(index)
+        }
+        worlds[index].remoteClusters = RemoteClusters(output.configuration)
         do throws(Violation) {
-            for host in abroad.stepped
-            where !checkers.knows(worlds[place].nodes[host].state.applied.index, of: place) {
-                try checkers.applied(place, worlds[place].nodes[host].state)
+            for host in output.steppedHosts
+            where !checkers.hasApplied(worlds[index].nodes[host].state.applied.index, of: index) {
+                try checkers.applied(index, worlds[index].nodes[host].state)
             }
-            for room in abroad.ended { try checkers.ends(place, room) }
-            for (client, what) in abroad.observed {
+            for room in output.deletedRooms { try checkers.checkDeleted(index, room) }
+            for (client, what) in output.observations {
                 try checkers.observed(
-                    ClientID(place * 16 + client), what, at: Instant(nanoseconds: now))
+                    ClientID(index * 16 + client), what, at: Instant(nanoseconds: now))
             }
-            for case (_, _, .call(_, _, let call, _)) in abroad.said {
-                try checkers.tells(place, call)
+            for case (_, _, .call(_, _, let call, _)) in output.effects {
+                try checkers.checkCall(index, call)
             }
         } catch {
             fail(error)
         }
-        note(place)
-        for host in abroad.crashed { calls.crashed(place, host, at: now) }
-        for (host, life, effect) in abroad.said {
+        collectTrace(index)
+        for host in output.crashedHosts { calls.crashed(index, host, at: now) }
+        for (host, processEpoch, effect) in output.effects {
             switch effect {
             case .call(let id, let name, let call, let context):
                 guard let to = names.firstIndex(of: name) else { continue }
-                let caller = ClusterCalls.Caller(cluster: place, host: host, life: life, id: id)
+                let caller = ClusterCalls.Caller(
+                    cluster: index, host: host, processEpoch: processEpoch, id: id)
                 calls.send(
-                    ClusterCalls.Letter(caller: caller, to: to, call: call, context: context),
+                    ClusterCalls.Envelope(caller: caller, to: to, call: call, context: context),
                     at: now)
             case .reply(let caller, .chat(.answer(let answer))):
-                worlds[place].post(.disconnected(caller), to: host, life: life, at: now)
+                worlds[index].post(
+                    .disconnected(caller), to: host, processEpoch: processEpoch, at: now)
                 calls.answer(caller, answer, at: now)
             case .close(let caller, _): calls.closed(caller, at: now)
             default: break
@@ -189,41 +193,44 @@ public struct Clusters: Sendable {
     }
 
     /// Handles the next event of `calls`.
-    private mutating func carry() {
+    private mutating func handleCallEvent() {
         switch calls.next(at: now, worlds) {
-        case .ask(let letter, let caller, let host):
-            let life = worlds[letter.to].hosts[host].life
-            let request = ClientRequest.chat(.call(letter.call, letter.context))
-            worlds[letter.to].post(.connected(caller), to: host, life: life, at: now)
-            worlds[letter.to].post(.request(caller, request), to: host, life: life, at: now)
-        case .tell(let caller, let result):
+        case .deliverCall(let envelope, let caller, let host):
+            let processEpoch = worlds[envelope.to].hosts[host].processEpoch
+            let request = ClientRequest.chat(.call(envelope.call, envelope.context))
+            worlds[envelope.to].post(
+                .connected(caller), to: host, processEpoch: processEpoch, at: now)
+            worlds[envelope.to].post(
+                .request(caller, request), to: host, processEpoch: processEpoch, at: now)
+        case .deliverResult(let caller, let result):
             worlds[caller.cluster].post(
-                .called(caller.id, result), to: caller.host, life: caller.life, at: now)
-        case .note(let text): trace?.append("\(Trace.time(now)) \(text)")
+                .called(caller.id, result), to: caller.host, processEpoch: caller.processEpoch,
+                at: now)
+        case .trace(let text): trace?.append("\(Trace.time(now)) \(text)")
         case .nothing: break
         }
     }
 
     /// Checks whether all clusters have served their clients and agree on their rooms.
-    private mutating func look() {
-        lookAt = now + Interval.milliseconds(50).nanoseconds
+    private mutating func checkAgreement() {
+        nextCheck = now + Interval.milliseconds(50).nanoseconds
         let cores = worlds.map(\.convergedCore)
         let isServed = cores.allSatisfy { $0 != nil }
-        let unsettled = checkers.unsettled
-        guard isServed, unsettled == nil else {
+        let disagreement = checkers.disagreement
+        guard isServed, disagreement == nil else {
             let options = worlds[0].options
             let bound = options.duration - options.settling + options.livenessBound
             guard now > bound.nanoseconds else { return }
-            if isServed, let unsettled, !muted.contains("federation") {
-                fail(Violation("federation", unsettled))
+            if isServed, let disagreement, !muted.contains("federation") {
+                fail(Violation("federation", disagreement))
             } else if isServed {
                 verdict = .held
             }
             return
         }
-        for (place, core) in cores.enumerated() {
-            worlds[place].finish(core ?? [])
-            if worlds[place].verdict != .held { end(place) }
+        for (index, core) in cores.enumerated() {
+            worlds[index].finish(core ?? [])
+            if worlds[index].verdict != .held { end(index) }
         }
         do throws(Violation) { try checkers.finished() } catch { fail(error) }
         if verdict == nil { verdict = .held }
@@ -234,8 +241,8 @@ public struct Clusters: Sendable {
     /// Enables tracing; `takeTrace` returns the lines.
     public mutating func beginTrace() {
         trace = []
-        for place in worlds.indices { worlds[place].beginTrace() }
-        for place in worlds.indices { note(place) }
+        for index in worlds.indices { worlds[index].beginTrace() }
+        for index in worlds.indices { collectTrace(index) }
     }
 
     /// The lines of the trace since the last call. Lines of a cluster begin with its name.
@@ -245,18 +252,18 @@ public struct Clusters: Sendable {
         return lines
     }
 
-    private mutating func note(_ place: Int) {
+    private mutating func collectTrace(_ index: Int) {
         guard trace != nil else { return }
-        trace? += worlds[place].takeTrace().map { "\(names[place]) \($0)" }
+        trace? += worlds[index].takeTrace().map { "\(names[index]) \($0)" }
     }
 }
 
 extension Statistics {
     /// Adds the `chat` checker's comparisons across clusters to those within each cluster.
     fileprivate mutating func add(chat count: UInt64) {
-        guard let place = checkers.firstIndex(where: { $0.name == ChatChecker.name }) else {
+        guard let index = checkers.firstIndex(where: { $0.name == ChatChecker.name }) else {
             return
         }
-        checkers[place].count += count
+        checkers[index].count += count
     }
 }

@@ -32,16 +32,16 @@ public struct FlightNode: Sendable {
         guard let node = replay.node else { return .zero }
         let newest = node.raft.log.entry(at: node.raft.log.lastIndex)?.stamp ?? node.state.stamp
         let stamp = max(newest, node.state.stamp)
-        return Interval(nanoseconds: stamp.nanoseconds) + (replay.now - replay.began)
+        return Interval(nanoseconds: stamp.nanoseconds) + (replay.now - replay.startedAt)
     }
     /// How many requested writes and snapshots are not known to be complete.
-    public var underWay: Int { writes.count + snapshots.count }
+    public var pendingWrites: Int { writes.count + snapshots.count }
     /// The time of the latest event.
     public var now: Instant { replay.now }
 
     /// Replays the next record.
     public mutating func take(_ item: RecordedItem) throws(ReplayError) {
-        try replay.take(item)
+        try replay.apply(item)
         switch item {
         case .durable(let hardState, _, let point, _, _):
             log.hardState = hardState
@@ -50,13 +50,13 @@ public struct FlightNode: Sendable {
         case .snapshotChunk(let chunk): snapshot?.chunks.append(chunk)
         case .entry(let entry): log.entries.append(entry)
         case .event(let event, _, _):
-            hear(event)
-            for effect in replay.lastEffects { note(effect) }
+            handle(event)
+            for effect in replay.lastEffects { record(effect) }
         case .configuration, .started, .check, .fullCheck, .end: break
         }
     }
 
-    private mutating func hear(_ event: NodeEvent) {
+    private mutating func handle(_ event: NodeEvent) {
         switch event {
         case .peerUp(let peer): if !peers.contains(peer) { peers.append(peer) }
         case .peerDown(let peer): peers.removeAll { $0 == peer }
@@ -67,18 +67,18 @@ public struct FlightNode: Sendable {
         case .wallClock(let time): wall = (time, replay.now)
         case .persisted(let token):
             let count = writes.prefix { $0.token.sequence <= token.sequence }.count
-            for (write, _) in writes[..<count] { log.take(write) }
+            for (write, _) in writes[..<count] { log.apply(write) }
             writes.removeFirst(count)
         case .snapshotSaved(let token):
-            guard let place = snapshots.firstIndex(where: { $0.token == token }) else { return }
-            snapshot = snapshots.remove(at: place).snapshot
+            guard let index = snapshots.firstIndex(where: { $0.token == token }) else { return }
+            snapshot = snapshots.remove(at: index).snapshot
         case .tick, .peer, .request, .backlog, .drain, .transfer, .called, .imageFile, .found,
             .access:
             break
         }
     }
 
-    private mutating func note(_ effect: NodeEffect) {
+    private mutating func record(_ effect: NodeEffect) {
         switch effect {
         case .persist(let write, let token): writes.append((write, token))
         case .saveSnapshot(let snapshot, let token): snapshots.append((snapshot, token))
@@ -94,7 +94,7 @@ extension FlightNode {
     /// writer that continues it.
     func directory(segmentBytes: Int) -> (disk: Disk, writer: LogWriter) {
         guard let configuration = replay.node?.configuration else {
-            preconditionFailure("a node that was not made has no directory")
+            preconditionFailure("a recording without a node has no directory")
         }
         var disk = Disk()
         func perform(_ operations: [FileOperation]) {
@@ -105,7 +105,7 @@ extension FlightNode {
                 let recovered = try DataDirectory.recover(
                     names: disk.listing, segmentLimit: segmentBytes, read: { disk.read($0) })
                 guard let recovered else {
-                    preconditionFailure("a formatted directory is not empty")
+                    preconditionFailure("a formatted directory must be recoverable")
                 }
                 perform(recovered.operations)
                 return recovered.writer

@@ -8,61 +8,65 @@ extension World {
     /// one cluster, numbered from 1. They must form a consistent cut: no node may have received a
     /// message that another has not sent yet. Throws if the nodes contradict each other.
     public static func continuing(
-        _ flights: [FlightNode], seed: UInt64, mix: Mix, duration: Interval,
+        _ recordedNodes: [FlightNode], seed: UInt64, mix: Mix, duration: Interval,
         codecs: ByteCodecs? = nil
     ) throws(Violation) -> World {
-        let live = flights.compactMap { $0.replay.node }
-        precondition(!live.isEmpty && live.count == flights.count, "a recording makes a node")
+        let live = recordedNodes.compactMap { $0.replay.node }
+        precondition(
+            !live.isEmpty && live.count == recordedNodes.count,
+            "every recording must contain a node")
         var options = Options.draw(mix: mix, seed: seed, duration: duration)
         options.nodes = live.count
         options.raft = live[0].configuration.raft
         options.state = live[0].configuration.state
         options.limits = live[0].configuration.limits
-        options.crampedBytes = 0
-        options.crampedRooms = 0
-        options.crampedMembers = 0
+        options.undersizedStateBytes = 0
+        options.undersizedRoomLimit = 0
+        options.undersizedMemberLimit = 0
         options.upgrades = false
-        options.segmentBytes = LogWriter.usualSegmentLimit
+        options.segmentBytes = LogWriter.defaultSegmentLimit
         // The new clients do not know the older messages, so they use other rooms.
         options.load.rooms = "future"
         var world = World(seed: seed, options: options, codecs: codecs)
         world.schedule = Schedule()
-        world.names.clients = 0
-        world.strangers = flights.map(\.newestGeneration).max() ?? 0
-        for host in flights.indices { world.adopt(flights[host], live[host], host) }
+        world.connectionNames.clientCount = 0
+        world.lastInheritedGeneration = recordedNodes.map(\.newestGeneration).max() ?? 0
+        for host in recordedNodes.indices { world.adopt(recordedNodes[host], live[host], host) }
         try world.checkers.adopt(
-            flights.indices.map {
-                (world.hosts[$0].id, world.nodes[$0], flights[$0].log.hardState)
+            recordedNodes.indices.map {
+                (world.hosts[$0].id, world.nodes[$0], recordedNodes[$0].log.hardState)
             },
-            clusterTime: flights.map(\.latestClusterTime).max() ?? .zero)
+            clusterTime: recordedNodes.map(\.latestClusterTime).max() ?? .zero)
         world.resume()
         return world
     }
 
-    private mutating func adopt(_ flight: FlightNode, _ node: Node, _ host: Int) {
+    private mutating func adopt(_ recorded: FlightNode, _ node: Node, _ host: Int) {
         let configuration = node.configuration
         precondition(configuration.id == hosts[host].id, "the members are numbered from 1")
-        let wall = flight.wall.map {
-            $0.time.milliseconds * 1_000_000 + (flight.now - $0.at).nanoseconds
+        let wall = recorded.wall.map {
+            $0.time.milliseconds * 1_000_000 + (recorded.now - $0.at).nanoseconds
         }
         hosts[host].clock = HostClock(
-            drift: hosts[host].clock.drift, offset: flight.now.nanoseconds,
+            drift: hosts[host].clock.drift, offset: recorded.now.nanoseconds,
             wallOffset: wall ?? hosts[host].clock.wallOffset)
         hosts[host].incarnation = configuration.incarnation
         hosts[host].boot = configuration.boot
         hosts[host].version = configuration.versions.upperBound
         hosts[host].status = .up
-        hosts[host].life = 1
-        hosts[host].lastNow = flight.now
-        let directory = flight.directory(segmentBytes: options.segmentBytes)
+        hosts[host].processEpoch = 1
+        hosts[host].lastNow = recorded.now
+        let directory = recorded.directory(segmentBytes: options.segmentBytes)
         hosts[host].disk = directory.disk
         hosts[host].storage.writer = directory.writer
         nodes[host] = node
-        for (write, token) in flight.writes { persist(write, token, host) }
-        for (snapshot, token) in flight.snapshots { save(snapshot, token, host) }
+        for (write, token) in recorded.writes { persist(write, token, host) }
+        for (snapshot, token) in recorded.snapshots { save(snapshot, token, host) }
         // All connections break. Whatever the nodes send in response is lost.
-        for connection in flight.connections { tellQuietly(host, .disconnected(connection)) }
-        for peer in flight.peers { tellQuietly(host, .peerDown(peer)) }
+        for connection in recorded.connections {
+            stepWithoutSending(host, .disconnected(connection))
+        }
+        for peer in recorded.peers { stepWithoutSending(host, .peerDown(peer)) }
         // Simulated service clients cannot verify data that real clients have stored, so they are
         // disabled.
         guard node.state.services.otherByteCount > 0 else { return }
@@ -71,7 +75,7 @@ extension World {
         }
     }
 
-    private mutating func tellQuietly(_ host: Int, _ event: NodeEvent) {
+    private mutating func stepWithoutSending(_ host: Int, _ event: NodeEvent) {
         var out = Outbox<NodeEffect>()
         nodes[host].step(event, at: hosts[host].lastNow, into: &out)
         for effect in out.effects {
@@ -88,19 +92,19 @@ extension World {
     private mutating func resume() {
         for host in hosts.indices {
             hosts[host].deadline = nodes[host].deadline
-            push(.wallSecond, host: host, epoch: hosts[host].life)
-            armTick(host)
+            push(.wallSecond, host: host, epoch: hosts[host].processEpoch)
+            scheduleTick(host)
             for peer in hosts.indices where peer > host {
-                scheduleTry(
+                scheduleConnect(
                     host, peer, after: draw(link: host, peer, .zero, .milliseconds(50)))
             }
         }
         for client in clients.indices {
-            clientLinks[client].epoch = strangers
-            clientLinks[client].wakeFor = .distantFuture
-            armClient(client, clients[client].deadline)
+            clientLinks[client].epoch = lastInheritedGeneration
+            clientLinks[client].scheduledWake = .distantFuture
+            scheduleClientWake(client, clients[client].deadline)
         }
-        armStrike()
+        scheduleNextFault()
         push(.liveness, after: max(options.duration - options.settling, .zero))
     }
 }

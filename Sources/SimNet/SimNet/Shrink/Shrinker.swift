@@ -55,9 +55,9 @@ public struct Shrinker {
     /// A result of at most this many lines is not shrunk with more seeds.
     static let shortEnough = 10
     /// How many seeds to try for each large reduction, in the first and in the second round.
-    static let patience = [12, 48]
+    static let seedsPerRound = [12, 48]
     /// The maximum number of seeds to try for each small step.
-    static let mostTries = 12
+    static let maxSeeds = 12
 
     /// Returns nil if there is no property to keep, because the run holds and no other expectation
     /// comes true.
@@ -94,25 +94,25 @@ public struct Shrinker {
     /// Shrinks until nothing more can be removed, or until the limit of runs is reached.
     public mutating func run() -> Scenario {
         cutTime()
-        takeTurns()
+        runPasses()
         // A long run has many chances to fail, so a shorter one needs more seeds.
-        for seeds in Shrinker.patience where best.length > Shrinker.shortEnough {
-            while best.length > Shrinker.shortEnough, makesLeap(seeds) { takeTurns() }
+        for seeds in Shrinker.seedsPerRound where best.length > Shrinker.shortEnough {
+            while best.length > Shrinker.shortEnough, tryLargeReductions(seeds) { runPasses() }
             let usual = tries
-            tries = min(seeds, Shrinker.mostTries)
-            takeTurns()
+            tries = min(seeds, Shrinker.maxSeeds)
+            runPasses()
             tries = usual
         }
-        simplifyStrikes()
-        shrinkStrikes()
+        simplifyFaults()
+        shrinkFaults()
         return best
     }
 
-    private mutating func takeTurns() {
+    private mutating func runPasses() {
         var before: Scenario
         repeat {
             before = best
-            shrinkStrikes()
+            shrinkFaults()
             resetOptions()
             dropNodes()
             dropClients()
@@ -122,13 +122,13 @@ public struct Shrinker {
     }
 
     /// Tries large reductions, with many seeds; true if a candidate was kept.
-    private mutating func makesLeap(_ seeds: Int) -> Bool {
+    private mutating func tryLargeReductions(_ seeds: Int) -> Bool {
         pass = "leaps"
         let usual = tries
         tries = seeds
         defer { tries = usual }
-        for candidate in leaps where runs < limit {
-            if keeps(candidate) { return true }
+        for candidate in largeReductions where runs < limit {
+            if tryCandidate(candidate) { return true }
         }
         return false
     }
@@ -136,7 +136,7 @@ public struct Shrinker {
     // MARK: Trying
 
     /// Runs a candidate with a few seeds, and keeps it if it still has the property.
-    mutating func keeps(_ candidate: Scenario) -> Bool {
+    mutating func tryCandidate(_ candidate: Scenario) -> Bool {
         guard candidate != best, runs < limit else { return false }
         let candidates = (0..<min(tries, limit - runs)).map { attempt in
             var candidate = candidate
@@ -152,7 +152,7 @@ public struct Shrinker {
         defer {
             report(
                 Progress(
-                    pass: pass, runs: runs, strikes: best.plan.strikes.count, lines: best.length))
+                    pass: pass, runs: runs, strikes: best.plan.faults.count, lines: best.length))
         }
         guard let last = trials.last, wanted(last) else { return false }
         best = candidates[trials.count - 1]

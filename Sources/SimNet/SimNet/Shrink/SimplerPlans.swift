@@ -3,37 +3,37 @@ extension Plan {
     /// The plan for a smaller cluster, without faults on the removed hosts.
     func limited(to nodes: Int) -> Plan {
         var plan = self
-        plan.strikes = strikes.compactMap { strike in
-            var strike = strike
-            switch strike.act {
+        plan.faults = faults.compactMap { planned in
+            var planned = planned
+            switch planned.action {
             case .partition(let side, let noticed, let lasting):
-                let left = side.filter { $0 < nodes }
-                guard !left.isEmpty, left.count < nodes else { return nil }
-                strike.act = .partition(left, noticed: noticed, lasting: lasting)
+                let remaining = side.filter { $0 < nodes }
+                guard !remaining.isEmpty, remaining.count < nodes else { return nil }
+                planned.action = .partition(remaining, noticed: noticed, lasting: lasting)
             case .crash(let hosts, let loss, let downtime):
-                let left = hosts.filter { $0 < nodes }
-                guard !left.isEmpty else { return nil }
-                strike.act = .crash(left, loss, downtime: downtime)
+                let remaining = hosts.filter { $0 < nodes }
+                guard !remaining.isEmpty else { return nil }
+                planned.action = .crash(remaining, loss, downtime: downtime)
             default:
-                guard strike.act.hosts.allSatisfy({ $0 < nodes }) else { return nil }
+                guard planned.action.hosts.allSatisfy({ $0 < nodes }) else { return nil }
             }
-            return strike
+            return planned
         }
-        if let core = ending.core {
-            let left = core.filter { $0 < nodes }
-            plan.ending.core = left.isEmpty ? nil : left
+        if let core = finalPhase.core {
+            let remaining = core.filter { $0 < nodes }
+            plan.finalPhase.core = remaining.isEmpty ? nil : remaining
         }
-        plan.ending.rests = Array(ending.rests.prefix(nodes))
+        plan.finalPhase.conditions = Array(finalPhase.conditions.prefix(nodes))
         return plan
     }
 }
 
-extension Strike {
+extension PlannedFault {
     /// Simpler variants of this fault, each to be tried alone.
-    var simpler: [Strike] {
-        var others: [Strike] = []
-        func add(_ act: Act) { others.append(Strike(at: at, act, salt: salt)) }
-        switch act {
+    var simpler: [PlannedFault] {
+        var others: [PlannedFault] = []
+        func add(_ action: FaultAction) { others.append(PlannedFault(at: at, action, salt: salt)) }
+        switch action {
         case .partition(let side, true, let lasting):
             add(.partition(side, noticed: false, lasting: lasting))
         case .oneWay(let host, let incoming, true, let lasting):
@@ -55,23 +55,23 @@ extension Strike {
         for step in [tenth * 5, tenth] {
             let rounded = Interval(nanoseconds: (at.nanoseconds + step / 2) / step * step)
             if at.nanoseconds % step != 0, rounded > .zero {
-                others.append(Strike(at: rounded, act, salt: salt))
+                others.append(PlannedFault(at: rounded, action, salt: salt))
             }
-            if let round = act.rounded(to: step) { add(round) }
+            if let round = action.rounded(to: step) { add(round) }
         }
-        if salt != 0 { others.append(Strike(at: at, act, salt: 0)) }
+        if salt != 0 { others.append(PlannedFault(at: at, action, salt: 0)) }
         return others
     }
 }
 
-extension Act {
+extension FaultAction {
     /// The same action with its duration rounded to `step`; nil if that is round already or there
     /// is none.
-    fileprivate func rounded(to step: Int64) -> Act? {
-        func round(_ lasting: Interval?, _ act: (Interval) -> Act) -> Act? {
+    fileprivate func rounded(to step: Int64) -> FaultAction? {
+        func round(_ lasting: Interval?, _ action: (Interval) -> FaultAction) -> FaultAction? {
             guard let lasting, lasting.nanoseconds % step != 0 else { return nil }
-            let whole = (lasting.nanoseconds + step / 2) / step * step
-            return act(Interval(nanoseconds: max(step, whole)))
+            let nearest = (lasting.nanoseconds + step / 2) / step * step
+            return action(Interval(nanoseconds: max(step, nearest)))
         }
         return switch self {
         case .partition(let side, let noticed, let lasting):

@@ -45,17 +45,17 @@ public struct Trial: Equatable, Sendable {
         if needsStory {
             var run = ScenarioRun(scenario, codecs: codecs)
             let result = run.run()
-            self.init(result, isAsExpected: run.disappointments.isEmpty, at: result.simulated)
+            self.init(result, isAsExpected: run.unmetExpectations.isEmpty, at: result.simulated)
             return
         }
         var world = scenario.world(codecs: codecs)
         var decided: Interval?
-        func areHit(_ world: World) -> Bool {
+        func allMarksHit(_ world: World) -> Bool {
             marks.allSatisfy { world.statistics.marks[Int($0.rawValue)] > 0 }
         }
         if !marks.isEmpty {
-            while !areHit(world), world.advance() {}
-            if areHit(world) { decided = Interval(nanoseconds: world.now) }
+            while !allMarksHit(world), world.advance() {}
+            if allMarksHit(world) { decided = Interval(nanoseconds: world.now) }
         }
         let result = world.run()
         let isAsExpected =

@@ -13,16 +13,16 @@ public struct ClusterCheckers: Sendable {
     private(set) var states: [ReplicatedState]
     private var chat = ChatChecker()
     /// The messages of each room by number, as its host has them.
-    private var said: [UniqueID: [UInt64: ChatMessage]] = [:]
+    private var messages: [UniqueID: [UInt64: ChatMessage]] = [:]
     /// The host of each room, also of deleted ones.
     private var hosts: [UniqueID: Int] = [:]
     /// The last message of each room and mirror that was compared, by cluster.
-    private var seen: [[UniqueID: UInt64]]
+    private var lastCompared: [[UniqueID: UInt64]]
 
     package init(_ clusters: [ClusterName]) {
         self.clusters = clusters
         states = clusters.map { _ in ReplicatedState() }
-        seen = clusters.map { _ in [:] }
+        lastCompared = clusters.map { _ in [:] }
     }
 
     /// The number of client observations that were compared with others.
@@ -32,41 +32,41 @@ public struct ClusterCheckers: Sendable {
 
     /// True if a node of the cluster has applied this entry before. Call it before `applied`, to
     /// avoid copying a state needlessly.
-    package func knows(_ index: LogIndex, of cluster: Int) -> Bool {
+    package func hasApplied(_ index: LogIndex, of cluster: Int) -> Bool {
         index <= states[cluster].applied.index
     }
 
     /// A node of a cluster has applied more entries.
     package mutating func applied(_ cluster: Int, _ state: ReplicatedState) throws(Violation) {
-        guard !knows(state.applied.index, of: cluster) else { return }
+        guard !hasApplied(state.applied.index, of: cluster) else { return }
         states[cluster] = state
         for (id, room) in state.rooms.table {
             if room.host == nil { hosts[id] = cluster }
-            let next = (seen[cluster][id] ?? 0) + 1
+            let next = (lastCompared[cluster][id] ?? 0) + 1
             guard room.history.lastSequence >= next else { continue }
-            seen[cluster][id] = room.history.lastSequence
+            lastCompared[cluster][id] = room.history.lastSequence
             for message in room.history.messages(
                 from: max(next, room.history.firstSequence), limit: room.history.count)
             {
                 if room.host == nil {
-                    said[id, default: [:]][message.sequence] = message
+                    messages[id, default: [:]][message.sequence] = message
                 } else {
-                    try mirrored(message, of: id, by: cluster)
+                    try checkMirrored(message, of: id, by: cluster)
                 }
             }
         }
     }
 
-    private mutating func mirrored(
+    private mutating func checkMirrored(
         _ message: ChatMessage, of room: UniqueID, by cluster: Int
     ) throws(Violation) {
         exercised[0] += 1
-        if let original = said[room]?[message.sequence] {
+        if let original = messages[room]?[message.sequence] {
             guard original == message else {
                 throw Violation(
                     "mirror",
                     "number \(message.sequence) of room \(room) is \(message.id) in"
-                        + " \(clusters[cluster]) and \(original.id) with its host, or has other words"
+                        + " \(clusters[cluster]) and \(original.id) on its host, or has different content"
                 )
             }
             return
@@ -74,21 +74,21 @@ public struct ClusterCheckers: Sendable {
         // A node can apply a message and the deletion of its room in one step. No state shows the
         // message then, and only the mirrors can be compared.
         if let host = hosts[room], states[host].room(room) == nil {
-            said[room, default: [:]][message.sequence] = message
+            messages[room, default: [:]][message.sequence] = message
             return
         }
-        guard let host = hosts[room], seen[host][room] ?? 0 >= message.sequence else {
+        guard let host = hosts[room], lastCompared[host][room] ?? 0 >= message.sequence else {
             throw Violation(
                 "mirror",
                 "\(clusters[cluster]) has number \(message.sequence) of room \(room), and the host"
-                    + " has not")
+                    + " does not")
         }
     }
 
     // MARK: Deletions
 
     /// Checks a call in which a cluster announces the outcome of a deletion.
-    package mutating func tells(_ cluster: Int, _ call: FederationCall) throws(Violation) {
+    package mutating func checkCall(_ cluster: Int, _ call: FederationCall) throws(Violation) {
         switch call {
         case .commitDeletion(let room, let transaction, _):
             exercised[1] += 1
@@ -96,7 +96,7 @@ public struct ClusterCheckers: Sendable {
                 throw Violation(
                     "deletion",
                     "\(clusters[cluster]) says that room \(room) is deleted by \(transaction), and"
-                        + " has not decided so")
+                        + " has not decided that")
             }
         case .rollbackDeletion(let room, let transaction):
             exercised[1] += 1
@@ -104,7 +104,7 @@ public struct ClusterCheckers: Sendable {
                 throw Violation(
                     "deletion",
                     "\(clusters[cluster]) says that \(transaction) is rolled back, and has not"
-                        + " decided so")
+                        + " decided that")
             }
         case .heartbeat, .hostedRooms, .joinRoom, .leaveRoom, .forwardMessage, .messageBroadcast,
             .memberEventBroadcast, .memberDisconnected, .prepareDeletion:
@@ -114,7 +114,7 @@ public struct ClusterCheckers: Sendable {
 
     /// Checks that a room is gone from its host when a cluster tells its clients that it is
     /// deleted.
-    package mutating func ends(_ cluster: Int, _ room: UniqueID) throws(Violation) {
+    package mutating func checkDeleted(_ cluster: Int, _ room: UniqueID) throws(Violation) {
         exercised[1] += 1
         guard let host = hosts[room], states[host].room(room) != nil else { return }
         throw Violation(
@@ -134,20 +134,21 @@ public struct ClusterCheckers: Sendable {
     // MARK: End of the run
 
     /// Why the clusters do not agree on their rooms yet; nil if they do.
-    package var unsettled: String? {
-        for (place, state) in states.enumerated() {
-            let name = clusters[place]
+    package var disagreement: String? {
+        for (index, state) in states.enumerated() {
+            let name = clusters[index]
             if let (room, _) = state.rooms.deletions.first {
                 return "\(name) has not decided the deletion of \(room)"
             }
             for (peer, known) in state.clusters.table {
-                if known.isAway { return "\(name) takes \(peer) for failed" }
+                if known.isAway { return "\(name) considers \(peer) failed" }
                 if let (number, item) = known.outbox.items.first {
-                    return "\(name) has not told \(peer) number \(number): \(item)"
+                    return "\(name) has not sent \(peer) outbox item \(number): \(item)"
                 }
             }
             for (id, room) in state.rooms.table {
-                let problem = room.host == nil ? unsettledHost(place, room) : unsettled(place, room)
+                let problem =
+                    room.host == nil ? hostDisagreement(index, room) : disagreement(index, room)
                 if let problem { return "room \(id) in \(name): \(problem)" }
             }
         }
@@ -155,25 +156,25 @@ public struct ClusterCheckers: Sendable {
     }
 
     /// A room's guests from each cluster must be the users of that cluster's mirror.
-    private func unsettledHost(_ host: Int, _ room: Room) -> String? {
-        for (place, name) in clusters.enumerated() where place != host {
+    private func hostDisagreement(_ host: Int, _ room: Room) -> String? {
+        for (index, name) in clusters.enumerated() where index != host {
             let guests = states[host].services.chat.guests(of: room.id, from: name)
-            let seated = seatedUsers(of: room.id, in: place)
-            if guests != seated { return "guests \(guests) of \(name), whose users are \(seated)" }
+            let users = localUsers(of: room.id, in: index)
+            if guests != users { return "guests \(guests) of \(name), whose users are \(users)" }
         }
         return nil
     }
 
-    private func seatedUsers(of room: UniqueID, in cluster: Int) -> [String] {
+    private func localUsers(of room: UniqueID, in cluster: Int) -> [String] {
         guard let mirror = states[cluster].room(room) else { return [] }
         return mirror.members.filter { $0.value > 0 }.map { $0.key.text }
     }
 
     /// A mirror must have the members and the newest message of the room.
-    private func unsettled(_ cluster: Int, _ mirror: Room) -> String? {
+    private func disagreement(_ cluster: Int, _ mirror: Room) -> String? {
         guard let host = clusters.firstIndex(where: { $0 == mirror.host }),
             let room = states[host].room(mirror.id)
-        else { return "a mirror of a room that its host has not" }
+        else { return "a mirror of a room that its host does not have" }
         let members = states[host].members(of: mirror.id)
         let mirrored = states[cluster].members(of: mirror.id)
         if members != mirrored { return "members \(mirrored), and with the host \(members)" }
@@ -187,11 +188,11 @@ public struct ClusterCheckers: Sendable {
     /// The run is over: what clients saw must be in the remaining rooms.
     public mutating func finished() throws(Violation) {
         exercised[2] += states.reduce(0) { $0 + $1.rooms.table.count }
-        for place in states.indices {
+        for index in states.indices {
             // A deleted room counts as one whose whole history was trimmed.
-            try chat.compare(of: NodeID(UInt32(place + 1))) { room in
+            try chat.compare(of: NodeID(UInt32(index + 1))) { room in
                 hosts[room].map {
-                    states[$0].history(of: room) ?? KeptHistory(first: .max, messages: [])
+                    states[$0].history(of: room) ?? RetainedHistory(first: .max, messages: [])
                 }
             }
         }

@@ -2,7 +2,7 @@
 struct HTTPClientEnd: Sendable {
     /// Requests without a response, oldest first. As behind a proxy, those of other clients may
     /// share the connection.
-    private var asked: [(request: ClientRequest, isOthers: Bool)] = []
+    private var pending: [(request: ClientRequest, isProxied: Bool)] = []
     private var parser = HTTP1ResponseParser()
     private var isForHead = false
     /// The client has sent its last request and only reads.
@@ -26,19 +26,19 @@ struct HTTPClientEnd: Sendable {
 
     /// Pipelines a request of another client behind the same proxy, right after this client's
     /// request.
-    mutating func sendOthers(_ codecs: HTTPCodecs) -> [UInt8] {
-        let question = ClientRequest.service(.locks(.state, "another's"), request: nil)
+    mutating func pipelineProxied(_ codecs: HTTPCodecs) -> [UInt8] {
+        let request = ClientRequest.service(.locks(.state, "another's"), request: nil)
         // Images are queried with HEAD. The parser has one mode for all pending responses, so
         // nothing is pipelined after such a request.
-        guard case (let last, false)? = asked.last, case .service(let message, _) = last,
-            message.service != Images.number, let encoded = codecs.request(question)
+        guard case (let last, false)? = pending.last, case .service(let message, _) = last,
+            message.service != Images.number, let encoded = codecs.request(request)
         else { return [] }
-        asked.append((question, true))
+        pending.append((request, true))
         return encoded.encoded
     }
 
     private mutating func begin(_ request: ClientRequest, isForHead: Bool = false) {
-        asked.append((request, false))
+        pending.append((request, false))
         guard isForHead != self.isForHead else { return }
         self.isForHead = isForHead
         parser = HTTP1ResponseParser(isForHead: isForHead)
@@ -62,11 +62,11 @@ struct HTTPClientEnd: Sendable {
             if isChecked { fields.append("Upload-Checksum", "sha1 AAAAAAAAAAAAAAAAAAAAAAAAAAA=") }
             fields.append(access)
             let head = HTTPRequest(method: .patch, target: "/images/\(id)", fields: fields)
-            return (head.head, [.images(.wantsPiece(200))])
+            return (head.head, [.images(.readyForPiece(200))])
         case .piece(let bytes, _):
             guard isUploading else { return ([], []) }
             let chunk = Array("\(String(bytes.count, radix: 16))\r\n".utf8) + bytes + [13, 10]
-            return (chunk, [.images(.wantsPiece(200))])
+            return (chunk, [.images(.readyForPiece(200))])
         case .finish:
             guard isUploading else { return ([], []) }
             isUploading = false
@@ -83,55 +83,57 @@ struct HTTPClientEnd: Sendable {
     // MARK: Responses
 
     /// A response that a correct node would not send.
-    struct Surprise: Error {
+    struct UnexpectedResponse: Error {
         let text: String
     }
 
     /// Consumes bytes from the node, and returns the client's answer once it is complete.
     mutating func receive(
         _ bytes: [UInt8], _ codecs: HTTPCodecs
-    ) throws(Surprise) -> ServerMessage? {
+    ) throws(UnexpectedResponse) -> ServerMessage? {
         parser.feed(bytes)
-        var own: ServerMessage?
+        var result: ServerMessage?
         while let response = try next() {
-            guard !asked.isEmpty else {
-                throw Surprise(text: "\(response.status.code) answers nothing")
+            guard !pending.isEmpty else {
+                throw UnexpectedResponse(text: "response \(response.status.code) has no request")
             }
-            let (request, isOthers) = asked.removeFirst()
+            let (request, isProxied) = pending.removeFirst()
             let answer = try answer(response, to: request, codecs)
-            if !isOthers { own = answer }
-            if isOthers, access != nil, case .answered = answer {
-                throw Surprise(text: "a caller without a token gets \(answer)")
+            if !isProxied { result = answer }
+            if isProxied, access != nil, case .answered = answer {
+                throw UnexpectedResponse(text: "a caller without a token gets \(answer)")
             }
-            if case .answered(let message) = answer, isOthers, message.key != "another's" {
-                throw Surprise(text: "another client gets \(message)")
+            if case .answered(let message) = answer, isProxied, message.key != "another's" {
+                throw UnexpectedResponse(text: "another client gets \(message)")
             }
         }
-        return own
+        return result
     }
 
-    private mutating func next() throws(Surprise) -> HTTPResponse? {
+    private mutating func next() throws(UnexpectedResponse) -> HTTPResponse? {
         do throws(HTTP1Error) { return try parser.next() } catch {
-            throw Surprise(text: "a response is \(error)")
+            throw UnexpectedResponse(text: "cannot parse a response: \(error)")
         }
     }
 
     private func answer(
-        _ response: HTTPResponse, to asked: ClientRequest, _ codecs: HTTPCodecs
-    ) throws(Surprise) -> ServerMessage {
+        _ response: HTTPResponse, to request: ClientRequest, _ codecs: HTTPCodecs
+    ) throws(UnexpectedResponse) -> ServerMessage {
         if let answer = response.fields[HostCodec.answerField] {
             guard let bytes = Base64.decode(answer.utf8),
                 let message = try? ServiceMessage(decoding: bytes)
-            else { throw Surprise(text: "an answer cannot be read") }
+            else { throw UnexpectedResponse(text: "an answer cannot be read") }
             return .answered(message)
         }
-        if case .images(let step) = asked { return .images(try reply(response, to: step, codecs)) }
+        if case .images(let step) = request {
+            return .images(try reply(response, to: step, codecs))
+        }
         guard let error = codecs.error(response) else {
-            throw Surprise(
-                text: "\(asked) gets \(response.status.code): "
+            throw UnexpectedResponse(
+                text: "\(request) gets \(response.status.code): "
                     + String(decoding: response.body, as: UTF8.self))
         }
-        switch asked {
+        switch request {
         case .service(let message, _), .watch(let message, _, _):
             return .serviceFailed(service: message.service, key: message.key, error)
         case .openSession, .chat, .images: return .failed(error)
@@ -140,20 +142,20 @@ struct HTTPClientEnd: Sendable {
 
     private func reply(
         _ response: HTTPResponse, to step: ImageRequest, _ codecs: HTTPCodecs
-    ) throws(Surprise) -> ImageReply {
+    ) throws(UnexpectedResponse) -> ImageReply {
         let offset = response.fields["upload-offset"].flatMap { UInt64($0) }
         switch (response.status.code, offset) {
         case (204, let offset?):
-            return .safe(offset, isWhole: response.fields["upload-expires"] == nil)
-        case (409, let offset?): return .elsewhere(offset)
-        case (404, _): return .absent
+            return .safe(offset, isComplete: response.fields["upload-expires"] == nil)
+        case (409, let offset?): return .wrongOffset(offset)
+        case (404, _): return .notFound
         case (200, _), (206, _): return .bytes(response.body)
         case (416, _): return .failed(.invalidRequest)
         // The checksum did not match, and the node discarded the bytes.
         case (460, _): return .failed(.invalidContent)
         default:
             guard let error = codecs.error(response) else {
-                throw Surprise(text: "\(step) gets \(response.status.code)")
+                throw UnexpectedResponse(text: "\(step) gets \(response.status.code)")
             }
             return .failed(error)
         }

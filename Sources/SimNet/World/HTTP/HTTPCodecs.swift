@@ -4,7 +4,7 @@ public struct HTTPCodecs: Sendable {
     /// Encodes a client's request; nil if HTTP cannot express it.
     var request: @Sendable (ClientRequest) -> HTTPRequest?
     /// Routes a request on the node.
-    var errand: @Sendable (HTTPRequest) -> (HTTPErrand, HTTPSubject)
+    var route: @Sendable (HTTPRequest) -> (HTTPAction, HTTPSubject)
     /// Encodes a service's answer.
     var response: @Sendable (ServiceMessage, ServiceRequest) -> HTTPResponse
     var problem: @Sendable (HTTPProblem) -> HTTPResponse
@@ -15,13 +15,13 @@ public struct HTTPCodecs: Sendable {
     /// All functions must be pure.
     public init(
         request: @escaping @Sendable (ClientRequest) -> HTTPRequest?,
-        errand: @escaping @Sendable (HTTPRequest) -> (HTTPErrand, HTTPSubject),
+        route: @escaping @Sendable (HTTPRequest) -> (HTTPAction, HTTPSubject),
         response: @escaping @Sendable (ServiceMessage, ServiceRequest) -> HTTPResponse,
         problem: @escaping @Sendable (HTTPProblem) -> HTTPResponse,
         error: @escaping @Sendable (HTTPResponse) -> RequestError?
     ) {
         self.request = request
-        self.errand = errand
+        self.route = route
         self.response = response
         self.problem = problem
         self.error = error
@@ -31,7 +31,7 @@ public struct HTTPCodecs: Sendable {
 /// The codec of the host's end of a simulated HTTP connection.
 struct HostCodec: ConversationCodec {
     let codecs: HTTPCodecs
-    let wantsTokens: Bool
+    let requiresTokens: Bool
     let backup = Backup()
     var hasLeader: Bool { true }
     var mayListRooms: Bool { true }
@@ -44,10 +44,10 @@ struct HostCodec: ConversationCodec {
     /// tokens.
     static let accessField = "Access"
 
-    func errand(of request: HTTPRequest) -> (HTTPErrand, HTTPSubject, Access?) {
-        let (errand, subject) = codecs.errand(request)
+    func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?) {
+        let (action, subject) = codecs.route(request)
         let field = request.fields[Self.accessField].flatMap { Base64.decode($0.utf8) }
-        return (errand, subject, field.flatMap { try? Access(decoding: $0) })
+        return (action, subject, field.flatMap { try? Access(decoding: $0) })
     }
 
     func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse {

@@ -5,7 +5,7 @@ struct HTTPServerEnd: Sendable {
     var outbox = Outbox<ConversationEffect>()
     var isPerforming = false
     /// The deadline for which a tick is scheduled.
-    var tickFor = Instant.distantFuture
+    var scheduledTick = Instant.distantFuture
     /// The host has received the end of the client's stream.
     var hasEnded = false
 }
@@ -22,15 +22,15 @@ extension World {
             let access = drawAccess(client, clientLinks[client].host)
             clientLinks[client].http?.access = access
         }
-        guard let (said, replies) = clientLinks[client].http?.send(request, codecs) else {
-            return fail("codec", "a client cannot say over HTTP: \(request)")
+        guard let (encoded, replies) = clientLinks[client].http?.send(request, codecs) else {
+            return fail("codec", "a client cannot send over HTTP: \(request)")
         }
-        var bytes = said
+        var bytes = encoded
         let isImage = if case .images = request { true } else { false }
         if !isImage, clientLinks[client].prng.chance(1, in: 4) {
-            bytes += clientLinks[client].http?.sendOthers(codecs) ?? []
+            bytes += clientLinks[client].http?.pipelineProxied(codecs) ?? []
         }
-        for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
             push(
                 .clientBytes, at: arrivalAtHost(client), host: clientLinks[client].host,
                 other: client, payload: segments.put(segment), epoch: clientLinks[client].epoch)
@@ -50,7 +50,7 @@ extension World {
         }
         // Some leave the response unread for a while.
         if phase == .chaos, clientLinks[client].prng.chance(1, in: 40) {
-            clientLinks[client].reads = false
+            clientLinks[client].isReading = false
             push(
                 .clientDrain, after: draw(client: client, .milliseconds(1), .seconds(3)),
                 other: client, epoch: clientLinks[client].epoch)
@@ -58,13 +58,13 @@ extension World {
     }
 
     mutating func receiveResponse(_ bytes: [UInt8], _ client: Int) {
-        guard clientLinks[client].reads else {
+        guard clientLinks[client].isReading else {
             clientLinks[client].unread += bytes
             clientLinks[client].waitingBytes += bytes.count
-            return reportWaiting(client)
+            return reportBacklog(client)
         }
         guard let codecs = codecs?.http else { return }
-        do throws(HTTPClientEnd.Surprise) {
+        do throws(HTTPClientEnd.UnexpectedResponse) {
             guard let answer = try clientLinks[client].http?.receive(bytes, codecs) else { return }
             stepClient(client, .message(answer))
         } catch {
@@ -74,11 +74,11 @@ extension World {
 
     /// The client resumes reading.
     mutating func drainResponse(_ client: Int) {
-        clientLinks[client].reads = true
+        clientLinks[client].isReading = true
         let bytes = clientLinks[client].unread
         clientLinks[client].unread = []
         clientLinks[client].waitingBytes = 0
-        reportWaiting(client)
+        reportBacklog(client)
         if !bytes.isEmpty { receiveResponse(bytes, client) }
     }
 
@@ -91,7 +91,7 @@ extension World {
         limits.maximumUnreadBytes = 200 << Int(connection.generation % 4)
         hosts[host].http[connection] = HTTPServerEnd(
             conversation: Conversation(kind: .http, limits: limits, at: Instant(nanoseconds: now)))
-        armHTTP(connection, host)
+        scheduleHTTPTick(connection, host)
     }
 
     /// Handles an event at the host's end of an HTTP connection; false if there is no such
@@ -108,15 +108,15 @@ extension World {
             hosts[host].http[connection]?.hasEnded = true
             stepHTTP(connection, host, .edge(end.hasEnded ? .reset : .endOfStream))
         case .backlog:
-            if isCurrent { clientLinks[client].reports = false }
+            if isCurrent { clientLinks[client].isBacklogScheduled = false }
             let unread = isCurrent ? clientLinks[client].waitingBytes : 0
             stepHTTP(connection, host, .unread(bytes: unread))
-        case .edgeTick where event.payload == hosts[host].life:
-            hosts[host].http[connection]?.tickFor = .distantFuture
-            if let due = end.conversation.standing.deadline, due.nanoseconds <= now {
+        case .edgeTick where event.payload == hosts[host].processEpoch:
+            hosts[host].http[connection]?.scheduledTick = .distantFuture
+            if let due = end.conversation.status.deadline, due.nanoseconds <= now {
                 stepHTTP(connection, host, .edge(.tick))
             } else {
-                armHTTP(connection, host)
+                scheduleHTTPTick(connection, host)
             }
         default: break
         }
@@ -128,45 +128,46 @@ extension World {
         guard let codecs = codecs?.http, var end = hosts[host].http[connection] else { return }
         end.conversation.step(
             event, at: Instant(nanoseconds: now),
-            by: HostCodec(codecs: codecs, wantsTokens: options.load.tokens), into: &end.outbox)
-        let isInner = end.isPerforming
+            by: HostCodec(codecs: codecs, requiresTokens: options.load.tokens), into: &end.outbox)
+        let isReentrant = end.isPerforming
         end.isPerforming = true
         hosts[host].http[connection] = end
         // In a reentrant call, the loop of the outer call performs the new effects.
-        guard !isInner else { return }
-        var place = 0
+        guard !isReentrant else { return }
+        var index = 0
         while verdict == nil, let effects = hosts[host].http[connection]?.outbox.effects,
-            place < effects.count
+            index < effects.count
         {
-            perform(effects[place], connection, host)
-            place += 1
+            perform(effects[index], connection, host)
+            index += 1
         }
         guard var end = hosts[host].http[connection] else { return }
         statistics.count(end.outbox.marks)
         end.outbox.removeAll()
         end.isPerforming = false
-        hosts[host].http[connection] = end.conversation.standing.isOver ? nil : end
+        hosts[host].http[connection] = end.conversation.status.isFinished ? nil : end
         let client = Int(connection.slot)
-        if end.conversation.standing.isOver, hosts[host].connected[client] == connection.generation
+        if end.conversation.status.isFinished,
+            hosts[host].connected[client] == connection.generation
         {
             hosts[host].connected[client] = 0
         }
-        if end.conversation.standing.awaitsReading {
+        if end.conversation.status.wantsFlushReport {
             push(
                 .backlog, after: draw(client: client, .microseconds(10), .milliseconds(1)),
                 host: host, other: client, epoch: connection.generation)
         }
-        armHTTP(connection, host)
+        scheduleHTTPTick(connection, host)
     }
 
-    private mutating func armHTTP(_ connection: ConnectionID, _ host: Int) {
-        guard let end = hosts[host].http[connection], let due = end.conversation.standing.deadline,
-            due < end.tickFor
+    private mutating func scheduleHTTPTick(_ connection: ConnectionID, _ host: Int) {
+        guard let end = hosts[host].http[connection], let due = end.conversation.status.deadline,
+            due < end.scheduledTick
         else { return }
-        hosts[host].http[connection]?.tickFor = due
+        hosts[host].http[connection]?.scheduledTick = due
         push(
             .edgeTick, at: max(now, due.nanoseconds), host: host, other: Int(connection.slot),
-            payload: hosts[host].life, epoch: connection.generation)
+            payload: hosts[host].processEpoch, epoch: connection.generation)
     }
 
     private mutating func perform(
@@ -177,7 +178,7 @@ extension World {
         switch effect {
         case .connected: post(.toNode(.connected(connection)), host)
         case .access(let access): post(.toNode(.access(connection, access, lasts: false)), host)
-        case .ask(let request): post(.toNode(.request(connection, request)), host)
+        case .sendRequest(let request): post(.toNode(.request(connection, request)), host)
         case .piece(let bytes):
             let piece = ImageRequest.piece(bytes, hash: imageHash(of: bytes))
             post(.toNode(.request(connection, .images(piece))), host)
@@ -186,14 +187,14 @@ extension World {
             stepHTTP(connection, host, .verified(!clientLinks[client].prng.chance(1, in: 4)))
         case .disconnected: post(.toNode(.disconnected(connection)), host)
         case .edge(.write(let bytes)): sendHTTP(bytes, connection, host)
-        case .edge(.disconnect), .edge(.endOutput), .cut:
+        case .edge(.disconnect), .edge(.endOutput), .abort:
             guard clientLinks[client].epoch == connection.generation else { return }
             push(
                 .clientClosed, at: arrivalAtClient(client), other: client,
                 epoch: connection.generation)
         // A timeout is legitimate, because the request's bytes may have been delayed.
         case .edge(.refused(.requestTimeout)): break
-        case .backlog, .inquire, .edge:
+        case .backlog, .queryNode, .edge:
             fail("codec", "a well-behaved client is answered with \(effect)")
         }
     }
@@ -205,7 +206,7 @@ extension World {
                 .clientGone, after: draw(client: client, .microseconds(100), .milliseconds(5)),
                 host: host, other: client, epoch: connection.generation)
         }
-        for segment in World.cut(bytes, &clientLinks[client].prng, &statistics) {
+        for segment in World.split(bytes, &clientLinks[client].prng, &statistics) {
             push(
                 .serverBytes, at: arrivalAtClient(client), other: client,
                 payload: segments.put(segment), epoch: connection.generation)

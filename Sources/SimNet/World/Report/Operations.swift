@@ -24,17 +24,17 @@ struct Operations: Sendable {
     }
 
     /// Identifies an operation that waits for its answer.
-    private struct Name: Hashable, Sendable {
+    private struct Key: Hashable, Sendable {
         var client: Int
         var text: String
     }
 
     /// In order of invocation.
     private(set) var all: [Operation] = []
-    private var open: [Name: Int] = [:]
+    private var open: [Key: Int] = [:]
     /// Per client, the pending operations that are matched to answers by kind and order: all except
     /// service requests and chat messages.
-    private var others: [[(kind: String, operation: Int)]] = []
+    private var unnamed: [[(kind: String, operation: Int)]] = []
 
     /// A client recorded an observation.
     mutating func observe(
@@ -42,18 +42,18 @@ struct Operations: Sendable {
     ) {
         switch observation {
         case .invoked(let operation, let request):
-            begin(Name(client: client, text: "op\(operation)"), "\(request)", host, now)
+            begin(Key(client: client, text: "op\(operation)"), "\(request)", host, now)
         case .returned(let operation, let answer):
             end(
-                Name(client: client, text: "op\(operation)"), answer == nil ? .refused : .done,
+                Key(client: client, text: "op\(operation)"), answer == nil ? .refused : .done,
                 answer.map { "\($0)" } ?? "surely not done", now)
         case .abandoned(let operation):
-            end(Name(client: client, text: "op\(operation)"), .unknown, "given up", now)
+            end(Key(client: client, text: "op\(operation)"), .unknown, "given up", now)
         case .submitted(let room, let id):
             begin(
-                Name(client: client, text: id), "send \(id) to \(ReportText.text(room))", host, now)
+                Key(client: client, text: id), "send \(id) to \(ReportText.text(room))", host, now)
         case .acknowledged(_, let id, _, let sequence):
-            end(Name(client: client, text: id), .done, "acknowledged as #\(sequence)", now)
+            end(Key(client: client, text: id), .done, "acknowledged as #\(sequence)", now)
         case .refused, .joined, .received, .detached: break
         }
     }
@@ -71,8 +71,8 @@ struct Operations: Sendable {
         case .chat(.deleteRoom): kind = "delete"
         case .chat(.sendMessage), .chat(.call), .service, .watch, .images: return
         }
-        while others.count <= client { others.append([]) }
-        others[client].append((kind, all.count))
+        while unnamed.count <= client { unnamed.append([]) }
+        unnamed[client].append((kind, all.count))
         all.append(
             Operation(
                 client: client, invoked: now, text: ReportText.text(request), host: host))
@@ -95,13 +95,13 @@ struct Operations: Sendable {
         case .chat(.leaveFailed(_, let error)): answer(client, "leave", outcome(error), text, now)
         case .sessionOpened: answer(client, "session", .done, text, now)
         case .failed(let error):
-            if let first = others.indices.contains(client) ? others[client].first : nil {
+            if let first = unnamed.indices.contains(client) ? unnamed[client].first : nil {
                 answer(client, first.kind, outcome(error), text, now)
             }
         case .chat(.messageFailed(_, let id, let error, _)):
             // The operation stays open, because the client may retry and still get an
             // acknowledgement.
-            guard let id, let found = open[Name(client: client, text: id)] else { return }
+            guard let id, let found = open[Key(client: client, text: id)] else { return }
             finish(found, outcome(error), "\(error)", now)
         case .chat(.deletionBegun), .chat(.roomDeleted), .chat(.messageSent), .chat(.newMessage),
             .chat(.memberJoined), .chat(.memberLeft),
@@ -112,32 +112,32 @@ struct Operations: Sendable {
 
     /// A client lost its connection, so its pending requests will not be answered.
     mutating func disconnected(_ client: Int, at now: Int64) {
-        guard others.indices.contains(client) else { return }
-        for other in others[client] {
+        guard unnamed.indices.contains(client) else { return }
+        for other in unnamed[client] {
             finish(other.operation, .unknown, "connection lost", now)
         }
-        others[client].removeAll()
+        unnamed[client].removeAll()
     }
 
-    private mutating func begin(_ name: Name, _ text: String, _ host: Int, _ now: Int64) {
-        open[name] = all.count
-        all.append(Operation(client: name.client, invoked: now, text: text, host: host))
+    private mutating func begin(_ key: Key, _ text: String, _ host: Int, _ now: Int64) {
+        open[key] = all.count
+        all.append(Operation(client: key.client, invoked: now, text: text, host: host))
     }
 
     private mutating func end(
-        _ name: Name, _ outcome: Outcome, _ result: String, _ now: Int64
+        _ key: Key, _ outcome: Outcome, _ result: String, _ now: Int64
     ) {
-        guard let found = open.removeValue(forKey: name) else { return }
+        guard let found = open.removeValue(forKey: key) else { return }
         finish(found, outcome, result, now)
     }
 
     private mutating func answer(
         _ client: Int, _ kind: String, _ outcome: Outcome, _ result: String, _ now: Int64
     ) {
-        guard others.indices.contains(client),
-            let place = others[client].firstIndex(where: { $0.kind == kind })
+        guard unnamed.indices.contains(client),
+            let index = unnamed[client].firstIndex(where: { $0.kind == kind })
         else { return }
-        finish(others[client].remove(at: place).operation, outcome, result, now)
+        finish(unnamed[client].remove(at: index).operation, outcome, result, now)
     }
 
     private mutating func finish(

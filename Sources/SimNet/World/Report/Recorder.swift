@@ -138,8 +138,8 @@ struct Recorder: Sendable {
     private var duplicates: UInt64 = 0
     private var expectsCopy = false
     /// Per node, the writes that it does not know to be durable yet.
-    var waiting: [[Int]]
-    var eyes: RecorderEyes
+    var pendingWrites: [[Int]]
+    var lastObserved: LastObservedState
 
     init(nodes: Int, clients: Int) {
         self.nodes = nodes
@@ -147,8 +147,8 @@ struct Recorder: Sendable {
         unflushed = Array(repeating: 0, count: nodes * nodes)
         requests = Array(repeating: [], count: clients)
         replies = Array(repeating: [], count: clients)
-        waiting = Array(repeating: [], count: nodes)
-        eyes = RecorderEyes(nodes: nodes)
+        pendingWrites = Array(repeating: [], count: nodes)
+        lastObserved = LastObservedState(nodes: nodes)
     }
 
     /// Returns the index of a string in `strings`, adding it if it is new.
@@ -184,7 +184,7 @@ struct Recorder: Sendable {
     }
 
     /// The message in this slot is delivered or lost.
-    mutating func take(slot: UInt32, _ fate: Fate, at now: Int64) {
+    mutating func finish(slot: UInt32, _ fate: Fate, at now: Int64) {
         guard slots.indices.contains(Int(slot)), slots[Int(slot)] >= 0 else { return }
         end(slots[Int(slot)], fate, at: now)
         slots[Int(slot)] = -1
@@ -249,7 +249,7 @@ struct Recorder: Sendable {
     // MARK: Client messages
 
     /// A client sends a request.
-    mutating func ask(
+    mutating func requestSent(
         _ client: Int, _ host: Int, _ epoch: UInt32, _ request: ClientRequest, at now: Int64
     ) {
         requests[client].append((messages.count, epoch, request))
@@ -261,7 +261,9 @@ struct Recorder: Sendable {
 
     /// A node receives a client's request. Earlier requests of that client that are still in flight
     /// were lost.
-    mutating func asked(_ connection: ConnectionID, _ request: ClientRequest, at now: Int64) {
+    mutating func requestReceived(
+        _ connection: ConnectionID, _ request: ClientRequest, at now: Int64
+    ) {
         let client = Int(connection.slot)
         guard requests.indices.contains(client) else { return }
         requests[client].removeAll { $0.epoch < connection.generation }
@@ -274,7 +276,7 @@ struct Recorder: Sendable {
     }
 
     /// A node sends a message to a client.
-    mutating func reply(
+    mutating func replySent(
         _ host: Int, _ connection: ConnectionID, _ message: ServerMessage, isFanOut: Bool,
         at now: Int64
     ) {
@@ -288,7 +290,9 @@ struct Recorder: Sendable {
     }
 
     /// A client receives a message.
-    mutating func replied(_ client: Int, _ epoch: UInt32, _ message: ServerMessage, at now: Int64) {
+    mutating func replyReceived(
+        _ client: Int, _ epoch: UInt32, _ message: ServerMessage, at now: Int64
+    ) {
         replies[client].removeAll { $0.epoch < epoch }
         let found =
             replies[client].firstIndex { $0.reply == message }

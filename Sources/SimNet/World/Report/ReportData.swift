@@ -9,11 +9,11 @@ extension World {
     ///   - commit: the commit of the sources.
     ///   - template: the page, with `@data@` as the placeholder for the data.
     public func reportPage(command: String, commit: String, template: [UInt8]) -> [UInt8] {
-        let mark = Array("@data@".utf8)
-        let place = template.indices.first { template[$0...].starts(with: mark) }
-        guard let place else { preconditionFailure("the page has no place for the run") }
+        let placeholder = Array("@data@".utf8)
+        let offset = template.indices.first { template[$0...].starts(with: placeholder) }
+        guard let offset else { preconditionFailure("the template has no @data@ placeholder") }
         var data = ReportData(self, command: command, commit: commit)
-        return template[..<place] + data.json() + template[(place + mark.count)...]
+        return template[..<offset] + data.json() + template[(offset + placeholder.count)...]
     }
 }
 
@@ -23,17 +23,17 @@ extension World {
 /// in `strings`, and referenced by index. Equal runs give equal bytes.
 struct ReportData {
     private let world: World
-    private var book: Recorder
+    private var recorder: Recorder
     private let command: String
     private let commit: String
 
     /// The world must have a recorder.
     init(_ world: World, command: String, commit: String) {
-        guard let book = world.recorder else {
+        guard let recorder = world.recorder else {
             preconditionFailure("the world was not recorded")
         }
         self.world = world
-        self.book = book
+        self.recorder = recorder
         self.command = command
         self.commit = commit
     }
@@ -41,39 +41,39 @@ struct ReportData {
     mutating func json() -> [UInt8] {
         var json = JSONWriter()
         json.beginObject()
-        head(&json)
+        header(&json)
         messages(&json)
-        json.rows("spans", book.spans) {
+        json.rows("spans", recorder.spans) {
             [
                 micro($0.time), $0.host, $0.status, Int($0.role.rawValue), Int($0.term),
                 Int($0.leader), Int($0.boot),
             ]
         }
-        json.rows("bars", book.bars) {
+        json.rows("bars", recorder.bars) {
             [Int($0.kind.rawValue), $0.host, micro($0.start), micro($0.end), Int($0.text)]
         }
-        json.rows("writes", book.writes) {
+        json.rows("writes", recorder.writes) {
             [$0.host, micro($0.start), micro($0.end), $0.isSnapshot ? 1 : 0, Int($0.text)]
         }
-        json.rows("progress", book.progress) {
+        json.rows("progress", recorder.progress) {
             [micro($0.time), $0.host, $0.isApply ? 1 : 0, Int($0.index)]
         }
-        json.rows("moments", book.moments) {
+        json.rows("moments", recorder.moments) {
             [micro($0.time), $0.host, Int($0.kind.rawValue), Int($0.value), Int($0.text)]
         }
-        json.rows("operations", book.operations.all) {
+        json.rows("operations", recorder.operations.all) {
             [
                 $0.client, micro($0.invoked), micro($0.returned), Int($0.outcome.rawValue),
-                $0.host, Int(book.intern($0.text)), Int(book.intern($0.result)),
+                $0.host, Int(recorder.intern($0.text)), Int(recorder.intern($0.result)),
             ]
         }
         // Written last, because encoding the operations interns more strings.
-        json.list("strings", book.strings)
+        json.list("strings", recorder.strings)
         json.endObject()
         return json.bytes
     }
 
-    private func head(_ json: inout JSONWriter) {
+    private func header(_ json: inout JSONWriter) {
         let result = world.result
         json.field("seed", "\(world.seed)")
         json.field("options", ScriptSafeString("\(world.options)"))
@@ -96,8 +96,8 @@ struct ReportData {
                 }
             })
         json.field("end", micro(world.now))
-        json.field("settled", micro(book.settled))
-        json.field("events", Int(book.steps))
+        json.field("settled", micro(recorder.settled))
+        json.field("events", Int(recorder.steps))
         json.field("digest", String(result.digest, radix: 16))
         let faults = Fault.allCases.map { ("\($0)", result.statistics.faults[Int($0.rawValue)]) }
         json.counts("counts", faults.filter { $0.1 > 0 })
@@ -116,18 +116,18 @@ struct ReportData {
         var last = 0
         json.key("messages")
         json.beginObject()
-        json.column("t", book.messages) { message in
+        json.column("t", recorder.messages) { message in
             defer { last = micro(message.sent) }
             return micro(message.sent) - last
         }
-        json.column("d", book.messages) { $0.ended < 0 ? -1 : micro($0.ended) - micro($0.sent) }
-        json.column("p", book.messages) { $0.from * 256 + $0.to }
-        json.column("k", book.messages) {
+        json.column("d", recorder.messages) { $0.ended < 0 ? -1 : micro($0.ended) - micro($0.sent) }
+        json.column("p", recorder.messages) { $0.from * 256 + $0.to }
+        json.column("k", recorder.messages) {
             Recorder.kinds.firstIndex(of: $0.kind)! * 16 + Int($0.fate.rawValue) * 2
                 + ($0.isCopy ? 1 : 0)
         }
-        json.column("r", book.messages) { Int($0.term) }
-        json.column("s", book.messages) { Int($0.text) }
+        json.column("r", recorder.messages) { Int($0.term) }
+        json.column("s", recorder.messages) { Int($0.text) }
         json.endObject()
     }
 

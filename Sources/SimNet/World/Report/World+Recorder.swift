@@ -2,17 +2,17 @@
 extension World {
     /// Starts to record the run for a report.
     public mutating func beginRecording() {
-        var book = Recorder(nodes: hosts.count, clients: clients.count)
-        book.look(at: self, -1)
-        recorder = book
+        var recording = Recorder(nodes: hosts.count, clients: clients.count)
+        recording.inspect(at: self, -1)
+        recorder = recording
     }
 
     /// Called after each event.
-    mutating func recordTurn(_ event: Scheduled) {
-        guard var book = recorder.take() else { return }
+    mutating func recordEvent(_ event: Scheduled) {
+        guard var recording = recorder.take() else { return }
         let isOfHost = event.kind.isForHost || event.kind == .wake
-        book.look(at: self, isOfHost ? Int(event.host) : -1)
-        recorder = book
+        recording.inspect(at: self, isOfHost ? Int(event.host) : -1)
+        recorder = recording
     }
 
     /// A message to a peer is scheduled to arrive.
@@ -30,19 +30,20 @@ extension World {
 
     /// A node handled an event; its effects are about to be performed.
     mutating func recordStep(_ host: Int, _ event: NodeEvent, _ effects: [NodeEffect]) {
-        guard var book = recorder.take() else { return }
-        defer { recorder = book }
-        book.steps += 1
+        guard var recording = recorder.take() else { return }
+        defer { recorder = recording }
+        recording.steps += 1
         switch event {
-        case .request(let connection, let request): book.asked(connection, request, at: now)
-        case .persisted(let token): book.written(host, token, isSnapshot: false, at: now)
-        case .snapshotSaved(let token): book.written(host, token, isSnapshot: true, at: now)
-        case .peerUp(let peer): book.tell(host, .link, "link to \(peer) is up", at: now)
-        case .peerDown(let peer): book.tell(host, .link, "link to \(peer) is down", at: now)
-        case .drain: book.tell(host, .told, "is drained", at: now)
+        case .request(let connection, let request):
+            recording.requestReceived(connection, request, at: now)
+        case .persisted(let token): recording.written(host, token, isSnapshot: false, at: now)
+        case .snapshotSaved(let token): recording.written(host, token, isSnapshot: true, at: now)
+        case .peerUp(let peer): recording.record(host, .link, "link to \(peer) is up", at: now)
+        case .peerDown(let peer): recording.record(host, .link, "link to \(peer) is down", at: now)
+        case .drain: recording.record(host, .told, "is drained", at: now)
         case .transfer(let target):
-            let whom = target.map { "\($0)" } ?? "the best member"
-            book.tell(host, .told, "is to hand over to \(whom)", at: now)
+            let recipient = target.map { "\($0)" } ?? "the best member"
+            recording.record(host, .told, "is to hand over to \(recipient)", at: now)
         case .tick, .peer, .called, .connected, .disconnected, .backlog, .wallClock, .imageFile,
             .found, .access:
             break
@@ -50,23 +51,24 @@ extension World {
         for effect in effects {
             switch effect {
             case .persist(let write, let token):
-                book.write(host, token, isSnapshot: false, Trace.text(write), at: now)
+                recording.write(host, token, isSnapshot: false, Trace.text(write), at: now)
             case .saveSnapshot(let snapshot, let token):
                 let text = "snapshot at \(snapshot.point.index.rawValue), \(snapshot.size) bytes"
-                book.write(host, token, isSnapshot: true, text, at: now)
+                recording.write(host, token, isSnapshot: true, text, at: now)
             case .reply(let connection, let message):
-                recordReply(host, connection, message, isFanOut: false, &book)
+                recordReply(host, connection, message, isFanOut: false, &recording)
             case .deliver(let connections, let message):
                 for connection in connections {
-                    recordReply(host, connection, message, isFanOut: true, &book)
+                    recordReply(host, connection, message, isFanOut: true, &recording)
                 }
             case .close(let connection, let reason):
-                book.tell(host, .told, "closes client \(connection.slot): \(reason)", at: now)
+                recording.record(
+                    host, .told, "closes client \(connection.slot): \(reason)", at: now)
             case .note(.roleChanged): break
-            case .note(let note): book.tell(host, .told, "\(note)", at: now)
-            case .halt(let reason): book.tell(host, .told, "halts: \(reason)", at: now)
+            case .note(let note): recording.record(host, .told, "\(note)", at: now)
+            case .halt(let reason): recording.record(host, .told, "halts: \(reason)", at: now)
             case .call(_, let cluster, let call, _):
-                book.tell(host, .told, "asks \(cluster): \(call)", at: now)
+                recording.record(host, .told, "asks \(cluster): \(call)", at: now)
             case .send, .compactLog, .abandonCall, .imageFile: break
             }
         }
@@ -74,37 +76,37 @@ extension World {
 
     private func recordReply(
         _ host: Int, _ connection: ConnectionID, _ message: ServerMessage, isFanOut: Bool,
-        _ book: inout Recorder
+        _ recording: inout Recorder
     ) {
         let client = Int(connection.slot)
         guard clientLinks.indices.contains(client),
             hosts[host].connected[client] == connection.generation,
             clientLinks[client].epoch == connection.generation
         else { return }
-        book.reply(host, connection, message, isFanOut: isFanOut, at: now)
+        recording.replySent(host, connection, message, isFanOut: isFanOut, at: now)
     }
 
     /// A client handled an event; its effects are about to be performed.
     mutating func recordClient(_ client: Int, _ event: ClientEvent, _ effects: [ClientEffect]) {
-        guard var book = recorder.take() else { return }
-        defer { recorder = book }
+        guard var recording = recorder.take() else { return }
+        defer { recorder = recording }
         let link = clientLinks[client]
         switch event {
         case .message(let message):
-            book.replied(client, link.epoch, message, at: now)
-            book.operations.message(client, message, at: now)
-        case .disconnected: book.operations.disconnected(client, at: now)
+            recording.replyReceived(client, link.epoch, message, at: now)
+            recording.operations.message(client, message, at: now)
+        case .disconnected: recording.operations.disconnected(client, at: now)
         case .wake, .connected, .quiesce, .order: break
         }
         for effect in effects {
             switch effect {
             case .request(let request):
                 guard link.state == .open else { continue }
-                book.ask(client, link.host, link.epoch, request, at: now)
-                book.operations.request(client, request, host: link.host, at: now)
+                recording.requestSent(client, link.host, link.epoch, request, at: now)
+                recording.operations.request(client, request, host: link.host, at: now)
             case .record(let observation):
-                book.operations.observe(client, observation, host: link.host, at: now)
-            case .disconnect: book.operations.disconnected(client, at: now)
+                recording.operations.observe(client, observation, host: link.host, at: now)
+            case .disconnect: recording.operations.disconnected(client, at: now)
             case .connect, .pauseReading: break
             }
         }
@@ -113,7 +115,7 @@ extension World {
 
 extension Recorder {
     /// Records a moment at a node, or at the world if `host` is -1.
-    mutating func tell(
+    mutating func record(
         _ host: Int, _ kind: Moment.Kind, _ text: String, times: UInt64 = 1, at now: Int64
     ) {
         moments.append(
@@ -124,7 +126,7 @@ extension Recorder {
     mutating func write(
         _ host: Int, _ token: PersistToken, isSnapshot: Bool, _ text: String, at now: Int64
     ) {
-        waiting[host].append(writes.count)
+        pendingWrites[host].append(writes.count)
         writes.append(
             Write(
                 host: host, start: now, isSnapshot: isSnapshot, token: token.sequence,
@@ -133,7 +135,7 @@ extension Recorder {
 
     /// A node learned that this snapshot, or its log writes up to this one, are durable.
     mutating func written(_ host: Int, _ token: PersistToken, isSnapshot: Bool, at now: Int64) {
-        waiting[host].removeAll { position in
+        pendingWrites[host].removeAll { position in
             guard writes[position].isSnapshot == isSnapshot,
                 isSnapshot
                     ? writes[position].token == token.sequence
@@ -145,5 +147,5 @@ extension Recorder {
     }
 
     /// A process crashed, so its pending writes never complete.
-    mutating func crashed(_ host: Int) { waiting[host].removeAll() }
+    mutating func crashed(_ host: Int) { pendingWrites[host].removeAll() }
 }

@@ -3,48 +3,48 @@ public struct OptionField: Sendable {
     /// The name in scenarios.
     public let name: String
     /// The syntax of a value, for error messages.
-    let form: String
+    let syntax: String
     /// Formats the value for a scenario. Equal values have equal texts.
     let text: @Sendable (Options) -> String
     /// Parses and sets the value; false if the text is invalid.
     let set: @Sendable (String, inout Options) -> Bool
-    private let take: @Sendable (Options, inout Options) -> Void
+    private let copyValue: @Sendable (Options, inout Options) -> Void
 
     private init<Value>(
-        _ name: String, _ path: WritableKeyPath<Options, Value> & Sendable, form: String,
+        _ name: String, _ path: WritableKeyPath<Options, Value> & Sendable, syntax: String,
         text: @escaping @Sendable (Value) -> String,
         value: @escaping @Sendable (String) -> Value?
     ) {
         self.name = name
-        self.form = form
+        self.syntax = syntax
         self.text = { text($0[keyPath: path]) }
         set = { text, options in
             guard let value = value(text) else { return false }
             options[keyPath: path] = value
             return true
         }
-        take = { $1[keyPath: path] = $0[keyPath: path] }
+        copyValue = { $1[keyPath: path] = $0[keyPath: path] }
     }
 
     private init(_ name: String, _ path: WritableKeyPath<Options, Interval> & Sendable) {
         self.init(
-            name, path, form: "a time such as 300us, 20ms or 1.5s, up to 3600s", text: { $0.text }
+            name, path, syntax: "a time such as 300us, 20ms or 1.5s, up to 3600s", text: { $0.text }
         ) { text in
             Interval(text).flatMap { $0 >= .zero && $0 <= .seconds(3_600) ? $0 : nil }
         }
     }
 
     private init(_ name: String, _ path: WritableKeyPath<Options, Bool> & Sendable) {
-        self.init(name, path, form: "'yes' or 'no'", text: { $0 ? "yes" : "no" }) {
+        self.init(name, path, syntax: "'yes' or 'no'", text: { $0 ? "yes" : "no" }) {
             $0 == "yes" ? true : $0 == "no" ? false : nil
         }
     }
 
     private init<Number: FixedWidthInteger & Sendable>(
         _ name: String, _ path: WritableKeyPath<Options, Number> & Sendable,
-        form: String = "a whole number, 0 or more", in range: ClosedRange<Number> = 0...1 << 40
+        syntax: String = "a whole number, 0 or more", in range: ClosedRange<Number> = 0...1 << 40
     ) {
-        self.init(name, path, form: form, text: { "\($0)" }) { text in
+        self.init(name, path, syntax: syntax, text: { "\($0)" }) { text in
             Number(text).flatMap { range.contains($0) ? $0 : nil }
         }
     }
@@ -65,11 +65,11 @@ public struct OptionField: Sendable {
         OptionField("bytes", \.bytes),
         OptionField("upgrades", \.upgrades),
         OptionField("leaves", \.leaves),
-        OptionField("cramped", \.crampedBytes),
-        OptionField("cramped-rooms", \.crampedRooms),
-        OptionField("cramped-members", \.crampedMembers),
+        OptionField("cramped", \.undersizedStateBytes),
+        OptionField("cramped-rooms", \.undersizedRoomLimit),
+        OptionField("cramped-members", \.undersizedMemberLimit),
         OptionField(
-            "drift", \.clockDrift, form: "a whole number of parts per million",
+            "drift", \.clockDrift, syntax: "a whole number of parts per million",
             in: -500_000...500_000),
         OptionField("heartbeat", \.raft.heartbeat),
         OptionField("election-from", \.raft.electionLower),
@@ -118,7 +118,7 @@ public struct OptionField: Sendable {
         OptionField("image-disk", \.imageDiskFactor, in: 1...100_000),
         OptionField("operations", \.load.operations),
         OptionField("crowd", \.load.crowd),
-        OptionField("more-rooms", \.load.moreRooms),
+        OptionField("more-rooms", \.load.extraRooms),
         OptionField("stretch", \.load.stretch, in: 1...10_000),
         OptionField("shared-users", \.load.sharesUsers),
         OptionField("vanishes", \.load.vanishes),
@@ -134,5 +134,5 @@ public struct OptionField: Sendable {
     /// True if this option has the same value in both.
     package func isEqual(_ a: Options, _ b: Options) -> Bool { text(a) == text(b) }
 
-    package func copy(from source: Options, to target: inout Options) { take(source, &target) }
+    package func copy(from source: Options, to target: inout Options) { copyValue(source, &target) }
 }

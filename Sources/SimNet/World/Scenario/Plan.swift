@@ -5,22 +5,22 @@
 /// each draws from its own salt. So a plan can be shrunk, written by hand and printed.
 public struct Plan: Equatable, Sendable {
     /// The faults and orders, in order of time.
-    public var strikes: [Strike] = []
+    public var faults: [PlannedFault] = []
     /// Which nodes must serve at the end.
-    public var ending = Ending()
+    public var finalPhase = FinalPhase()
 
     /// The number of scripted clients that the orders need. They have the lowest numbers.
-    var ordered: Int {
-        strikes.reduce(0) { count, strike in
-            if case .order(let client, _) = strike.act { max(count, client + 1) } else { count }
+    var requiredClients: Int {
+        faults.reduce(0) { count, planned in
+            if case .order(let client, _) = planned.action { max(count, client + 1) } else { count }
         }
     }
 
     /// The rooms in a client's orders, each once. A client without rooms uses a service.
     func rooms(of client: Int) -> [String] {
         var rooms: [String] = []
-        for strike in strikes {
-            guard case .order(client, let order) = strike.act, let room = order.room,
+        for planned in faults {
+            guard case .order(client, let order) = planned.action, let room = order.room,
                 !rooms.contains(room)
             else { continue }
             rooms.append(room)
@@ -30,9 +30,9 @@ public struct Plan: Equatable, Sendable {
 }
 
 /// The last phase of a run: the faults stop for a majority and continue for the other nodes.
-public struct Ending: Equatable, Sendable {
+public struct FinalPhase: Equatable, Sendable {
     /// The fault that continues for a node outside the core.
-    public enum Rest: String, CaseIterable, Sendable {
+    public enum Condition: String, CaseIterable, Sendable {
         /// It is never started again.
         case down
         /// It is cut off in both directions.
@@ -48,25 +48,25 @@ public struct Ending: Equatable, Sendable {
     /// The indexes of the hosts in the core; nil for all with undamaged data.
     package var core: [Int]?
     /// The condition of each host if it is outside the core; `down` beyond the end of the array.
-    package var rests: [Rest] = []
+    package var conditions: [Condition] = []
 
     package init() {}
 
-    func rest(of host: Int) -> Rest { host < rests.count ? rests[host] : .down }
+    func condition(of host: Int) -> Condition { host < conditions.count ? conditions[host] : .down }
 }
 
 /// One fault or order, with all its parameters.
-public struct Strike: Equatable, Sendable {
+public struct PlannedFault: Equatable, Sendable {
     /// The time since the run's start.
     package var at: Interval
-    package var act: Act
+    package var action: FaultAction
     /// Seeds the details that `action` leaves open. Faults with equal actions and salts have equal
     /// details.
     package var salt: UInt32
 
-    package init(at: Interval, _ act: Act, salt: UInt32 = 0) {
+    package init(at: Interval, _ action: FaultAction, salt: UInt32 = 0) {
         self.at = at
-        self.act = act
+        self.action = action
         self.salt = salt
     }
 }
@@ -99,7 +99,7 @@ public enum StepKind: String, CaseIterable, Sendable {
 
 /// What a planned fault does. Hosts and clients are numbered from 0. A duration of nil lasts until
 /// the faults stop, or until another action ends it.
-public enum Act: Equatable, Sendable {
+public enum FaultAction: Equatable, Sendable {
     // Network
     /// Cuts these hosts off from the others. If `noticed`, their links close.
     case partition([Int], noticed: Bool, lasting: Interval?)
@@ -173,7 +173,7 @@ public enum Act: Equatable, Sendable {
 /// Changes what happens to messages of one kind on some links. Not in byte mode.
 public struct MessageRule: Equatable, Sendable {
     /// What happens to a message.
-    public enum Verb: Equatable, Sendable {
+    public enum Effect: Equatable, Sendable {
         /// It is lost.
         case drop
         /// It arrives with this delay, and later messages may overtake it.
@@ -182,7 +182,7 @@ public struct MessageRule: Equatable, Sendable {
         case duplicate(Interval)
     }
 
-    var verb: Verb
+    var effect: Effect
     public var kind: MessageKind
     /// The sending host; nil for any.
     var from: Int?

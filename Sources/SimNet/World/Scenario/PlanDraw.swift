@@ -9,157 +9,163 @@ extension Plan {
         var plan = Plan()
         for fault in Fault.allCases where options[fault] > .zero {
             var prng = Stream.fault(fault).prng(seed)
-            plan.strikes += strikes(fault, options, &prng)
+            plan.faults += faults(fault, options, &prng)
         }
         if options[.crash] > .zero || options[.crashMidStep] > .zero,
-            !options.ablation.lacks(.crash)
+            !options.ablation.excludes(.crash)
         {
-            plan.strikes += stumbles(options, seed)
+            plan.faults += stumbles(options, seed)
         }
         // A stable sort by time: simultaneous faults keep the order of their kinds.
-        plan.strikes = plan.strikes.enumerated().sorted {
+        plan.faults = plan.faults.enumerated().sorted {
             ($0.element.at, $0.offset) < ($1.element.at, $1.offset)
         }.map(\.element).filter { $0.at >= after }
-        plan.ending = .draw(options, seed)
+        plan.finalPhase = .draw(options, seed)
         return plan
     }
 
     /// Draws up to three faults soon after a time, of the kinds that the options enable. Half of
     /// them target `host`. The delay is log-uniform from 50 microseconds to 6 seconds.
-    package static func soon(
+    package static func drawSoon(
         _ options: Options, seed: UInt64, after at: Interval, at host: Int
-    ) -> [Strike] {
-        let faults = Fault.allCases.filter { options[$0] > .zero }
-        var prng = Stream.soon.prng(seed)
-        guard !faults.isEmpty else { return [] }
+    ) -> [PlannedFault] {
+        let kinds = Fault.allCases.filter { options[$0] > .zero }
+        var prng = Stream.afterBranch.prng(seed)
+        guard !kinds.isEmpty else { return [] }
         let end = max(options.duration - options.settling, .zero)
-        var strikes: [Strike] = []
+        var faults: [PlannedFault] = []
         for _ in 0..<prng.int(in: 0..<4) {
-            var own = prng.split()
+            var stream = prng.split()
             var delay = Interval.microseconds(50)
-            for _ in 0..<own.int(in: 0..<17) { delay = delay * 2 }
-            delay = own.interval(from: delay, to: delay * 2)
+            for _ in 0..<stream.int(in: 0..<17) { delay = delay * 2 }
+            delay = stream.interval(from: delay, to: delay * 2)
             let time = at + .microseconds(delay.nanoseconds / 1_000)
-            let fault = faults[own.int(in: 0..<faults.count)]
-            let focus = own.chance(1, in: 2) ? host : nil
-            guard time < end, let act = options.act(fault, &own, at: focus) else { continue }
-            strikes.append(Strike(at: time, act, salt: UInt32(own.below(10_000))))
+            let fault = kinds[stream.int(in: 0..<kinds.count)]
+            let focus = stream.chance(1, in: 2) ? host : nil
+            guard time < end, let action = options.drawAction(fault, &stream, at: focus) else {
+                continue
+            }
+            faults.append(PlannedFault(at: time, action, salt: UInt32(stream.below(10_000))))
         }
-        return strikes
+        return faults
     }
 
     /// Draws all planned faults of one kind.
-    private static func strikes(
+    private static func faults(
         _ fault: Fault, _ options: Options, _ prng: inout Prng
-    ) -> [Strike] {
+    ) -> [PlannedFault] {
         let mean = options[fault]
         let chaos = max(options.duration - options.settling, .zero)
-        let end = fault.strikesOutsideCore ? chaos + options.livenessBound : chaos
-        var strikes: [Strike] = []
+        let end = fault.continuesOutsideCore ? chaos + options.livenessBound : chaos
+        var faults: [PlannedFault] = []
         var time = Interval.zero
         while true {
-            time = time + prng.round(mean / 4, mean * 7 / 4) + .milliseconds(1)
-            var own = prng.split()
-            guard time < end else { return strikes }
-            guard let act = options.act(fault, &own) else { continue }
-            strikes.append(Strike(at: time, act, salt: UInt32(own.below(10_000))))
-            strikes += lateNotice(of: act, at: time, options, &own)
-            if case .backUp(let hosts) = act {
-                let end = time + own.round(.milliseconds(5), .seconds(2))
-                strikes.append(Strike(at: end, .restore(hosts, downtime: own.downtime(options))))
+            time = time + prng.roundedInterval(mean / 4, mean * 7 / 4) + .milliseconds(1)
+            var stream = prng.split()
+            guard time < end else { return faults }
+            guard let action = options.drawAction(fault, &stream) else { continue }
+            faults.append(PlannedFault(at: time, action, salt: UInt32(stream.below(10_000))))
+            faults += lateResets(of: action, at: time, options, &stream)
+            if case .backUp(let hosts) = action {
+                let end = time + stream.roundedInterval(.milliseconds(5), .seconds(2))
+                faults.append(
+                    PlannedFault(at: end, .restore(hosts, downtime: stream.downtime(options))))
             }
         }
     }
 
     /// Sometimes resets the links just before an unnoticed cut ends, as when the ends time out.
     /// Requests have then arrived, but their answers are lost.
-    private static func lateNotice(
-        of act: Act, at time: Interval, _ options: Options, _ prng: inout Prng
-    ) -> [Strike] {
+    private static func lateResets(
+        of action: FaultAction, at time: Interval, _ options: Options, _ prng: inout Prng
+    ) -> [PlannedFault] {
         let end: Interval
-        switch act {
+        switch action {
         case .partition(_, noticed: false, let lasting?),
             .cut(_, _, _, noticed: false, let lasting?),
             .oneWay(_, _, noticed: false, let lasting?):
-            guard prng.chance(2, in: 3), !options.ablation.lacks(.linkReset) else { return [] }
+            guard prng.chance(2, in: 3), !options.ablation.excludes(.linkReset) else { return [] }
             end = time + lasting - .milliseconds(1)
         default: return []
         }
-        let pairs = act.paths(among: options.nodes).map {
+        let pairs = action.paths(among: options.nodes).map {
             (min($0.from, $0.to), max($0.from, $0.to))
         }
-        return pairs.enumerated().filter { place, pair in
-            !pairs[..<place].contains { $0 == pair }
+        return pairs.enumerated().filter { index, pair in
+            !pairs[..<index].contains { $0 == pair }
         }.map {
-            Strike(
+            PlannedFault(
                 at: end, .resetLink($0.element.0, $0.element.1, within: .milliseconds(200)),
                 salt: UInt32(prng.below(10_000)))
         }
     }
 
     /// Draws crashes during recovery: for each host, one chance in eight every 15 seconds.
-    private static func stumbles(_ options: Options, _ seed: UInt64) -> [Strike] {
+    private static func stumbles(_ options: Options, _ seed: UInt64) -> [PlannedFault] {
         var prng = Stream.stumbles.prng(seed)
-        var strikes: [Strike] = []
+        var faults: [PlannedFault] = []
         for host in 0..<options.nodes {
             var time = Interval.zero
             while time < options.duration - options.settling {
-                var own = prng.split()
-                if own.chance(1, in: 8) {
-                    strikes.append(
-                        Strike(
+                var stream = prng.split()
+                if stream.chance(1, in: 8) {
+                    faults.append(
+                        PlannedFault(
                             at: time,
                             .stumble(
-                                host, own.chance(1, in: 2) ? .power : .nothing,
-                                downtime: own.round(.milliseconds(10), options.downtime)),
-                            salt: UInt32(own.below(10_000))))
+                                host, stream.chance(1, in: 2) ? .power : .nothing,
+                                downtime: stream.roundedInterval(
+                                    .milliseconds(10), options.downtime)),
+                            salt: UInt32(stream.below(10_000))))
                 }
                 time = time + .seconds(15)
             }
         }
-        return strikes
+        return faults
     }
 }
 
 extension Fault {
     /// True for faults that continue outside the core after they have stopped in it.
-    fileprivate var strikesOutsideCore: Bool {
-        let faults: [Fault] = [
+    fileprivate var continuesOutsideCore: Bool {
+        let kinds: [Fault] = [
             .crash, .crashMidStep, .crashOfAll, .pause, .slowNode, .diskSlow, .diskStall,
             .syncFailed, .diskFull,
         ]
-        return faults.contains(self)
+        return kinds.contains(self)
     }
 }
 
 extension Options {
     /// Draws one action of this kind, at the host `focus` or a random one; nil if the cluster is
     /// too small for it.
-    fileprivate func act(_ fault: Fault, _ prng: inout Prng, at focus: Int? = nil) -> Act? {
+    fileprivate func drawAction(_ fault: Fault, _ prng: inout Prng, at focus: Int? = nil)
+        -> FaultAction?
+    {
         let drawn = prng.int(in: 0..<nodes)
         let host = focus ?? drawn
         switch fault {
         case .partition, .oneWayPartition, .partialPartition, .linkClogged, .linkReset:
-            return networkAct(fault, host, &prng)
-        case .clientReset: return .resetClient(prng.int(in: 0..<Workload.mostClients))
+            return drawNetworkAction(fault, host, &prng)
+        case .clientReset: return .resetClient(prng.int(in: 0..<Workload.maxClients))
         case .clientUnreachable:
-            return .unreachable(host, lasting: prng.round(.milliseconds(100), cut))
+            return .unreachable(host, lasting: prng.roundedInterval(.milliseconds(100), cut))
         case .crash, .crashMidStep, .crashOfAll, .pause, .slowNode, .drain:
-            return processAct(fault, host, &prng)
+            return drawProcessAction(fault, host, &prng)
         case .diskSlow:
             return .slowDisk(
                 host, factor: prng.int(in: 2..<60),
-                lasting: prng.round(.milliseconds(500), .seconds(8)))
+                lasting: prng.roundedInterval(.milliseconds(500), .seconds(8)))
         case .diskStall:
-            return .stallDisk(host, lasting: prng.round(.milliseconds(100), diskStall))
+            return .stallDisk(host, lasting: prng.roundedInterval(.milliseconds(100), diskStall))
         case .syncFailed: return .failSync(host, downtime: prng.downtime(self))
         case .diskFull: return .fillDisk(host, downtime: prng.downtime(self))
         case .writeMisdirected: return .misdirect(host)
         case .bitRot: return .rot(host, tail: false)
         case .tailRot: return .rot(host, tail: true)
         case .wallJump:
-            let reach = Interval.seconds(prng.chance(1, in: 4) ? 100_000 : 100)
-            return .jump(host, by: prng.round(.zero, reach * 2) - reach)
+            let maxJump = Interval.seconds(prng.chance(1, in: 4) ? 100_000 : 100)
+            return .jump(host, by: prng.roundedInterval(.zero, maxJump * 2) - maxJump)
         case .wiped: return .wipe(host, downtime: prng.downtime(self))
         case .setBack: return .backUp([host])
         case .transfer: return .transfer(to: prng.chance(1, in: 2) ? host : nil)
@@ -167,14 +173,15 @@ extension Options {
             .clientGarbage, .messageForged,
             .restart, .writeLost, .writeTorn, .writeReordered, .directoryLost, .recoveryRefused,
             .clockDrift, .segmented, .messageEchoed, .lateBatch:
-            preconditionFailure("\(fault) does not strike by itself")
+            preconditionFailure("\(fault) cannot be planned on its own")
         }
     }
 
-    private func networkAct(_ fault: Fault, _ host: Int, _ prng: inout Prng) -> Act? {
+    private func drawNetworkAction(_ fault: Fault, _ host: Int, _ prng: inout Prng) -> FaultAction?
+    {
         guard nodes > 1 else { return nil }
         let other = (host + 1 + prng.int(in: 0..<nodes - 1)) % nodes
-        let lasting = prng.round(.milliseconds(50), cut)
+        let lasting = prng.roundedInterval(.milliseconds(50), cut)
         // The ends either detect the silence on the link, or miss the cut entirely.
         let noticed = prng.chance(2, in: 3)
         switch fault {
@@ -188,11 +195,12 @@ extension Options {
             return .cut(
                 host, other, bothWays: prng.chance(2, in: 3), noticed: noticed, lasting: lasting)
         case .linkClogged: return .clog(host, other, lasting: lasting)
-        default: return .resetLink(host, other, within: prng.round(.zero, .milliseconds(500)))
+        default:
+            return .resetLink(host, other, within: prng.roundedInterval(.zero, .milliseconds(500)))
         }
     }
 
-    private func processAct(_ fault: Fault, _ host: Int, _ prng: inout Prng) -> Act {
+    private func drawProcessAction(_ fault: Fault, _ host: Int, _ prng: inout Prng) -> FaultAction {
         let loss: Loss = prng.chance(1, in: 2) ? .power : .nothing
         switch fault {
         case .crash: return .crash([host], loss, downtime: prng.downtime(self))
@@ -204,42 +212,42 @@ extension Options {
                 host, kind, after: prng.int(in: 0..<(kind == .any ? 30 : 3)), .drawn, loss,
                 downtime: prng.downtime(self))
         case .pause:
-            return .pause(host, lasting: prng.round(.milliseconds(10), pause))
+            return .pause(host, lasting: prng.roundedInterval(.milliseconds(10), pause))
         case .slowNode:
             return .slowNode(
                 host, step: .microseconds(Int64(prng.int(in: 20..<3_000))),
-                lasting: prng.round(.milliseconds(500), .seconds(8)))
+                lasting: prng.roundedInterval(.milliseconds(500), .seconds(8)))
         default: return .drain(host, downtime: prng.downtime(self))
         }
     }
 }
 
-extension Ending {
+extension FinalPhase {
     /// Draws a majority as the core, and the conditions of the other hosts.
-    fileprivate static func draw(_ options: Options, _ seed: UInt64) -> Ending {
-        var ending = Ending()
-        guard options.mix != .calm else { return ending }
-        var prng = Stream.ending.prng(seed)
+    fileprivate static func draw(_ options: Options, _ seed: UInt64) -> FinalPhase {
+        var finalPhase = FinalPhase()
+        guard options.mix != .calm else { return finalPhase }
+        var prng = Stream.finalPhase.prng(seed)
         var core = Array(0..<options.nodes)
         let size = prng.int(in: options.nodes / 2 + 1..<options.nodes + 1)
         while core.count > size { core.remove(at: prng.int(in: 0..<core.count)) }
-        ending.core = core
-        ending.rests = (0..<options.nodes).map { _ in
-            Rest.allCases[prng.int(in: 0..<Rest.allCases.count)]
+        finalPhase.core = core
+        finalPhase.conditions = (0..<options.nodes).map { _ in
+            Condition.allCases[prng.int(in: 0..<Condition.allCases.count)]
         }
-        if ending.rests.allSatisfy({ $0 == .down }) { ending.rests = [] }
-        return ending
+        if finalPhase.conditions.allSatisfy({ $0 == .down }) { finalPhase.conditions = [] }
+        return finalPhase
     }
 }
 
 extension Prng {
     /// Draws an interval between the two in whole milliseconds, so that plans are easy to read.
-    fileprivate mutating func round(_ lower: Interval, _ upper: Interval) -> Interval {
+    fileprivate mutating func roundedInterval(_ lower: Interval, _ upper: Interval) -> Interval {
         let drawn = interval(from: lower, to: upper)
         return .milliseconds(drawn.milliseconds)
     }
 
     fileprivate mutating func downtime(_ options: Options) -> Interval {
-        round(.milliseconds(10), options.downtime)
+        roundedInterval(.milliseconds(10), options.downtime)
     }
 }

@@ -50,7 +50,7 @@ public struct Scenario: Equatable, Sendable {
         self.seed = seed
         let drawn = Options.draw(mix: mix, seed: seed, duration: duration)
         plan = Plan.draw(drawn, seed: seed)
-        options = drawn.written
+        options = drawn.asWritten
     }
 
     public func world(codecs: ByteCodecs? = nil) -> World {
@@ -70,15 +70,15 @@ public struct Scenario: Equatable, Sendable {
 
 extension Options {
     /// The options as a scenario states them: those that only serve to draw a plan are reset.
-    package var written: Options {
-        let plain = Options()
+    package var asWritten: Options {
+        let defaults = Options()
         var options = self
         options.mix = .calm
-        options.meanIntervals = plain.meanIntervals
-        options.pause = plain.pause
-        options.downtime = plain.downtime
-        options.cut = plain.cut
-        options.diskStall = plain.diskStall
+        options.meanIntervals = defaults.meanIntervals
+        options.pause = defaults.pause
+        options.downtime = defaults.downtime
+        options.cut = defaults.cut
+        options.diskStall = defaults.diskStall
         return options
     }
 }

@@ -8,49 +8,55 @@ extension Scenario {
             "inflight", "inflight-bytes", "apply-batch", "checkpoint", "history", "client-sessions",
         ] {
             guard let field = OptionField.named(name) else { continue }
-            guard field.text(options) != "0" else { throw wrong("\(name) 0: write 1 or more") }
+            guard field.text(options) != "0" else {
+                throw syntaxError("\(name) 0: write 1 or more")
+            }
         }
-        let ordered = plan.ordered
-        guard ordered <= options.load.scripted else {
-            throw wrong("client\(ordered - 1) has orders: write 'scripted \(ordered)' or more")
+        let required = plan.requiredClients
+        guard required <= options.load.scripted else {
+            throw syntaxError(
+                "client\(required - 1) has orders: write 'scripted \(required)' or more")
         }
         for case .answers(let client, _, _, _) in expectations
         where client >= options.load.scripted {
-            throw wrong("client\(client) has no orders, so nothing can be expected of it")
+            throw syntaxError("client\(client) has no orders, so nothing can be expected of it")
         }
     }
 
-    private func wrong(_ message: String) -> ScenarioError {
+    private func syntaxError(_ message: String) -> ScenarioError {
         ScenarioError(line: 0, message: message)
     }
 
     private func checkHosts() throws(ScenarioError) {
-        var named = plan.ending.core ?? []
+        var named = plan.finalPhase.core ?? []
         for case .leader(let host, _) in expectations { named.append(host) }
-        if plan.ending.rests.count > options.nodes { named.append(plan.ending.rests.count - 1) }
-        for strike in plan.strikes { named += strike.act.hosts }
+        if plan.finalPhase.conditions.count > options.nodes {
+            named.append(plan.finalPhase.conditions.count - 1)
+        }
+        for planned in plan.faults { named += planned.action.hosts }
         if let host = named.first(where: { $0 >= options.nodes }) {
-            throw wrong("\(Act.name(host)) is none of \(options.nodes)")
+            throw syntaxError(
+                "\(FaultAction.name(host)) does not exist: there are \(options.nodes) nodes")
         }
     }
 
     private func checkTimes() throws(ScenarioError) {
         let raft = options.raft
         guard raft.heartbeat >= .milliseconds(1) else {
-            throw wrong("heartbeat \(raft.heartbeat.text): write a time of 1ms or more")
+            throw syntaxError("heartbeat \(raft.heartbeat.text): write a time of 1ms or more")
         }
         guard raft.electionLower >= raft.heartbeat else {
-            throw wrong(
+            throw syntaxError(
                 "election-from \(raft.electionLower.text) is less than heartbeat"
                     + " \(raft.heartbeat.text)")
         }
         guard raft.electionUpper >= raft.electionLower else {
-            throw wrong(
+            throw syntaxError(
                 "election-to \(raft.electionUpper.text) is less than election-from"
                     + " \(raft.electionLower.text)")
         }
         guard options.duration >= .seconds(1) else {
-            throw wrong("for \(options.duration.text): write a time of 1s or more")
+            throw syntaxError("for \(options.duration.text): write a time of 1s or more")
         }
     }
 }

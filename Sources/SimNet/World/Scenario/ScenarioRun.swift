@@ -3,12 +3,12 @@
 public struct ScenarioRun: Sendable {
     public let scenario: Scenario
     /// What happened so far: faults, roles, starts, answers, and how far the log is committed.
-    public var story: [String] { lines.map { "\(Strike.time($0.at)) \($0.text)" } }
+    public var story: [String] { lines.map { "\(PlannedFault.time($0.at)) \($0.text)" } }
     /// The answers to scripted clients.
     public private(set) var answers = Answers()
     public private(set) var world: World
 
-    private struct Seen: Equatable, Sendable {
+    private struct NodeState: Equatable, Sendable {
         var status = Host.Status.down
         var role = Role.follower
         var term = Term.zero
@@ -22,17 +22,17 @@ public struct ScenarioRun: Sendable {
     }
 
     private(set) var lines: [Line] = []
-    private var seen: [Seen]
+    private var nodeStates: [NodeState]
     private var committed = LogIndex.zero
-    private var toldCommitted = LogIndex.zero
-    private var strikesTold = 0
+    private var reportedCommit = LogIndex.zero
+    private var reportedFaults = 0
     private var phase = World.Phase.chaos
     private var expectations: [(expectation: Scenario.Expectation, isMet: Bool?)]
 
     public init(_ scenario: Scenario, codecs: ByteCodecs? = nil) {
         self.scenario = scenario
         world = scenario.world(codecs: codecs)
-        seen = Array(repeating: Seen(), count: scenario.options.nodes)
+        nodeStates = Array(repeating: NodeState(), count: scenario.options.nodes)
         expectations = scenario.expectations.map { ($0, nil) }
         _ = world.takeObservations()
     }
@@ -48,10 +48,10 @@ public struct ScenarioRun: Sendable {
 
     /// Processes one event; false when the run is over.
     public mutating func advance() -> Bool {
-        let goesOn = world.advance()
-        look()
-        if !goesOn { end() }
-        return goesOn
+        let isRunning = world.advance()
+        inspect()
+        if !isRunning { end() }
+        return isRunning
     }
 
     /// Runs to the end.
@@ -61,19 +61,20 @@ public struct ScenarioRun: Sendable {
     }
 
     /// The expectations that were not met, one line each. Call it when the run is over.
-    public var disappointments: [String] {
+    public var unmetExpectations: [String] {
         var lines: [String] = []
         let verdict = world.verdict ?? .held
         if !isAsExpected(verdict) {
-            lines.append("expected \(scenario.expectedVerdict.text), and it \(verdict.words)")
+            lines.append("expected \(scenario.expectedVerdict.text), and it \(verdict.summary)")
         }
         for (expectation, isMet) in expectations where isMet == false {
             lines.append("expected \(expectation.text)\(instead(of: expectation))")
         }
-        for (number, strike) in world.plan.strikes.prefix(world.strikesDone).enumerated() {
-            guard case .rule = strike.act, number >= world.ruled.count || world.ruled[number] == 0
+        for (number, planned) in world.plan.faults.prefix(world.injectedFaults).enumerated() {
+            guard case .rule = planned.action,
+                number >= world.ruleMatches.count || world.ruleMatches[number] == 0
             else { continue }
-            lines.append("no message met '\(strike.text)'")
+            lines.append("no message matched '\(planned.text)'")
         }
         return lines
     }
@@ -95,31 +96,31 @@ public struct ScenarioRun: Sendable {
 
     // MARK: Story
 
-    private mutating func tell(_ text: String, at time: Interval? = nil) {
+    private mutating func record(_ text: String, at time: Interval? = nil) {
         let now = Interval(nanoseconds: world.now / 1_000_000 * 1_000_000)
         lines.append(Line(at: time ?? now, text: text, isTimed: time != nil))
     }
 
-    private mutating func look() {
-        meetTimes()
-        while strikesTold < world.strikesDone {
-            let strike = world.plan.strikes[strikesTold]
-            tell("\(strike.act)", at: strike.at)
-            strikesTold += 1
+    private mutating func inspect() {
+        checkTimedExpectations()
+        while reportedFaults < world.injectedFaults {
+            let planned = world.plan.faults[reportedFaults]
+            record("\(planned.action)", at: planned.at)
+            reportedFaults += 1
         }
         let observed = world.takeObservations()
         if world.phase != phase {
             phase = world.phase
             if phase == .settling {
                 let core = world.hosts.filter(\.isCore).map { "\($0.id)" }
-                tell("the faults stop for \(core.joined(separator: " "))")
+                record("the faults stop for \(core.joined(separator: " "))")
             }
         }
-        for host in seen.indices { look(at: host) }
+        for host in nodeStates.indices { inspect(at: host) }
         guard phase == .chaos else { return }
         for (client, what) in observed {
-            let line = answers.take(what, of: client, room: room(of: what, client))
-            if let line { tell(line) }
+            let line = answers.record(what, of: client, room: room(of: what, client))
+            if let line { record(line) }
         }
     }
 
@@ -134,50 +135,50 @@ public struct ScenarioRun: Sendable {
         }
     }
 
-    private mutating func look(at host: Int) {
+    private mutating func inspect(at host: Int) {
         let status = world.hosts[host].status
-        let name = Act.name(host)
-        if status != seen[host].status {
-            seen[host] = Seen(status: status)
+        let name = FaultAction.name(host)
+        if status != nodeStates[host].status {
+            nodeStates[host] = NodeState(status: status)
             switch status {
-            case .up: tell("\(name) starts, boot \(world.hosts[host].boot.rawValue)")
-            case .down: tell("\(name) is down")
-            case .lost: tell("\(name) is lost")
+            case .up: record("\(name) starts, boot \(world.hosts[host].boot.rawValue)")
+            case .down: record("\(name) is down")
+            case .lost: record("\(name) is lost")
             }
         }
         guard status == .up else { return }
         let role = world.nodes[host].raft.role
         let term = world.nodes[host].raft.term
-        let known = world.nodes[host].raft.commitIndex
-        if role != seen[host].role || (role == .leader && term != seen[host].term) {
-            let was = seen[host].role
-            seen[host].role = role
-            seen[host].term = term
+        let commitIndex = world.nodes[host].raft.commitIndex
+        if role != nodeStates[host].role || (role == .leader && term != nodeStates[host].term) {
+            let previousRole = nodeStates[host].role
+            nodeStates[host].role = role
+            nodeStates[host].term = term
             // Pre-votes are left out, because they are frequent and change nothing.
             if role == .leader {
-                tellCommitted()
-                tell("\(name) leads in term \(term.rawValue)")
-            } else if was == .leader {
-                tell("\(name) leads no more")
+                recordCommit()
+                record("\(name) leads in term \(term.rawValue)")
+            } else if previousRole == .leader {
+                record("\(name) leads no more")
             } else if role == .candidate {
-                tell("\(name) campaigns in term \(term.rawValue)")
+                record("\(name) campaigns in term \(term.rawValue)")
             }
         }
-        if known > committed {
-            committed = known
-            if scenario.options.load.only == [] { tellCommitted() }
+        if commitIndex > committed {
+            committed = commitIndex
+            if scenario.options.load.only == [] { recordCommit() }
         }
     }
 
-    private mutating func tellCommitted() {
-        guard committed > toldCommitted else { return }
-        toldCommitted = committed
-        tell("committed to \(committed.rawValue)")
+    private mutating func recordCommit() {
+        guard committed > reportedCommit else { return }
+        reportedCommit = committed
+        record("committed to \(committed.rawValue)")
     }
 
     private mutating func end() {
-        tellCommitted()
-        tell((world.verdict ?? .held).words)
+        recordCommit()
+        record((world.verdict ?? .held).summary)
         let marks = world.statistics.marks
         for position in expectations.indices {
             switch expectations[position].expectation {
@@ -196,11 +197,11 @@ public struct ScenarioRun: Sendable {
 
     // MARK: Expectations
 
-    private mutating func meetTimes() {
+    private mutating func checkTimedExpectations() {
         for position in expectations.indices where expectations[position].isMet == nil {
             switch expectations[position].expectation {
             case .leader(let host, let by):
-                if leads(host), world.phase == .chaos || by > scenario.chaos {
+                if leads(host), world.phase == .chaos || by > scenario.chaosDuration {
                     expectations[position].isMet = true
                 } else if world.now > by.nanoseconds {
                     expectations[position].isMet = false
@@ -209,7 +210,7 @@ public struct ScenarioRun: Sendable {
                 return
             case .noLeader(let at):
                 guard world.now >= at.nanoseconds else { return }
-                expectations[position].isMet = !seen.indices.contains { leads($0) }
+                expectations[position].isMet = !nodeStates.indices.contains { leads($0) }
             case .held, .violation, .stuck, .mark, .noMark, .answers: continue
             }
         }
@@ -222,12 +223,12 @@ public struct ScenarioRun: Sendable {
 
 extension Scenario {
     /// When the faults stop.
-    package var chaos: Interval { max(options.duration - options.settling, .zero) }
+    package var chaosDuration: Interval { max(options.duration - options.settling, .zero) }
 }
 
 extension Verdict {
     /// A short description that does not depend on timing.
-    var words: String {
+    var summary: String {
         switch self {
         case .held: "held"
         case .violated(let violation): "violated \(violation.checker): \(violation.message)"

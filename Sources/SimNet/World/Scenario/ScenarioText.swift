@@ -8,7 +8,7 @@ extension Scenario {
         lines.append("nodes \(options.nodes)")
         lines.append("seed \(seed)")
         lines.append("for \(options.duration.text)")
-        if options.load.scripted != plan.ordered {
+        if options.load.scripted != plan.requiredClients {
             lines.append("scripted \(options.load.scripted)")
         }
         switch options.load.only {
@@ -16,17 +16,18 @@ extension Scenario {
         case []?: break
         case let only?: lines.append("clients \(only.map { "\($0)" }.joined(separator: " "))")
         }
-        let plain = Scenario().options
-        for field in OptionField.all where !field.isEqual(options, plain) {
+        let defaults = Scenario().options
+        for field in OptionField.all where !field.isEqual(options, defaults) {
             lines.append("\(field.name) \(field.text(options))")
         }
-        for strike in plan.strikes { lines.append(strike.text) }
-        if let core = plan.ending.core {
-            lines.append("core \(core.map(Act.name).joined(separator: " "))")
+        for planned in plan.faults { lines.append(planned.text) }
+        if let core = plan.finalPhase.core {
+            lines.append("core \(core.map(FaultAction.name).joined(separator: " "))")
         }
         // Includes the hosts of the core, because a damaged host drops out of it.
-        for host in 0..<options.nodes where plan.ending.rest(of: host) != .down {
-            lines.append("outside \(Act.name(host)) \(plan.ending.rest(of: host).rawValue)")
+        for host in 0..<options.nodes where plan.finalPhase.condition(of: host) != .down {
+            lines.append(
+                "outside \(FaultAction.name(host)) \(plan.finalPhase.condition(of: host).rawValue)")
         }
         lines += expectations.map { "expect \($0.text)" }
         return lines
@@ -40,7 +41,7 @@ extension Scenario.Expectation {
         case .held: "held"
         case .violation(let checker): "violation \(checker)"
         case .stuck: "stuck"
-        case .leader(let host, let by): "leader \(Act.name(host)) by \(by.text)"
+        case .leader(let host, let by): "leader \(FaultAction.name(host)) by \(by.text)"
         case .noLeader(let at): "no leader at \(at.text)"
         case .mark(let mark): "mark \(mark)"
         case .noMark(let mark): "no mark \(mark)"
@@ -51,25 +52,25 @@ extension Scenario.Expectation {
     }
 }
 
-extension Strike {
+extension PlannedFault {
     /// The fault's line in a scenario.
     var text: String {
-        var line = "\(Strike.time(at)) \(act)"
+        var line = "\(PlannedFault.time(at)) \(action)"
         if salt != 0 { line += " #\(salt)" }
         return line
     }
 
     /// Seconds with three decimal places, or with six or nine if necessary.
     static func time(_ at: Interval) -> String {
-        let whole = at.nanoseconds / 1_000_000_000
+        let seconds = at.nanoseconds / 1_000_000_000
         let digits = String(at.nanoseconds % 1_000_000_000)
-        var places = String(repeating: "0", count: 9 - digits.utf8.count) + digits
-        while places.utf8.count > 3, places.hasSuffix("000") { places.removeLast(3) }
-        return "\(whole).\(places)"
+        var fraction = String(repeating: "0", count: 9 - digits.utf8.count) + digits
+        while fraction.utf8.count > 3, fraction.hasSuffix("000") { fraction.removeLast(3) }
+        return "\(seconds).\(fraction)"
     }
 }
 
-extension Act: CustomStringConvertible {
+extension FaultAction: CustomStringConvertible {
     /// The name of a host in scenarios.
     static func name(_ host: Int) -> String { "node\(host + 1)" }
 
@@ -77,7 +78,7 @@ extension Act: CustomStringConvertible {
         hosts.map(name).joined(separator: " ")
     }
 
-    private static func tail(_ lasting: Interval?, noticed: Bool = false) -> String {
+    private static func suffix(_ lasting: Interval?, noticed: Bool = false) -> String {
         (noticed ? " noticed" : "") + (lasting.map { " for \($0.text)" } ?? "")
     }
 
@@ -94,26 +95,26 @@ extension Act: CustomStringConvertible {
     public var description: String {
         switch self {
         case .partition(let side, let noticed, let lasting):
-            "partition \(side.isEmpty ? "nobody" : Act.names(side)) | rest"
-                + Act.tail(lasting, noticed: noticed)
+            "partition \(side.isEmpty ? "nobody" : FaultAction.names(side)) | rest"
+                + FaultAction.suffix(lasting, noticed: noticed)
         case .oneWay(let host, let incoming, let noticed, let lasting):
-            "one-way \(incoming ? "to" : "from") \(Act.name(host))"
-                + Act.tail(lasting, noticed: noticed)
+            "one-way \(incoming ? "to" : "from") \(FaultAction.name(host))"
+                + FaultAction.suffix(lasting, noticed: noticed)
         case .cut(let a, let b, let bothWays, let noticed, let lasting):
-            "cut \(Act.name(a))\(bothWays ? "<->" : "->")\(Act.name(b))"
-                + Act.tail(lasting, noticed: noticed)
+            "cut \(FaultAction.name(a))\(bothWays ? "<->" : "->")\(FaultAction.name(b))"
+                + FaultAction.suffix(lasting, noticed: noticed)
         case .clog(let from, let to, let lasting):
-            "clog \(Act.name(from))->\(Act.name(to))" + Act.tail(lasting)
+            "clog \(FaultAction.name(from))->\(FaultAction.name(to))" + FaultAction.suffix(lasting)
         case .resetLink(let a, let b, let within):
-            "reset \(Act.name(a))<->\(Act.name(b)) within \(within.text)"
+            "reset \(FaultAction.name(a))<->\(FaultAction.name(b)) within \(within.text)"
         case .heal: "heal"
         case .rule(let rule): rule.text
         case .candidates(let only, let lasting):
-            "candidates \(only.map(Act.names) ?? "all")" + Act.tail(lasting)
+            "candidates \(only.map(FaultAction.names) ?? "all")" + FaultAction.suffix(lasting)
         case .resetClient(let client): "reset client\(client)"
         case .unreachable(let host, let lasting):
-            "unreachable \(Act.name(host))" + Act.tail(lasting)
-        case .order(let client, let order): "client\(client) \(Act.text(order))"
+            "unreachable \(FaultAction.name(host))" + FaultAction.suffix(lasting)
+        case .order(let client, let order): "client\(client) \(FaultAction.text(order))"
         case .reseed(let future): "reseed \(future)"
         default: processText
         }
@@ -122,35 +123,42 @@ extension Act: CustomStringConvertible {
     private var processText: String {
         switch self {
         case .crash(let hosts, let loss, let downtime):
-            "crash \(Act.names(hosts))" + Act.text(loss) + Act.tail(downtime)
-        case .restart(let host): "restart \(Act.name(host))"
+            "crash \(FaultAction.names(hosts))" + FaultAction.text(loss)
+                + FaultAction.suffix(downtime)
+        case .restart(let host): "restart \(FaultAction.name(host))"
         case .ambush(let host, let kind, let after, let last, let loss, let downtime):
-            "ambush \(Act.name(host)) \(kind.rawValue)" + (after > 0 ? " after \(after)" : "")
-                + (last != .drawn ? " effects \(last.rawValue)" : "") + Act.text(loss)
-                + Act.tail(downtime)
+            "ambush \(FaultAction.name(host)) \(kind.rawValue)"
+                + (after > 0 ? " after \(after)" : "")
+                + (last != .drawn ? " effects \(last.rawValue)" : "") + FaultAction.text(loss)
+                + FaultAction.suffix(downtime)
         case .stumble(let host, let loss, let downtime):
-            "stumble \(Act.name(host))" + Act.text(loss) + Act.tail(downtime)
-        case .pause(let host, let lasting): "pause \(Act.name(host))" + Act.tail(lasting)
+            "stumble \(FaultAction.name(host))" + FaultAction.text(loss)
+                + FaultAction.suffix(downtime)
+        case .pause(let host, let lasting):
+            "pause \(FaultAction.name(host))" + FaultAction.suffix(lasting)
         case .slowNode(let host, let step, let lasting):
-            "slow \(Act.name(host)) by \(step.text)" + Act.tail(lasting)
-        case .drain(let host, let downtime): "drain \(Act.name(host))" + Act.tail(downtime)
-        case .transfer(let target): "transfer" + (target.map { " to \(Act.name($0))" } ?? "")
+            "slow \(FaultAction.name(host)) by \(step.text)" + FaultAction.suffix(lasting)
+        case .drain(let host, let downtime):
+            "drain \(FaultAction.name(host))" + FaultAction.suffix(downtime)
+        case .transfer(let target):
+            "transfer" + (target.map { " to \(FaultAction.name($0))" } ?? "")
         case .slowDisk(let host, let factor, let lasting):
-            "slow disk \(Act.name(host)) times \(factor)" + Act.tail(lasting)
+            "slow disk \(FaultAction.name(host)) times \(factor)" + FaultAction.suffix(lasting)
         case .stallDisk(let host, let lasting):
-            "stall disk \(Act.name(host))" + Act.tail(lasting)
+            "stall disk \(FaultAction.name(host))" + FaultAction.suffix(lasting)
         case .failSync(let host, let downtime):
-            "fail sync \(Act.name(host))" + Act.tail(downtime)
+            "fail sync \(FaultAction.name(host))" + FaultAction.suffix(downtime)
         case .fillDisk(let host, let downtime):
-            "fill disk \(Act.name(host))" + Act.tail(downtime)
-        case .misdirect(let host): "misdirect \(Act.name(host))"
-        case .rot(let host, let tail): "rot \(tail ? "tail " : "")\(Act.name(host))"
-        case .jump(let host, let by): "jump \(Act.name(host)) by \(by.text)"
-        case .backUp(let hosts): "back-up \(Act.names(hosts))"
+            "fill disk \(FaultAction.name(host))" + FaultAction.suffix(downtime)
+        case .misdirect(let host): "misdirect \(FaultAction.name(host))"
+        case .rot(let host, let suffix): "rot \(suffix ? "tail " : "")\(FaultAction.name(host))"
+        case .jump(let host, let by): "jump \(FaultAction.name(host)) by \(by.text)"
+        case .backUp(let hosts): "back-up \(FaultAction.names(hosts))"
         case .restore(let hosts, let downtime):
-            "restore \(Act.names(hosts))" + Act.tail(downtime)
-        case .wipe(let host, let downtime): "wipe \(Act.name(host))" + Act.tail(downtime)
-        default: preconditionFailure("an act without a text")
+            "restore \(FaultAction.names(hosts))" + FaultAction.suffix(downtime)
+        case .wipe(let host, let downtime):
+            "wipe \(FaultAction.name(host))" + FaultAction.suffix(downtime)
+        default: preconditionFailure("an action without a text")
         }
     }
 
@@ -170,13 +178,13 @@ extension MessageRule {
     /// The rule in scenario syntax.
     var text: String {
         let (word, by) =
-            switch verb {
+            switch effect {
             case .drop: ("drop", "")
             case .delay(let by): ("delay", " by \(by.text)")
             case .duplicate(let after): ("duplicate", " after \(after.text)")
             }
-        return "\(word) \(kind.rawValue) \(from.map(Act.name) ?? "any")->"
-            + "\(to.map(Act.name) ?? "any")\(by)" + (skip > 0 ? " skip \(skip)" : "")
+        return "\(word) \(kind.rawValue) \(from.map(FaultAction.name) ?? "any")->"
+            + "\(to.map(FaultAction.name) ?? "any")\(by)" + (skip > 0 ? " skip \(skip)" : "")
             + (count.map { " next \($0)" } ?? "")
             + (lasting.map { " for \($0.text)" } ?? "")
     }

@@ -13,49 +13,49 @@ enum AccessCommand {
                parley access revoke NAME [--issued-before-now]
                parley access allow NAME
 
-        key      prints the key with which your backend NAME signs tokens (JWT with HS256). The text itself is
-                 the key, not the bytes that its digits stand for
-        token    prints a token that you need by hand
-        show     who is revoked; with a TOKEN, whose it is and what it may do
-        revoke   refuses all tokens of a backend, such as web, or of one of its users, such as web/ann.
-                 For an identity provider, NAME is its iss, or that and /USER
-        allow    takes that back
+        key      print the key with which your backend NAME signs tokens (JWT with HS256). Use the
+                 string itself as the key; do not decode it as hexadecimal
+        token    issue a token
+        show     list the revocations; with a TOKEN, show its owner and permissions
+        revoke   reject all tokens of a backend, such as web, or of one user, such as web/ann.
+                 For an identity provider, NAME is its iss claim, optionally followed by /USER
+        allow    undo a revocation
 
-          --user NAME      the person or program that gets the token
-          --write ENTRY    what it may read and change; several times for several
-          --read ENTRY     what it may only read
+          --user NAME      the person or program that the token is for
+          --write ENTRY    what it may read and change; can be repeated
+          --read ENTRY     what it may only read; can be repeated
           --for TIME       how long it is valid: 45m, 12h, 30d
-          --issuer NAME    the backend in whose name it is signed (parley)
-          --issued-before-now   revoke only the tokens that exist already, and those without iat
+          --issuer NAME    the backend whose key signs it (default parley)
+          --issued-before-now   revoke only existing tokens, and those without an iat claim
 
-        An ENTRY is lock:a for the lock a, lock*:a for all locks whose names begin with a, lock*: for all
-        locks, or * for everything. There are \(Scope.kinds.joined(separator: ", ")).
+        An ENTRY is lock:a for the lock a, lock*:a for all locks whose names start with a, lock*: for all
+        locks, or * for everything. Kinds: \(Scope.kinds.joined(separator: ", ")).
 
-        \(OwnToken.usage)
-        key and token ask no node, but need that CLUSTER_KEY.
+        \(ClientToken.usage)
+        key and token do not contact a node, but need that CLUSTER_KEY.
 
         \(NodeClient.usage)
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
-        let action = words.next() ?? ""
-        var plain: [String] = []
-        var wanted = Wanted()
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
+        let action = arguments.next() ?? ""
+        var positional: [String] = []
+        var options = TokenOptions()
         var keepsNewTokens = false
-        let nodes = try NodeClient(&words) { word, words throws(UsageError) in
-            if action == "revoke", word == "--issued-before-now" {
+        let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
+            if action == "revoke", argument == "--issued-before-now" {
                 keepsNewTokens = true
                 return true
             }
-            if action == "token", try wanted.take(word, &words) { return true }
-            guard !word.hasPrefix("-") else { return false }
-            plain.append(word)
+            if action == "token", try options.parse(argument, &arguments) { return true }
+            guard !argument.hasPrefix("-") else { return false }
+            positional.append(argument)
             return true
         }
-        switch (action, plain.count) {
+        switch (action, positional.count) {
         case ("key", 1):
-            Output.line(AccessKeys.key(of: try issuer(plain[0]), cluster: try clusterKey()))
-        case ("token", 0): Output.line(try wanted.token(with: try clusterKey()))
+            Output.line(AccessKeys.key(of: try issuer(positional[0]), cluster: try clusterKey()))
+        case ("token", 0): Output.line(try options.token(with: try clusterKey()))
         case ("show", 0):
             return try nodes.list("/access/revoked", ["REVOKED", "TOKENS"], of: "revoked") {
                 [
@@ -63,35 +63,37 @@ enum AccessCommand {
                     $0.string("issued_before").map { "issued before \($0)" } ?? "all",
                 ]
             }
-        case ("show", 1): return try show(plain[0])
+        case ("show", 1): return try show(positional[0])
         case ("revoke", 1):
-            guard plain[0] != "parley" else {
+            guard positional[0] != "parley" else {
                 throw UsageError(
-                    "this command itself has a token of parley: revoke one user, such as parley/ann"
+                    "the issuer parley signs this command's own token: revoke a single user, such as parley/ann"
                 )
             }
-            return try revoke(plain[0], keepsNewTokens: keepsNewTokens, nodes)
+            return try revoke(positional[0], keepsNewTokens: keepsNewTokens, nodes)
         case ("allow", 1):
             return report(
-                try nodes.ask("DELETE", path(of: plain[0])), nodes,
-                "Tokens of \(plain[0]) count again, until they expire.")
+                try nodes.request("DELETE", path(of: positional[0])), nodes,
+                "Tokens of \(positional[0]) are accepted again until they expire.")
         default:
             throw UsageError(
-                "access takes key NAME, token, show, revoke NAME or allow NAME"
-                    + (plain.dropFirst().first.map { "; '\($0)' is one word too many" } ?? ""))
+                "access expects key NAME, token, show, revoke NAME or allow NAME"
+                    + (positional.dropFirst().first.map { "; '\($0)' is an unexpected argument" }
+                        ?? ""))
         }
         return 0
     }
 
     private static func clusterKey() throws(UsageError) -> EncryptionKey {
-        if let key = try OwnToken.clusterKey() { return key }
-        throw UsageError("there is no CLUSTER_KEY here: run this on a server of the cluster")
+        if let key = try ClientToken.clusterKey() { return key }
+        throw UsageError("no CLUSTER_KEY found: run this on one of the cluster's servers")
     }
 
     /// Validates a backend's name. With a slash, it would be indistinguishable from `ISSUER/USER`.
     private static func issuer(_ name: String) throws(UsageError) -> String {
         guard !name.isEmpty, !name.contains("/") else {
-            throw UsageError("'\(name)' is no name for a backend: give one without a slash")
+            throw UsageError(
+                "'\(name)' is not a valid backend name: it must not be empty or contain a slash")
         }
         return name
     }
@@ -104,25 +106,25 @@ enum AccessCommand {
         _ name: String, keepsNewTokens: Bool, _ nodes: NodeClient
     ) throws -> Int32 {
         let query = keepsNewTokens ? "?issued_before=now" : ""
-        let response = try nodes.ask("POST", path(of: name) + query)
+        let response = try nodes.request("POST", path(of: name) + query)
         // `iat` has a resolution of one second. Wait, so that a token issued right after this
         // command is not revoked too.
         if keepsNewTokens, response.status.code < 300 { sleep(1) }
         // Nodes have no list of backends, so they cannot detect a user name that lacks its issuer.
         let hint =
             name.contains("/")
-            ? "" : " \(name) is taken as an issuer; a user is written ISSUER/\(name)."
+            ? "" : " \(name) is treated as an issuer; to revoke a user, write ISSUER/\(name)."
         return report(
             response, nodes,
             (keepsNewTokens
-                ? "Tokens of \(name) that were issued until now, or have no iat, are refused."
+                ? "Tokens of \(name) that were issued before now or have no iat claim are refused."
                 : "All tokens of \(name) are refused from now on.") + hint)
     }
 
     private static func report(
         _ response: HTTPResponse, _ nodes: NodeClient, _ success: String
     ) -> Int32 {
-        guard response.status.code < 300 else { return response.refused() }
+        guard response.status.code < 300 else { return response.reportFailure() }
         Output.line(nodes.isJSON ? String(decoding: response.body, as: UTF8.self) : success)
         return 0
     }
@@ -135,9 +137,9 @@ enum AccessCommand {
                 return try NodeSettings.providers(in: environment)
             }
             // Ignore errors: CONFIG_FILE may belong to another program.
-            let named = (try? NodeSettings.providers(in: environment)) ?? []
-            guard named.isEmpty else { return named }
-            return try NodeSettings.providers(in: OwnToken.serverVariables ?? [:])
+            let configured = (try? NodeSettings.providers(in: environment)) ?? []
+            guard configured.isEmpty else { return configured }
+            return try NodeSettings.providers(in: ClientToken.serverVariables ?? [:])
         } catch { throw UsageError("\(error)") }
     }
 
@@ -145,7 +147,7 @@ enum AccessCommand {
     private static func show(_ text: String) throws(UsageError) -> Int32 {
         let providers = try providers()
         let keys = AccessKeys(
-            cluster: providers.isEmpty ? try clusterKey() : try OwnToken.clusterKey(),
+            cluster: providers.isEmpty ? try clusterKey() : try ClientToken.clusterKey(),
             issuers: IdentityProvider.issuers(of: providers))
         let token = (try? PastedText.token(text)) ?? text
         do throws(TokenError) {
@@ -153,7 +155,7 @@ enum AccessCommand {
         } catch {
             let provider = providers.first { $0.issuer.name == error.issuerToRefresh }
             if let failure = provider?.refresh().first {
-                Output.error("parley: the keys of the issuer cannot be loaded: \(failure)")
+                Output.error("parley: cannot load the issuer's keys: \(failure)")
                 return 1
             }
         }
@@ -171,21 +173,24 @@ enum AccessCommand {
     }
 
     /// The options of `parley access token`.
-    private struct Wanted {
+    private struct TokenOptions {
         private var user: String?
         private var issuer = "parley"
         private var read: [Scope] = []
         private var write: [Scope] = []
-        private var life: Interval?
+        private var lifetime: Interval?
 
         /// Parses one option. Returns false if it is unknown.
-        mutating func take(_ word: String, _ words: inout Arguments) throws(UsageError) -> Bool {
-            switch word {
-            case "--user": user = try words.value(of: word)
-            case "--issuer": issuer = try AccessCommand.issuer(words.value(of: word))
-            case "--read": read.append(try Self.scope(words.value(of: word), of: word))
-            case "--write": write.append(try Self.scope(words.value(of: word), of: word))
-            case "--for": life = try Self.time(words.value(of: word))
+        mutating func parse(_ argument: String, _ arguments: inout Arguments) throws(UsageError)
+            -> Bool
+        {
+            switch argument {
+            case "--user": user = try arguments.value(of: argument)
+            case "--issuer": issuer = try AccessCommand.issuer(arguments.value(of: argument))
+            case "--read": read.append(try Self.scope(arguments.value(of: argument), of: argument))
+            case "--write":
+                write.append(try Self.scope(arguments.value(of: argument), of: argument))
+            case "--for": lifetime = try Self.duration(arguments.value(of: argument))
             default: return false
             }
             return true
@@ -193,17 +198,18 @@ enum AccessCommand {
 
         func token(with key: EncryptionKey) throws(UsageError) -> String {
             guard let user, !user.isEmpty else {
-                throw UsageError("--user is missing: without it the token cannot be revoked alone")
+                throw UsageError(
+                    "--user is missing: without it the token cannot be revoked individually")
             }
-            guard let life else {
+            guard let lifetime else {
                 throw UsageError("--for is missing: how long the token is valid, such as 30d")
             }
             guard !(read + write).isEmpty else {
-                throw UsageError("the token would allow nothing: give --write or --read")
+                throw UsageError("the token would allow nothing: pass --write or --read")
             }
-            let end = WallTime(milliseconds: WallTime.now.milliseconds + life.milliseconds)
+            let expiry = WallTime(milliseconds: WallTime.now.milliseconds + lifetime.milliseconds)
             return AccessKeys.token(
-                issuer: issuer, user: user, read: read, write: write, issued: .now, expires: end,
+                issuer: issuer, user: user, read: read, write: write, issued: .now, expires: expiry,
                 cluster: key)
         }
 
@@ -215,11 +221,11 @@ enum AccessCommand {
         }
 
         /// Parses a duration in minutes, hours or days, up to ten years.
-        private static func time(_ text: String) throws(UsageError) -> Interval {
+        private static func duration(_ text: String) throws(UsageError) -> Interval {
             let units: [Character: Int64] = ["m": 60, "h": 3_600, "d": 86_400]
             guard let unit = text.last.flatMap({ units[$0] }), let count = Int64(text.dropLast()),
                 (1...(3_660 * 86_400 / unit)).contains(count)
-            else { throw UsageError("--for \(text): give a time such as 45m, 12h or 30d") }
+            else { throw UsageError("--for \(text): expected a duration such as 45m, 12h or 30d") }
             return .seconds(count * unit)
         }
     }

@@ -9,10 +9,10 @@ enum BackupCommand {
     static let usage = """
         usage: parley backup FILE [options]
 
-        Writes everything that a running cluster knows to FILE, with all whole images: a state that was
-        once true. No node stops for it. The file gets its name when it is whole and safe on the disk. With -
-        the backup goes to the standard output, for another program or machine. It is whole only if the exit
-        code is 0; parley restore refuses a part of one.
+        Writes a consistent snapshot of a running cluster, with all completely uploaded images, to
+        FILE. The nodes keep serving. FILE appears only once the backup is complete and synced to
+        disk. If FILE is -, the backup goes to standard output and is complete only if the exit
+        code is 0. parley restore rejects a partial backup.
 
         \(NodeClient.usage)
         """
@@ -21,22 +21,22 @@ enum BackupCommand {
         usage: parley restore FILE --data-dir DIR [--node node1] [--members NAMES] [--round N]
                               [--images-from DIR] [--images DIR] [--forget-images]
 
-        Makes a data directory with which a node begins a new cluster in the state of the backup. The node is
-        alone at first: start others with empty directories, and add them (parley cluster add node2). Or
-        give all members the same FILE, each on its machine, and name them all with --members. Restore it with
-        the same version of parley everywhere: members that other versions have made refuse each other.
-        FILE may be -, the standard input.
-        FILE may also be the data directory of a member, if nothing else is left of a cluster: what other
-        members had acknowledged without it is missing then, and what was never committed may be there.
+        Creates a data directory from which a node starts a new cluster with the backup's state.
+        The node starts alone: start the others with empty directories and add them (parley cluster
+        add node2). Alternatively, restore the same FILE on every machine and list all nodes with
+        --members. Use one version of parley for this: nodes restored by different versions reject
+        each other. FILE may be - for standard input.
+        If nothing else is left of a cluster, FILE may also be a member's data directory. Writes
+        that were acknowledged without that member are then lost, and uncommitted ones may appear.
 
-          --data-dir DIR   the new directory; it must be empty
-          --node NAME      the node that it is for (node1)
-          --members NAMES  all nodes that get this FILE, such as node1,node2,node3 (this one alone)
-          --images-from DIR  with a member's directory: where its images lie, if it had a SHARED_DIR
-          --images DIR     where the images go (DIR/images of the data directory)
-          --forget-images  go on without images that are not there; else nothing is restored then
-          --round N        if any backup was restored since this one was made give 2, if two were 3, and
-                           so on, on all machines: no number that clients know is given twice then (1)
+          --data-dir DIR     the new data directory, which must be empty
+          --node NAME        the node that will use it (default node1)
+          --members NAMES    all nodes restored from FILE, such as node1,node2,node3 (default: this one)
+          --images-from DIR  if FILE is a data directory: its images, if the member had a SHARED_DIR
+          --images DIR       where to put the images (default: images in the data directory)
+          --forget-images    drop missing images instead of failing
+          --round N          1 plus the number of restores since this backup was made (default 1). Use
+                             the same N on all machines; it keeps numbers that clients saw from being reused
         """
 
     // MARK: Backup
@@ -44,42 +44,42 @@ enum BackupCommand {
     /// Moves the leader to the end of the list. Encoding a large state can stall a node briefly,
     /// and a stalled leader would delay all the others.
     private static func leaderLast(_ nodes: NodeClient) throws -> NodeClient {
-        func leads(_ node: HTTPClient) -> Bool {
-            let answer = try? node.askWithToken("GET", "/cluster", within: .seconds(1))
-            let report = answer.flatMap { try? NodeReport($0) }
+        func isLeader(_ node: HTTPClient) -> Bool {
+            let response = try? node.requestWithToken("GET", "/cluster", within: .seconds(1))
+            let report = response.flatMap { try? NodeReport($0) }
             return report?.leader != nil && report?.leader == report?.name
         }
         var nodes = nodes
         let all = try nodes.addresses()
-        let leader = all.first(where: leads)
+        let leader = all.first(where: isLeader)
         nodes.nodes = all.filter { $0.endpoint != leader?.endpoint } + [leader].compactMap { $0 }
         return nodes
     }
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
         var files: [String] = []
-        let nodes = try NodeClient(&words) { word, words throws(UsageError) in
-            try takeFile(word, &words, &files)
+        let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
+            try parseFileArgument(argument, &arguments, &files)
         }
-        guard let path = files.first else { throw UsageError("the name of the file is missing") }
+        guard let path = files.first else { throw UsageError("the file name is missing") }
         let isStream = path == "-"
         // The backup replaces whatever has this name, which must not be a device.
-        var present = stat()
-        guard isStream || stat(path, &present) != 0 || present.st_mode & S_IFMT == S_IFREG else {
-            return fail("\(path) is no plain file; for the standard output name -")
+        var existing = stat()
+        guard isStream || stat(path, &existing) != 0 || existing.st_mode & S_IFMT == S_IFREG else {
+            return fail("\(path) is not a regular file; use - for standard output")
         }
         guard !isStream || isatty(STDOUT_FILENO) == 0 else {
-            return fail("a backup is no text for a terminal: name a file, or send it on with |")
+            return fail("refusing to write a backup to a terminal: name a file or use a pipe")
         }
-        let answer = try leaderLast(nodes).ask("GET", "/backup", patience: .seconds(60))
-        guard answer.status == .ok else { return fail(answer.detail) }
+        let response = try leaderLast(nodes).request("GET", "/backup", maxWait: .seconds(60))
+        guard response.status == .ok else { return fail(response.detail) }
         var backup = Backup()
         let state: ReplicatedState
         do {
-            try backup.add(sections: answer.body)
-            state = try backup.wholeState()
+            try backup.add(sections: response.body)
+            state = try backup.validatedState()
         } catch {
-            return fail("what came cannot be used: \(error)")
+            return fail("the received backup is unusable: \(error)")
         }
         let temporary = path + ".part"
         // The backup contains all user data.
@@ -88,17 +88,18 @@ enum BackupCommand {
             return fail(path, errno)
         }
         defer { if !isStream { unlink(temporary) } }
-        guard write(answer.body, file) else { return fail(path, errno) }
+        guard write(response.body, file) else { return fail(path, errno) }
         let saved: Int
-        do { saved = try saveImages(of: state, to: file, path, nodes) } catch let problem as Problem
+        do { saved = try saveImages(of: state, to: file, path, nodes) } catch let failure
+            as BackupError
         {
-            return fail(problem.description)
+            return fail(failure.description)
         }
         guard write(Backup.section(.end, []), file), fflush(file) == 0 else {
             return fail(path, errno)
         }
         let summary =
-            "\(path): all up to entry \(state.applied.index.rawValue): \(contents(of: state)), "
+            "\(path): state as of entry \(state.applied.index.rawValue): \(contents(of: state)), "
             + "\(saved) images"
         if isStream {
             guard fclose(file) == 0 else { return fail(path, errno) }
@@ -106,8 +107,8 @@ enum BackupCommand {
             return 0
         }
         // A deleted image may have left bytes beyond the end of what overwrote it.
-        let isSafe = ftruncate(fileno(file), ftello(file)) == 0 && fsync(fileno(file)) == 0
-        guard fclose(file) == 0, isSafe, rename(temporary, path) == 0 else {
+        let isDurable = ftruncate(fileno(file), ftello(file)) == 0 && fsync(fileno(file)) == 0
+        guard fclose(file) == 0, isDurable, rename(temporary, path) == 0 else {
             return fail(path, errno)
         }
         Output.line(summary)
@@ -115,18 +116,18 @@ enum BackupCommand {
     }
 
     /// Parses the command's single file argument. Returns false for an option.
-    private static func takeFile(
-        _ word: String, _ words: inout Arguments, _ files: inout [String]
+    private static func parseFileArgument(
+        _ argument: String, _ arguments: inout Arguments, _ files: inout [String]
     ) throws(UsageError) -> Bool {
-        if word == "--" {
-            files += words.takeRest()
-        } else if word.hasPrefix("-"), word != "-" {
+        if argument == "--" {
+            files += arguments.takeRemaining()
+        } else if argument.hasPrefix("-"), argument != "-" {
             return false
         } else {
-            files.append(word)
+            files.append(argument)
         }
         guard files.count < 2 else {
-            throw UsageError("'\(files[1])' is one word too many: the file is \(files[0])")
+            throw UsageError("'\(files[1])' is an unexpected argument: the file is \(files[0])")
         }
         return true
     }
@@ -136,44 +137,44 @@ enum BackupCommand {
         of state: ReplicatedState, to file: UnsafeMutablePointer<FILE>, _ path: String,
         _ nodes: NodeClient
     ) throws -> Int {
-        let images = state.wholeImages
+        let images = state.completeImages
         var saved = 0
         for (number, image) in images.enumerated() {
             if isatty(STDERR_FILENO) == 1 { Output.error("image \(number + 1) of \(images.count)") }
-            var head = ByteWriter()
-            head.write(image.id)
-            head.write(image.name)
-            head.write(image.length)
+            var header = ByteWriter()
+            header.write(image.id)
+            header.write(image.name)
+            header.write(image.length)
             /// The image's offset in the file; nil until its first bytes arrive.
             var start: Int?
             var isWritten = true
-            let end: ImagesCommand.ReadEnd
+            let result: ImagesCommand.DownloadResult
             do {
-                end = try ImagesCommand.read(image.id, nodes) { part in
+                result = try ImagesCommand.download(image.id, nodes) { chunk in
                     if start == nil {
                         start = ftello(file)
-                        isWritten = write(Backup.section(.image, head.bytes), file)
+                        isWritten = write(Backup.section(.image, header.bytes), file)
                     }
-                    isWritten = isWritten && write(part, file)
+                    isWritten = isWritten && write(chunk, file)
                     return isWritten
                 }
             } catch let failure as HTTPClient.Failure {
-                throw Problem(
-                    "image \(image.id) (\(image.name)) cannot be read: \(failure.reason). If no member has it any "
-                        + "more: parley images delete-image \(image.id)")
+                throw BackupError(
+                    "image \(image.id) (\(image.name)) cannot be read: \(failure.reason). If no member has it, "
+                        + "run: parley images delete-image \(image.id)")
             }
-            switch end {
-            case .whole: saved += 1
+            switch result {
+            case .complete: saved += 1
             // The image was deleted during the backup.
-            case .absent:
+            case .notFound:
                 guard let start else { continue }
                 // A pipe cannot be rewound.
                 guard path != "-", fseeko(file, start, SEEK_SET) == 0 else {
-                    throw Problem("image \(image.id) was removed while it was read; try again")
+                    throw BackupError("image \(image.id) was deleted during the backup; try again")
                 }
             case .failed where isWritten:
-                throw Problem("image \(image.id) cannot be read; try again")
-            case .failed: throw Problem("\(path): \(String(cString: strerror(errno)))")
+                throw BackupError("image \(image.id) cannot be read; try again")
+            case .failed: throw BackupError("\(path): \(String(cString: strerror(errno)))")
             }
         }
         return saved
@@ -196,7 +197,7 @@ enum BackupCommand {
 
     // MARK: Restore
 
-    static func restore(_ words: inout Arguments) throws -> Int32 {
+    static func restore(_ arguments: inout Arguments) throws -> Int32 {
         var files: [String] = []
         var directory: String?
         var images: String?
@@ -205,42 +206,48 @@ enum BackupCommand {
         var node = NodeID(1)
         var members: [NodeID] = []
         var round = 1
-        while let word = words.next() {
-            switch word {
-            case "--data-dir": directory = try words.value(of: word)
-            case "--images": images = try words.value(of: word)
-            case "--images-from": oldImages = try words.value(of: word)
+        while let argument = arguments.next() {
+            switch argument {
+            case "--data-dir": directory = try arguments.value(of: argument)
+            case "--images": images = try arguments.value(of: argument)
+            case "--images-from": oldImages = try arguments.value(of: argument)
             case "--forget-images": forgetsImages = true
-            case "--node": node = try id(try words.value(of: word), word)
+            case "--node": node = try id(try arguments.value(of: argument), argument)
             case "--members":
-                for name in try words.list(of: word) { members.append(try id(name, word)) }
-            case "--round": round = try words.number(of: word, in: 1...1_000)
+                for name in try arguments.list(of: argument) {
+                    members.append(try id(name, argument))
+                }
+            case "--round": round = try arguments.number(of: argument, in: 1...1_000)
             default:
-                guard try takeFile(word, &words, &files) else { throw UsageError.unknown(word) }
+                guard try parseFileArgument(argument, &arguments, &files) else {
+                    throw UsageError.unknown(argument)
+                }
             }
         }
         guard let source = files.first, let directory else {
-            throw UsageError("restore takes FILE and --data-dir DIR")
+            throw UsageError("restore requires FILE and --data-dir DIR")
         }
         if members.isEmpty { members = [node] }
         guard members.contains(node) else {
-            throw UsageError("--members must name \(node) as well")
+            throw UsageError("--members must include \(node)")
         }
         let target = images ?? directory + "/images"
-        var information = stat()
-        guard source == "-" || stat(source, &information) == 0 else { return fail(source, errno) }
-        guard isEmpty(directory) else { return fail("\(directory) is not empty; name another one") }
+        var status = stat()
+        guard source == "-" || stat(source, &status) == 0 else { return fail(source, errno) }
+        guard isEmpty(directory) else {
+            return fail("\(directory) is not empty; choose another directory")
+        }
         let state: ReplicatedState
         var found: Set<String> = []
         do {
-            if information.st_mode & S_IFMT == S_IFDIR {
-                state = try Backup(try Storage.read(path: source)).wholeState()
+            if status.st_mode & S_IFMT == S_IFDIR {
+                state = try Backup(try Storage.read(path: source)).validatedState()
                 found = try copyImages(
                     from: oldImages ?? source + "/images", to: target, state, forgetsImages)
             } else {
                 (state, found) = try read(source, images: target)
             }
-            try Restorer.found(
+            try Restorer.bootstrap(
                 node, of: members, in: directory, with: state, images: found,
                 round: UInt64(round))
         } catch {
@@ -251,17 +258,17 @@ enum BackupCommand {
             }
             return fail("\(error)")
         }
-        let missing = state.wholeImages.count - found.count
+        let missing = state.completeImages.count - found.count
         if missing > 0 {
-            Output.error("parley: \(missing) images are not there, and are forgotten")
+            Output.error("parley: \(missing) images are missing and were dropped")
         }
         Output.line(
-            "\(directory): \(node) can begin a new cluster with all up to entry "
+            "\(directory): \(node) can start a new cluster from the state as of entry "
                 + "\(state.applied.index.rawValue), \(found.count) images")
         if members == [node] {
             Output.line(
-                "It begins alone: start the others with empty directories, and add them. Or restore on all "
-                    + "machines with --members node1,node2,node3, else each of them is a cluster of its own."
+                "It starts alone: start the others with empty directories and add them. Or restore on all "
+                    + "machines with --members node1,node2,node3; otherwise each one forms its own cluster."
             )
         }
         return 0
@@ -269,12 +276,12 @@ enum BackupCommand {
 
     private static func id(_ name: String, _ option: String) throws(UsageError) -> NodeID {
         guard let id = NodeID(name: Int(name) == nil ? name : "node\(name)") else {
-            throw UsageError("\(option) \(name): a node is called node1")
+            throw UsageError("\(option) \(name): expected a node name such as node1")
         }
         return id
     }
 
-    private struct Problem: Error, CustomStringConvertible {
+    private struct BackupError: Error, CustomStringConvertible {
         let description: String
         init(_ text: String) { description = text }
     }
@@ -285,77 +292,78 @@ enum BackupCommand {
     ) throws -> (ReplicatedState, Set<String>) {
         let name = path == "-" ? "the standard input" : path
         guard let file = path == "-" ? fdopen(dup(STDIN_FILENO), "r") : fopen(path, "r") else {
-            throw Problem("\(path) cannot be read: \(String(cString: strerror(errno)))")
+            throw BackupError("\(path) cannot be read: \(String(cString: strerror(errno)))")
         }
         defer { fclose(file) }
-        func take(_ count: Int) throws -> [UInt8] {
+        func readExactly(_ count: Int) throws -> [UInt8] {
             var bytes = [UInt8](repeating: 0, count: count)
             guard count == 0 || fread(&bytes, count, 1, file) == 1 else {
-                throw Problem("\(name) is not whole: it ends too early")
+                throw BackupError("\(name) is incomplete: unexpected end of file")
             }
             return bytes
         }
         var backup = Backup()
         var found: Set<String> = []
         while true {
-            guard let head = Backup.Head(try take(Backup.Head.length)) else {
-                throw Problem("\(name) is no backup, or damaged")
+            guard let header = Backup.Header(try readExactly(Backup.Header.length)) else {
+                throw BackupError("\(name) is damaged or not a backup")
             }
-            let body = try take(head.length)
-            do { try backup.add(head, body) } catch { throw BackupProblem.unreadable }
-            if head.kind == .end { return (try backup.wholeState(), found) }
-            guard head.kind == .image else { continue }
+            let body = try readExactly(header.length)
+            do { try backup.add(header, body) } catch { throw BackupStateError.unreadable }
+            if header.kind == .end { return (try backup.validatedState(), found) }
+            guard header.kind == .image else { continue }
             var reader = ByteReader(body)
             let id = try reader.string()
             _ = try reader.string()
-            var left = Int(try reader.number())
+            var remaining = Int(try reader.number())
             makeDirectories(images)
-            var part = try take(min(left, 1 << 20))
-            let place = "\(images)/\(ImageName.own(of: id))"
-            let problem = Problem("\(images) cannot be written")
-            guard let copy = fopen(place, "w") else { throw problem }
+            var chunk = try readExactly(min(remaining, 1 << 20))
+            let imagePath = "\(images)/\(ImageName.internalName(of: id))"
+            let failure = BackupError("\(images) cannot be written")
+            guard let copy = fopen(imagePath, "w") else { throw failure }
             defer { fclose(copy) }
-            while !part.isEmpty {
-                guard write(part, copy) else { throw problem }
-                left -= part.count
-                part = try take(min(left, 1 << 20))
+            while !chunk.isEmpty {
+                guard write(chunk, copy) else { throw failure }
+                remaining -= chunk.count
+                chunk = try readExactly(min(remaining, 1 << 20))
             }
-            guard fflush(copy) == 0, fsync(fileno(copy)) == 0 else { throw problem }
+            guard fflush(copy) == 0, fsync(fileno(copy)) == 0 else { throw failure }
             found.insert(id)
         }
     }
 
     /// Links or copies the images of a member's data directory, and returns their IDs.
     private static func copyImages(
-        from old: String, to new: String, _ state: ReplicatedState, _ forgets: Bool
+        from old: String, to new: String, _ state: ReplicatedState, _ forgetsImages: Bool
     ) throws -> Set<String> {
-        let images = state.wholeImages
+        let images = state.completeImages
         let found = images.filter { image in
-            var information = stat()
+            var status = stat()
             // An empty image has no file.
             return image.length == 0
-                || stat("\(old)/\(ImageName.own(of: image.id))", &information) == 0
-                    && UInt64(information.st_size) == image.length
+                || stat("\(old)/\(ImageName.internalName(of: image.id))", &status) == 0
+                    && UInt64(status.st_size) == image.length
         }
         // The new node deletes the files of images that it does not know, so write nothing until
         // this check has passed.
-        guard found.count == images.count || forgets else {
-            throw Problem(
-                "\(images.count - found.count) of \(images.count) images are not in \(old): say with "
-                    + "--images-from where they lie, or forget them with --forget-images")
+        guard found.count == images.count || forgetsImages else {
+            throw BackupError(
+                "\(images.count - found.count) of \(images.count) images are not in \(old): give their location with "
+                    + "--images-from, or drop them with --forget-images")
         }
         for image in found where image.length > 0 {
-            let name = ImageName.own(of: image.id)
+            let name = ImageName.internalName(of: image.id)
             makeDirectories(new)
             // The file already exists if both directories are the same.
             if link("\(old)/\(name)", "\(new)/\(name)") == 0 || errno == EEXIST { continue }
             // The target is on another file system, or hard links are unsupported. Copy under a
             // temporary name, so that a partial image never has the final one.
-            let part = "\(new)/\(name).part"
-            guard copy("\(old)/\(name)", to: part), rename(part, "\(new)/\(name)") == 0 else {
-                let problem = Problem("\(new)/\(name): \(String(cString: strerror(errno)))")
-                unlink(part)
-                throw problem
+            let temporary = "\(new)/\(name).part"
+            guard copy("\(old)/\(name)", to: temporary), rename(temporary, "\(new)/\(name)") == 0
+            else {
+                let failure = BackupError("\(new)/\(name): \(String(cString: strerror(errno)))")
+                unlink(temporary)
+                throw failure
             }
         }
         return Set(found.map(\.id))
@@ -367,9 +375,9 @@ enum BackupCommand {
         defer { fclose(source) }
         guard let file = fopen(new, "w") else { return false }
         defer { fclose(file) }
-        var part = [UInt8](repeating: 0, count: 1 << 20)
-        while case let count = fread(&part, 1, part.count, source), count > 0 {
-            guard fwrite(part, count, 1, file) == 1 else { return false }
+        var chunk = [UInt8](repeating: 0, count: 1 << 20)
+        while case let count = fread(&chunk, 1, chunk.count, source), count > 0 {
+            guard fwrite(chunk, count, 1, file) == 1 else { return false }
         }
         return ferror(source) == 0 && fflush(file) == 0 && fsync(fileno(file)) == 0
     }
@@ -392,15 +400,15 @@ enum BackupCommand {
     }
 
     private static func makeDirectories(_ path: String) {
-        var made = path.hasPrefix("/") ? "" : "."
-        for part in path.split(separator: "/") {
-            made += "/\(part)"
-            mkdir(made, 0o750)
+        var prefix = path.hasPrefix("/") ? "" : "."
+        for chunk in path.split(separator: "/") {
+            prefix += "/\(chunk)"
+            mkdir(prefix, 0o750)
         }
     }
 
-    private static func fail(_ why: String) -> Int32 {
-        Output.error("parley: \(why)")
+    private static func fail(_ reason: String) -> Int32 {
+        Output.error("parley: \(reason)")
         return 1
     }
 
@@ -410,28 +418,28 @@ enum BackupCommand {
 }
 
 /// Why a state cannot be restored.
-private enum BackupProblem: Error, CustomStringConvertible {
+private enum BackupStateError: Error, CustomStringConvertible {
     case unreadable
-    case otherVersion(UInt32)
+    case unsupportedVersion(UInt32)
 
     var description: String {
         switch self {
         case .unreadable:
-            "this is damaged, or of another version of Parley: take the parley of the cluster that it is from"
-        case .otherVersion(let version):
-            "this is of cluster version \(version), and this program knows \(NodeConfiguration.oldestVersion) "
-                + "to \(NodeConfiguration.newestVersion): take the parley of the cluster that it is from"
+            "the state is damaged or from another version of Parley: use the same parley as its cluster"
+        case .unsupportedVersion(let version):
+            "the state has cluster version \(version), but this program supports \(NodeConfiguration.oldestVersion) "
+                + "to \(NodeConfiguration.newestVersion): use the same parley as its cluster"
         }
     }
 }
 
 extension Backup {
     /// Decodes the state. Rejects an unsupported cluster version, which could silently lose data.
-    fileprivate func wholeState() throws(BackupProblem) -> ReplicatedState {
+    fileprivate func validatedState() throws(BackupStateError) -> ReplicatedState {
         guard let state = try? state() else { throw .unreadable }
-        let known = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
-        guard known.contains(state.clusterVersion) else {
-            throw .otherVersion(state.clusterVersion)
+        let supported = NodeConfiguration.oldestVersion...NodeConfiguration.newestVersion
+        guard supported.contains(state.clusterVersion) else {
+            throw .unsupportedVersion(state.clusterVersion)
         }
         return state
     }

@@ -9,55 +9,55 @@ enum CacheCommand {
                parley cache set KEY VALUE [--ttl TIME] [--if-version N]
                parley cache delete KEY [--if-version N]
 
-        get      prints the value
-        set      writes it; VALUE is JSON, or else a text; behind -- it may begin with a dash. A number
-                 that would come back in another form, such as 1.10, is a text. With - the value is the
-                 standard input without its last line end
-        delete   removes it
+        get      print the value
+        set      store VALUE as JSON if it is valid JSON, otherwise as a string. A number that would
+                 be reformatted, such as 1.10, is stored as a string. After --, VALUE may start
+                 with a dash. With -, it is read from standard input, without the final newline
+        delete   delete the value
 
-          --ttl TIME       the value ends after that time (it stays)
-          --if-version N   only if the value has this version; 0: only if there is none
+          --ttl TIME       expire the value after this time (default: never)
+          --if-version N   only if the value has this version; 0: only if it does not exist
 
         \(NodeClient.usage)
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
-        let action = words.next() ?? ""
-        var plain: [String] = []
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
+        let action = arguments.next() ?? ""
+        var positional: [String] = []
         var query = ""
         var version: Int?
         var isLiteral = false
-        var nodes = try NodeClient(&words) { word, words throws(UsageError) in
-            switch word {
+        var nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
+            switch argument {
             case "--":
                 isLiteral = true
-                plain += words.takeRest()
+                positional += arguments.takeRemaining()
             case "--ttl" where action == "set":
-                let life = try words.time(of: word, upTo: .seconds(366 * 86_400))
-                query = "?ttl=\(life.inSeconds)"
+                let lifetime = try arguments.duration(of: argument, upTo: .seconds(366 * 86_400))
+                query = "?ttl=\(lifetime.inSeconds)"
             case "--if-version" where action != "get":
-                version = try words.number(of: word, in: 0...Int.max)
-            case _ where word.hasPrefix("--"): return false
-            default: plain.append(word)
+                version = try arguments.number(of: argument, in: 0...Int.max)
+            case _ where argument.hasPrefix("--"): return false
+            default: positional.append(argument)
             }
             return true
         }
-        let path = plain.first.map { "/cache/\(pathSegment($0))" } ?? ""
+        let path = positional.first.map { "/cache/\(pathSegment($0))" } ?? ""
         nodes.version = version
-        switch (action, plain.count) {
+        switch (action, positional.count) {
         case ("get", 1):
-            let response = try nodes.ask("GET", path)
+            let response = try nodes.request("GET", path)
             return try nodes.show(response) {
                 $0.string("data") ?? JSONObject(response.body).compactJSON("data") ?? ""
             }
         case ("set", 2):
-            var text = plain[1]
+            var text = positional[1]
             if text == "-", !isLiteral {
                 text = try Files.text(of: "-")
                 if text.last == "\n" { text.removeLast() }
             }
             let value = Array(text.utf8)
-            try checkAlmostJSON(value)
+            try checkForMalformedJSON(value)
             let body = JSONWriter.object {
                 $0.key("data")
                 if isJSON(value) { $0.raw(value) } else { $0.value(text) }
@@ -65,17 +65,18 @@ enum CacheCommand {
             return try nodes.show("POST", path + query, body) { _ in "" }
         case ("delete", 1): return try nodes.show("DELETE", path) { _ in "" }
         case ("set", 3...):
-            throw UsageError("'\(plain[2])' is one word too many: put quotes around the value")
-        default: throw UsageError("cache takes get KEY, set KEY VALUE or delete KEY")
+            throw UsageError(
+                "'\(positional[2])' is an unexpected argument: put quotes around the value")
+        default: throw UsageError("cache expects get KEY, set KEY VALUE or delete KEY")
         }
     }
 
     /// A value that was meant as JSON must not silently become a string.
-    private static func checkAlmostJSON(_ value: [UInt8]) throws(UsageError) {
-        guard let fault = JSONSyntax.fault(in: value) else { return }
-        if fault == .unpairedSurrogate {
+    private static func checkForMalformedJSON(_ value: [UInt8]) throws(UsageError) {
+        guard let syntaxError = JSONSyntax.fault(in: value) else { return }
+        if syntaxError == .unpairedSurrogate {
             throw UsageError(
-                "the value has half of a surrogate pair (\\ud800 to \\udfff); it may have been cut in the "
+                "the value has an unpaired surrogate (\\ud800 to \\udfff); it may have been truncated in the "
                     + "middle of a character")
         }
         let ends = [value.first { $0 > 0x20 }, value.last { $0 > 0x20 }].compactMap { $0 }

@@ -6,12 +6,12 @@ enum Completion {
     static let usage = """
         usage: parley completion bash
 
-        Prints what bash needs to complete parley's commands:
+        Prints a bash completion script for parley. To load it:
 
             source <(parley completion bash)
         """
 
-    private static let words: KeyValuePairs<String, String> = [
+    private static let candidates: KeyValuePairs<String, String> = [
         "parley":
             "chat lock queue cache images status cluster access doctor backup restore completion --help --version",
         "lock": "run list", "queue": "send receive ack nack stats", "cache": "get set delete",
@@ -20,10 +20,10 @@ enum Completion {
         "access": "key token show revoke allow", "completion": "bash",
     ]
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
-        guard words.next() == "bash" else { throw UsageError("completion takes bash") }
-        if let word = words.next() { throw UsageError.unknown(word) }
-        let cases = Self.words.map { "        \($0.key)) words=\"\($0.value)\" ;;" }
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
+        guard arguments.next() == "bash" else { throw UsageError("completion supports only bash") }
+        if let argument = arguments.next() { throw UsageError.unknown(argument) }
+        let cases = Self.candidates.map { "        \($0.key)) words=\"\($0.value)\" ;;" }
         Output.line(
             """
             _parley() {

@@ -10,24 +10,26 @@ enum DoctorCommand {
         usage: parley doctor [--node ADDR] [--json]
                parley doctor --here [--settings FILE] [--flag value ...]
 
-        Asks all nodes how they are: whether each serves, who leads, whether they reach each other, whose clock
-        or disk or program differs. Each line that is not ok says what to do.
+        Checks all nodes: whether each is ready, which is the leader, whether they reach each other,
+        or disk or program differs. Each line that is not ok says message to do.
 
-        With --here it looks at this machine as a node would find it, started with the same variables of the
-        environment and the same flags: the settings, ports, other members, keys, disk. Do this before the first
-        start. --settings reads variables from a file, such as /etc/parley/parley.env, exactly as systemd
-        does, and warns about each line that does not do what it appears to do.
+        With --here, checks this machine for a node started with the same environment and flags:
+        settings, ports, other members, keys and disk. Run it before the first start.
+        --settings reads variables from a file, such as /etc/parley/parley.env, exactly as systemd
+        does, and warns about each line that does not do message it appears to do.
 
         \(NodeClient.usage)
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
         let report = Report()
-        if words.rest.first == "--here" {
-            _ = words.next()
+        if arguments.remaining.first == "--here" {
+            _ = arguments.next()
             var variables = Setting.environment
-            if let option = words.rest.first, option.split(separator: "=").first == "--settings" {
-                let path = try words.value(of: words.next() ?? "")
+            if let option = arguments.remaining.first,
+                option.split(separator: "=").first == "--settings"
+            {
+                let path = try arguments.value(of: arguments.next() ?? "")
                 let file: EnvironmentFile
                 do { file = try EnvironmentFile(path: path) } catch {
                     throw UsageError("--settings \(path): \(error)")
@@ -35,20 +37,20 @@ enum DoctorCommand {
                 variables.merge(file.variables) { $1 }
                 for line in file.warnings { report.warn("\(path): \(line)", "") }
             }
-            MachineCheckup(report: report).look(flags: Array(words.rest), variables)
+            HostDiagnostics(report: report).run(flags: Array(arguments.remaining), variables)
         } else {
-            let nodes = try NodeClient(&words)
+            let nodes = try NodeClient(&arguments)
             report.isJSON = nodes.isJSON
-            var checkup = ClusterCheckup(report)
-            checkup.look(try nodes.addresses())
+            var diagnostics = ClusterDiagnostics(report)
+            diagnostics.run(try nodes.addresses())
         }
-        return report.end()
+        return report.finish()
     }
 
     /// Collects the findings. Unless the output is JSON, prints each one as it is added.
     final class Report {
         var isJSON = false
-        private var findings: [(level: Level, what: String, cure: String)] = []
+        private var findings: [(level: Level, message: String, remedy: String)] = []
 
         enum Level: String {
             case ok
@@ -57,28 +59,28 @@ enum DoctorCommand {
             case bad
         }
 
-        func ok(_ what: String) { add(.ok, what, "") }
-        func warn(_ what: String, _ cure: String) { add(.warning, what, cure) }
-        func bad(_ what: String, _ cure: String) { add(.bad, what, cure) }
+        func ok(_ message: String) { add(.ok, message, "") }
+        func warn(_ message: String, _ remedy: String) { add(.warning, message, remedy) }
+        func bad(_ message: String, _ remedy: String) { add(.bad, message, remedy) }
 
         /// Warns that these nodes require no token.
-        func warnOfAccess(to nodes: String) {
+        func warnAboutOpenAccess(to nodes: String) {
             warn(
                 "anyone who reaches \(nodes) can read and change everything",
-                "ACCESS=closed demands a token (parley access); ACCESS=watch only logs what would be refused."
+                "ACCESS=closed requires a token (see parley access); ACCESS=watch only logs what would be refused."
             )
         }
 
-        private func add(_ level: Level, _ what: String, _ cure: String) {
-            findings.append((level, what, cure))
+        private func add(_ level: Level, _ message: String, _ remedy: String) {
+            findings.append((level, message, remedy))
             guard !isJSON else { return }
             let name = level.rawValue + String(repeating: " ", count: 9 - level.rawValue.count)
-            Output.line(name + Output.plain(what))
-            if !cure.isEmpty { Output.line("         " + Output.plain(cure)) }
+            Output.line(name + Output.sanitized(message))
+            if !remedy.isEmpty { Output.line("         " + Output.sanitized(remedy)) }
         }
 
         /// Prints the summary, or all findings as JSON, and returns the exit code.
-        func end() -> Int32 {
+        func finish() -> Int32 {
             let bad = findings.filter { $0.level == .bad }.count
             let warnings = findings.filter { $0.level == .warning }.count
             if isJSON {
@@ -87,8 +89,8 @@ enum DoctorCommand {
                 for finding in findings {
                     writer.beginObject()
                     writer.field("level", finding.level.rawValue)
-                    writer.field("what", finding.what)
-                    writer.field("cure", finding.cure)
+                    writer.field("what", finding.message)
+                    writer.field("cure", finding.remedy)
                     writer.endObject()
                 }
                 writer.endArray()
@@ -96,8 +98,9 @@ enum DoctorCommand {
             } else {
                 Output.line(
                     bad + warnings == 0
-                        ? "Nothing is wrong."
-                        : "\(bad) bad, \(warnings) to look at. docs/Troubleshooting.md says more.")
+                        ? "No problems found."
+                        : "\(bad) bad, \(warnings) warning\(warnings == 1 ? "" : "s"). See docs/Troubleshooting.md."
+                )
             }
             return bad == 0 ? 0 : 1
         }

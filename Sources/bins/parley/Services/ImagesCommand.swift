@@ -10,44 +10,44 @@ enum ImagesCommand {
     static let usage = """
         usage: parley images [COMMAND] [options]
 
-          status                who coordinates uploads
-          discover              the same
-          send-image PATH...    upload images; a PATH may be a pattern such as '*.png', if no file has that
-                                name, or - for the standard input
-          list                  all images that are whole
-          uploads               all unfinished uploads, and the nodes that have their bytes
-          get-image ID [PATH]   write an image to PATH, or to the standard output (-)
-          delete-image ID       remove an image from all nodes
+          status                show which node coordinates uploads
+          discover              same as status
+          send-image PATH...    upload images. PATH may be - for standard input, or a pattern such
+                                as '*.png' if no file has that exact name
+          list                  list the completely uploaded images
+          uploads               list unfinished uploads and the nodes that hold their data
+          get-image ID [PATH]   download an image to PATH, or to standard output (-)
+          delete-image ID       delete an image from all nodes
 
-          --name NAME           what the uploaded image is to be called, if not as its file
+          --name NAME           the name of the uploaded image (default: its file name)
 
-        Without a command it asks for one after the other; help and quit are commands there, too. A name with
-        spaces stands in quotes. An upload that fails goes on where it was, at another node if need be.
+        Without a COMMAND, reads commands from a prompt, which also accepts help and quit. Quote
+        names that contain spaces. An interrupted upload resumes, on another node if necessary.
 
-        The nodes are those of --node, PARLEY_HTTP_NODES, PEERS or CONFIG_FILE.
+        The nodes are taken from --node, PARLEY_HTTP_NODES, PEERS or CONFIG_FILE.
 
         \(NodeClient.usage)
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
         var command: [String] = []
         var name: String?
-        var nodes = try NodeClient(&words) { word, words throws(UsageError) in
-            switch word {
-            case "--": command += words.takeRest()
-            case "--name": name = try words.value(of: word)
-            case _ where word.hasPrefix("-") && word != "-": return false
-            default: command.append(word)
+        var nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
+            switch argument {
+            case "--": command += arguments.takeRemaining()
+            case "--name": name = try arguments.value(of: argument)
+            case _ where argument.hasPrefix("-") && argument != "-": return false
+            default: command.append(argument)
             }
             return true
         }
-        if nodes.nodes.isEmpty, NodeClient.namedNodes == nil { try findNodes(&nodes) }
+        if nodes.nodes.isEmpty, NodeClient.environmentNodes == nil { try findNodes(&nodes) }
         guard command.isEmpty else {
             guard name == nil || command[0] == "send-image" && command.count == 2 else {
-                throw UsageError("--name is for one image that is sent")
+                throw UsageError("--name applies only to send-image with a single path")
             }
             guard let code = try perform(command, name: name, nodes) else {
-                throw UsageError("images knows no \(command[0])")
+                throw UsageError("unknown images command '\(command[0])'")
             }
             return code
         }
@@ -66,73 +66,73 @@ enum ImagesCommand {
 
     private static func prompt(_ nodes: NodeClient) -> Int32 {
         let isTerminal = isatty(STDIN_FILENO) == 1
-        var last: Int32 = 0
-        if isTerminal { print("Type 'help' for the commands.") }
+        var exitCode: Int32 = 0
+        if isTerminal { print("Type 'help' for a list of commands.") }
         let input = fdopen(STDIN_FILENO, "r")
         while true {
             if isTerminal { print("> ", terminator: "") }
             fflush(nil)
-            guard let line = typedLine(input) else { return last }
-            guard let words = Self.words(of: line) else {
-                Output.error("parley: a quote has no end: \(SystemText.shown(line))")
-                last = 2
+            guard let line = readInputLine(input) else { return exitCode }
+            guard let words = Self.tokenize(of: line) else {
+                Output.error("parley: unterminated quote: \(SystemString.displayString(line))")
+                exitCode = 2
                 continue
             }
             guard let name = words.first else { continue }
-            if name == "quit" || name == "exit" { return last }
+            if name == "quit" || name == "exit" { return exitCode }
             do {
                 if words.dropFirst().contains("-") {
                     Output.error(
-                        "parley: - has no meaning here: the standard input has the commands")
-                    last = 2
+                        "parley: - is not allowed here: commands are read from standard input")
+                    exitCode = 2
                 } else if let code = try perform(words, name: nil, nodes) {
-                    last = code
+                    exitCode = code
                 } else {
-                    print("Unknown command: \(SystemText.shown(name)) (type 'help')")
+                    print("Unknown command: \(SystemString.displayString(name)) (type 'help')")
                 }
             } catch {
                 Output.error("parley: \(error)")
-                last = 3
+                exitCode = 3
             }
         }
     }
 
     /// Reads a line, preserving invalid UTF-8. Returns nil at end of input.
-    private static func typedLine(_ input: UnsafeMutablePointer<FILE>?) -> String? {
+    private static func readInputLine(_ input: UnsafeMutablePointer<FILE>?) -> String? {
         var line: UnsafeMutablePointer<CChar>?
         var size = 0
         defer { free(line) }
         guard let input, getline(&line, &size, input) >= 0, let line else { return nil }
-        var text = SystemText.string(line)
+        var text = SystemString.string(line)
         if text.last?.isNewline == true { text.removeLast() }
         return text
     }
 
     /// Splits a line into words. Returns nil for an unterminated quote.
-    private static func words(of line: String) -> [String]? {
+    private static func tokenize(of line: String) -> [String]? {
         let parts = line.split(maxSplits: 1, whereSeparator: \.isWhitespace).map(String.init)
         // A name with spaces needs no quotes if the file exists.
-        if parts.count == 2, parts[0] == "send-image", isThere(parts[1]) { return parts }
+        if parts.count == 2, parts[0] == "send-image", fileExists(parts[1]) { return parts }
         return PromptWords.split(line)
     }
 
-    private static func isThere(_ path: String) -> Bool {
-        SystemText.withBytes(of: path) { access($0, F_OK) == 0 }
+    private static func fileExists(_ path: String) -> Bool {
+        SystemString.withBytes(of: path) { access($0, F_OK) == 0 }
     }
 
     /// Runs one command and returns its exit code; nil if the command is unknown.
     private static func perform(
         _ words: [String], name: String?, _ nodes: NodeClient
     ) throws -> Int32? {
-        func used(_ form: String) -> Int32 {
-            Output.error("Usage: \(form)")
+        func reportUsage(_ synopsis: String) -> Int32 {
+            Output.error("Usage: \(synopsis)")
             return 2
         }
         switch (words[0], words.count - 1) {
         case ("status", 0), ("discover", 0):
-            let answer = try nodes.ask("GET", "/cluster")
-            return try nodes.show(answer) { _ in
-                guard let name = (try? NodeReport(answer))?.presentCoordinator else {
+            let response = try nodes.request("GET", "/cluster")
+            return try nodes.show(response) { _ in
+                guard let name = (try? NodeReport(response))?.activeCoordinator else {
                     return "[Client] There is no leader."
                 }
                 return "[Client] Current leader: \(title(name))"
@@ -140,11 +140,11 @@ enum ImagesCommand {
         case ("send-image", 1...):
             var code: Int32 = 0
             for path in words.dropFirst().flatMap(expand) {
-                var sender = ImageSender(path, name: name, nodes)
-                code = max(code, try sender.send())
+                var uploader = ImageUploader(path, name: name, nodes)
+                code = max(code, try uploader.send())
             }
             return code
-        case ("send-image", _): return used("send-image <path>")
+        case ("send-image", _): return reportUsage("send-image <path>")
         case ("list", 0):
             return try nodes.list("/images", ["ID", "BYTES", "NAME"], of: "images") {
                 [
@@ -162,20 +162,21 @@ enum ImagesCommand {
                 ]
             }
         case ("get-image", 1...2):
-            return try get(try SystemText.checked(words[1]), to: words.dropFirst(2).first, nodes)
-        case ("get-image", _): return used("get-image <id> [<path>]")
+            return try get(
+                try SystemString.validated(words[1]), to: words.dropFirst(2).first, nodes)
+        case ("get-image", _): return reportUsage("get-image <id> [<path>]")
         case ("delete-image", 1):
-            let answer = try nodes.ask(
-                "DELETE", "/images/\(pathSegment(try SystemText.checked(words[1])))")
-            guard answer.status.code != 204 else { return 0 }
-            Output.error("parley: \(answer.detail)")
+            let response = try nodes.request(
+                "DELETE", "/images/\(pathSegment(try SystemString.validated(words[1])))")
+            guard response.status.code != 204 else { return 0 }
+            Output.error("parley: \(response.detail)")
             return 1
-        case ("delete-image", _): return used("delete-image <id>")
+        case ("delete-image", _): return reportUsage("delete-image <id>")
         case ("help", 0):
             Output.line(usage)
             return 0
         case ("status", _), ("discover", _), ("list", _), ("uploads", _), ("help", _):
-            return used("\(words[0]), without '\(SystemText.shown(words[1]))'")
+            return reportUsage("\(words[0]), without '\(SystemString.displayString(words[1]))'")
         default: return nil
         }
     }
@@ -187,15 +188,15 @@ enum ImagesCommand {
 
     /// Expands `path` as a glob pattern, unless a file has that exact name.
     private static func expand(_ path: String) -> [String] {
-        guard path != "-", !isThere(path) else { return [path] }
+        guard path != "-", !fileExists(path) else { return [path] }
         var found = glob_t()
         defer { globfree(&found) }
-        let status = SystemText.withBytes(of: path) {
+        let status = SystemString.withBytes(of: path) {
             glob($0, GLOB_NOCHECK | GLOB_TILDE, nil, &found)
         }
         guard status == 0 else { return [path] }
         return (0..<Int(found.gl_pathc)).compactMap {
-            found.gl_pathv[$0].map { SystemText.string($0) }
+            found.gl_pathv[$0].map { SystemString.string($0) }
         }
     }
 
@@ -205,60 +206,63 @@ enum ImagesCommand {
         let path = path == "-" ? nil : path
         var file = path == nil ? STDOUT_FILENO : -1
         defer { if path != nil, file >= 0 { close(file) } }
-        let end = try read(id, nodes) { part in
+        let result = try download(id, nodes) { part in
             if let path, file < 0 {
-                file = SystemText.withBytes(of: path) {
+                file = SystemString.withBytes(of: path) {
                     open($0, O_WRONLY | O_CREAT | O_TRUNC, 0o640)
                 }
             }
             if file >= 0, write(part, to: file) { return true }
-            let why = String(cString: strerror(errno))
-            Output.error("parley: \(path.map(SystemText.shown) ?? "standard output"): \(why)")
+            let reason = String(cString: strerror(errno))
+            Output.error(
+                "parley: \(path.map(SystemString.displayString) ?? "standard output"): \(reason)")
             return false
         }
-        return end == .whole ? 0 : 1
+        return result == .complete ? 0 : 1
     }
 
     /// The result of a download. A failure has already been reported to the user.
-    enum ReadEnd { case whole, absent, failed }
+    enum DownloadResult { case complete, notFound, failed }
 
     /// Downloads an image in ranges, so that it need not fit in memory.
-    static func read(
-        _ id: String, _ nodes: NodeClient, to take: ([UInt8]) -> Bool
-    ) throws -> ReadEnd {
+    static func download(
+        _ id: String, _ nodes: NodeClient, to consume: ([UInt8]) -> Bool
+    ) throws -> DownloadResult {
         var nodes = nodes
         var offset = 0
         var length = 1
-        var part = ImageSender.partBytes
+        var rangeSize = ImageUploader.partBytes
         while offset < length {
-            nodes.fields = ["Range": "bytes=\(offset)-\(offset + part - 1)"]
-            let answer: HTTPResponse
+            nodes.headers = ["Range": "bytes=\(offset)-\(offset + rangeSize - 1)"]
+            let response: HTTPResponse
             do {
-                answer = try nodes.ask("GET", "/images/\(pathSegment(id))", patience: .seconds(20))
+                response = try nodes.request(
+                    "GET", "/images/\(pathSegment(id))", maxWait: .seconds(20))
             } catch let failure as HTTPClient.Failure {
                 // On a poor connection large responses rarely arrive complete. If a short one does,
                 // retry with a smaller range.
-                var short = nodes
-                short.fields = [:]
-                short.timeout = .seconds(5)
-                guard part > 64 << 10, (try? short.ask("HEAD", "/images/\(pathSegment(id))")) != nil
+                var probe = nodes
+                probe.headers = [:]
+                probe.timeout = .seconds(5)
+                guard rangeSize > 64 << 10,
+                    (try? probe.request("HEAD", "/images/\(pathSegment(id))")) != nil
                 else { throw failure }
-                part /= 8
+                rangeSize /= 8
                 continue
             }
-            let total = answer.fields["content-range"]?.split(separator: "/").last
+            let total = response.fields["content-range"]?.split(separator: "/").last
             length = total.flatMap { Int($0) } ?? offset
             // An empty image has no satisfiable range.
-            if answer.status.code == 416, length == 0 { return take([]) ? .whole : .failed }
-            guard [200, 206].contains(answer.status.code) else {
-                Output.error("parley: \(answer.detail)")
-                return answer.status == .notFound ? .absent : .failed
+            if response.status.code == 416, length == 0 { return consume([]) ? .complete : .failed }
+            guard [200, 206].contains(response.status.code) else {
+                Output.error("parley: \(response.detail)")
+                return response.status == .notFound ? .notFound : .failed
             }
-            guard take(answer.body) else { return .failed }
-            offset += answer.body.count
+            guard consume(response.body) else { return .failed }
+            offset += response.body.count
             length = max(length, offset)
         }
-        return .whole
+        return .complete
     }
 
     private static func write(_ bytes: [UInt8], to file: Int32) -> Bool {

@@ -11,7 +11,7 @@ struct NodeClient {
     /// How long to keep retrying.
     var timeout = Interval.seconds(10)
     /// Additional request headers. Image requests replace the content type.
-    var fields: HTTPFields = ["Content-Type": "application/json"]
+    var headers: HTTPFields = ["Content-Type": "application/json"]
     /// True to print responses verbatim.
     var isJSON = false
     /// The version that a value must have; 0 if it must not exist.
@@ -20,56 +20,56 @@ struct NodeClient {
     /// The nodes that `make up` starts. If none of them is listening, the default address of an
     /// installed node.
     private static let localNodes: String = {
-        func isThere(_ address: String) -> Bool {
+        func isListening(_ address: String) -> Bool {
             guard let endpoint = Endpoint(address) else { return false }
-            return (try? HTTPClient(endpoint).reach(within: .seconds(1))) != nil
+            return (try? HTTPClient(endpoint).checkConnection(within: .seconds(1))) != nil
         }
         let nodes = ["127.0.0.1:8001", "127.0.0.1:8002", "127.0.0.1:8003"]
-        if nodes.contains(where: isThere) { return nodes.joined(separator: ",") }
+        if nodes.contains(where: isListening) { return nodes.joined(separator: ",") }
         // Other programs use this port too.
         let server = "127.0.0.1:8000"
-        let answer = Endpoint(server).flatMap {
-            try? HTTPClient($0).ask("GET", "/cluster", within: .seconds(1))
+        let response = Endpoint(server).flatMap {
+            try? HTTPClient($0).request("GET", "/cluster", within: .seconds(1))
         }
         // Send no token until it is known to be a node. A node that requires one answers 401.
-        let isLocked =
-            answer?.status.code == 401
-            && answer?.fields["content-type"] == "application/problem+json"
-        let isNode = isLocked || answer.flatMap { try? NodeReport($0) }?.name != nil
+        let requiresToken =
+            response?.status.code == 401
+            && response?.fields["content-type"] == "application/problem+json"
+        let isNode = requiresToken || response.flatMap { try? NodeReport($0) }?.name != nil
         return isNode ? server : (nodes + [server]).joined(separator: ",")
     }()
 
     static let usage = """
-          --node ADDR      a node, such as 127.0.0.1:8001 or https://parley.example.org:8001 (then it
-                           must have a certificate of an authority in PARLEY_CA, or one that the
-                           machine trusts), perhaps with a path prefix; several with commas between
-                           them. Each address of a name is tried. Else
-                           PARLEY_HTTP_NODES, else the three nodes of make up: 127.0.0.1:8001 to 8003,
-                           or 127.0.0.1:8000 if only there somebody listens
-          --timeout TIME   how long to go on when no node can do it (10s)
-          --json           print the node's answer as it is
+          --node ADDR      a node, such as 127.0.0.1:8001 or https://parley.example.org:8001,
+                           optionally with a path prefix; separate several with commas. Every
+                           address of a host name is tried. HTTPS certificates are verified
+                           against PARLEY_CA if it is set, or else the system's authorities.
+                           Default: PARLEY_HTTP_NODES, or the nodes of make up (127.0.0.1:8001
+                           to 8003), or 127.0.0.1:8000 if a node listens only there
+          --timeout TIME   how long to retry while no node is available (default 10s)
+          --json           print the node's response verbatim
 
-        If the nodes want a token: parley access --help says where it is looked for.
+        If the nodes require a token, see parley access --help.
 
-        Exit codes: 0 done; 1 not done, and the answer says why; 2 bad arguments; 3 no node could do it.
+        Exit codes: 0 success; 1 refused or failed; 2 bad arguments; 3 no node could handle the request.
         """
 
     /// Parses the remaining arguments. Each is offered to `parseArgument` first, and otherwise must
     /// be one of the options that all commands share.
     init(
-        _ words: inout Arguments,
-        _ take: (String, inout Arguments) throws(UsageError) -> Bool = { _, _ in false }
+        _ arguments: inout Arguments,
+        _ parseArgument: (String, inout Arguments) throws(UsageError) -> Bool = { _, _ in false }
     ) throws(UsageError) {
-        while let word = words.next() {
-            if try take(word, &words) { continue }
-            switch word {
+        while let argument = arguments.next() {
+            if try parseArgument(argument, &arguments) { continue }
+            switch argument {
             case "--node":
-                let named = try Self.endpoints(words.value(of: word), of: word)
-                guard !named.isEmpty else { throw UsageError("--node names no node") }
+                let named = try Self.endpoints(arguments.value(of: argument), of: argument)
+                guard !named.isEmpty else { throw UsageError("--node lists no nodes") }
                 nodes += named
-            case "--timeout": timeout = try words.time(of: word)
+            case "--timeout": timeout = try arguments.duration(of: argument)
             case "--json": isJSON = true
-            default: throw .unknown(word)
+            default: throw .unknown(argument)
             }
         }
     }
@@ -79,44 +79,45 @@ struct NodeClient {
     ) throws(UsageError) -> [HTTPClient] {
         var found: [HTTPClient] = []
         for text in NodeAddresses.list(list) {
-            guard let place = NodeAddresses.http(text), let endpoint = Endpoint(place.authority)
+            guard let address = NodeAddresses.http(text), let endpoint = Endpoint(address.authority)
             else {
-                throw UsageError("\(option): \(text) is no address such as 127.0.0.1:8001")
+                throw UsageError("\(option): \(text) is not an address such as 127.0.0.1:8001")
             }
-            let isPlain = place.isEncrypted == false
+            let isPlain = address.isEncrypted == false
             let trust =
                 isPlain
                 ? nil
-                : try Trust.context(
-                    host: endpoint.host, port: endpoint.port, isAsked: place.isEncrypted == true)
-            found.append(HTTPClient(endpoint, trust: trust, prefix: place.prefix))
+                : try TLSTrust.context(
+                    host: endpoint.host, port: endpoint.port,
+                    isRequested: address.isEncrypted == true)
+            found.append(HTTPClient(endpoint, trust: trust, prefix: address.prefix))
         }
         return found
     }
 
     /// PARLEY_HTTP_NODES. An empty variable counts as unset.
-    static var namedNodes: String? {
+    static var environmentNodes: String? {
         getenv("PARLEY_HTTP_NODES").map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
     }
 
     /// The nodes from `--node`, else from the environment, else the local defaults.
     func addresses() throws(UsageError) -> [HTTPClient] {
         // Report an invalid token file as a usage error, not as an unreachable cluster.
-        _ = try OwnToken.find(for: "127.0.0.1")
+        _ = try ClientToken.find(for: "127.0.0.1")
         guard nodes.isEmpty else { return nodes }
-        return try Self.endpoints(Self.namedNodes ?? Self.localNodes, of: "PARLEY_HTTP_NODES")
+        return try Self.endpoints(Self.environmentNodes ?? Self.localNodes, of: "PARLEY_HTTP_NODES")
     }
 
     /// Retries until a node answers with anything but 503. A response that is not from a node
     /// counts as no response.
     ///
     /// - Parameter maxWait: Additional time that the node may take to respond.
-    func ask(
-        _ method: String, _ path: String, _ body: [UInt8] = [], patience: Interval = .zero
+    func request(
+        _ method: String, _ path: String, _ body: [UInt8] = [], maxWait: Interval = .zero
     ) throws -> HTTPResponse {
-        switch try exchange(method, path, body, patience: patience) {
+        switch try exchange(method, path, body, maxWait: maxWait) {
         case .answered(let response): return response
-        case .interrupted(let why, _): throw HTTPClient.Failure.unknown(why)
+        case .interrupted(let reason, _): throw HTTPClient.Failure.unknown(reason)
         case .tokenExpired(let refusal):
             guard isJSON else { throw refusal }
             return refusal.response
@@ -128,91 +129,93 @@ struct NodeClient {
         case answered(HTTPResponse)
         /// A proxy answered a request that is not safe to repeat. If the proxy timed out, it has
         /// also told the node that the client disconnected.
-        case interrupted(why: String, isTimeout: Bool)
+        case interrupted(reason: String, isTimeout: Bool)
         /// The token expired or was revoked during a wait.
         case tokenExpired(AccessRefusal)
     }
 
     private func exchange(
-        _ method: String, _ path: String, _ body: [UInt8], patience: Interval
+        _ method: String, _ path: String, _ body: [UInt8], maxWait: Interval
     ) throws -> Outcome {
         let servers = try addresses()
-        let end = Self.now + timeout
-        var problem = ""
+        let deadline = Self.now + timeout
+        var lastError = ""
         while true {
             for server in servers {
                 let nodes = server.eachAddress()
-                if nodes.isEmpty { problem = "\(server.endpoint): there is no such host" }
+                if nodes.isEmpty { lastError = "\(server.endpoint): there is no such host" }
                 var causes: [String] = []
                 for node in nodes {
                     // A hung node must leave time for the others.
                     let count = servers.count * nodes.count
-                    var left = max(.milliseconds(100), (end - Self.now) / Int64(count))
+                    var remaining = max(.milliseconds(100), (deadline - Self.now) / Int64(count))
                     do {
                         if method == "POST" || method == "DELETE" {
                             // The request is not safe to repeat, so send it only to a responsive
                             // node.
-                            try Self.checkHealth(of: node, within: left)
-                            left = max(left, end - Self.now)
+                            try Self.checkHealth(of: node, within: remaining)
+                            remaining = max(remaining, deadline - Self.now)
                         }
                         return try exchange(
-                            with: node, method, path, body, within: left, patience: patience)
-                    } catch HTTPClient.Failure.unavailable(let why) {
-                        if !causes.contains(why) { causes.append(why) }
-                        problem = "\(node.endpoint): \(causes.joined(separator: "; "))"
+                            with: node, method, path, body, within: remaining, maxWait: maxWait)
+                    } catch HTTPClient.Failure.unavailable(let reason) {
+                        if !causes.contains(reason) { causes.append(reason) }
+                        lastError = "\(node.endpoint): \(causes.joined(separator: "; "))"
                     } catch let refusal as AccessRefusal where isJSON {
                         return .answered(refusal.response)
                     }
                 }
             }
-            guard Self.now < end else { throw HTTPClient.Failure.unavailable(problem) }
+            guard Self.now < deadline else { throw HTTPClient.Failure.unavailable(lastError) }
             usleep(200_000)
         }
     }
 
     /// A proxy that refuses `/health` may still forward the request itself.
     private static func checkHealth(of node: HTTPClient, within time: Interval) throws {
-        let health = try node.ask("GET", "/health", within: time)
-        if !health.isFromNode(method: "GET", path: "/health"), health.mayBeForwarded {
-            throw HTTPClient.Failure.unavailable(health.foreignCause)
+        let health = try node.request("GET", "/health", within: time)
+        if !health.isFromNode(method: "GET", path: "/health"), health.mayHaveBeenForwarded {
+            throw HTTPClient.Failure.unavailable(health.notFromNodeMessage)
         }
     }
 
     /// Sends the request to one node. Throws `unavailable` if it is safe to try another.
     private func exchange(
         with node: HTTPClient, _ method: String, _ path: String, _ body: [UInt8],
-        within time: Interval, patience: Interval, isRepeated: Bool = false
+        within time: Interval, maxWait: Interval, isRetry: Bool = false
     ) throws -> Outcome {
-        var fields = fields
+        var headers = headers
         switch version {
         case nil: break
-        case 0?: fields.append("If-None-Match", "*")
-        case let version?: fields.append("If-Match", "\"\(version)\"")
+        case 0?: headers.append("If-None-Match", "*")
+        case let version?: headers.append("If-Match", "\"\(version)\"")
         }
         let start = Self.now
         let response: HTTPResponse
         var refusal: AccessRefusal?
         do {
-            response = try node.askWithToken(method, path, fields, body, within: time + patience)
+            response = try node.requestWithToken(
+                method, path, headers, body, within: time + maxWait)
         } catch let error as AccessRefusal {
             (response, refusal) = (error.response, error)
         }
-        let hasWaited = method == "POST" && patience > .zero && Self.now - start > .seconds(1)
+        let hasWaited = method == "POST" && maxWait > .zero && Self.now - start > .seconds(1)
         if let refusal, response.status.code == 401 {
             if hasWaited { return .tokenExpired(refusal) }
             // The token file may have been updated since it was read.
-            if !isRepeated {
+            if !isRetry {
                 return try exchange(
-                    with: node, method, path, body, within: time, patience: patience,
-                    isRepeated: true)
+                    with: node, method, path, body, within: time, maxWait: maxWait,
+                    isRetry: true)
             }
         }
         guard response.isFromNode(method: method, path: path) else {
-            guard method == "POST" || method == "DELETE", response.mayBeForwarded || hasWaited
-            else { throw HTTPClient.Failure.unavailable(response.foreignCause) }
+            guard method == "POST" || method == "DELETE", response.mayHaveBeenForwarded || hasWaited
+            else { throw HTTPClient.Failure.unavailable(response.notFromNodeMessage) }
             let isTimeout = hasWaited && ![502, 503].contains(response.status.code)
             return .interrupted(
-                why: response.foreignCause, isTimeout: isTimeout || response.status.code == 504)
+                reason: response.notFromNodeMessage,
+                isTimeout: isTimeout || response.status.code == 504)
         }
         if let refusal { throw refusal }
         guard response.status != .serviceUnavailable else {
@@ -226,45 +229,50 @@ struct NodeClient {
     ///
     /// - Parameter path: Builds the request target from the time that the node may still wait.
     func post(
-        for time: Interval, isNamed: Bool = false, _ path: (_ left: Interval) -> String
+        for time: Interval, usesIdempotencyKey: Bool = false, _ path: (_ left: Interval) -> String
     ) throws -> HTTPResponse {
         var client = self
-        if isNamed {
-            client.fields.append(
+        if usesIdempotencyKey {
+            client.headers.append(
                 "Idempotency-Key", String(UInt64.random(in: 0 ... .max), radix: 36))
         }
-        let end = Self.now + (isNamed ? timeout : time)
+        let deadline = Self.now + (usesIdempotencyKey ? timeout : time)
         /// Why the outcome of an earlier attempt is unknown.
-        var lost: String?
+        var unknownReason: String?
         while true {
-            let left = max(.zero, end - Self.now)
+            let remaining = max(.zero, deadline - Self.now)
             do {
-                let wait = isNamed ? .zero : left
-                switch try client.exchange("POST", path(wait), [], patience: wait) {
+                let wait = usesIdempotencyKey ? .zero : remaining
+                switch try client.exchange("POST", path(wait), [], maxWait: wait) {
                 case .answered(let response):
                     let code = response.status.code
                     // There are too many idempotency keys, or the lease granted under this one has
                     // expired. Retry without a key.
-                    if isNamed, code == 429 || code == 409 && lost != nil {
-                        return try ask("POST", path(.zero))
+                    if usesIdempotencyKey, code == 429 || code == 409 && unknownReason != nil {
+                        return try request("POST", path(.zero))
                     }
                     // The failed node may have acquired the lock for us. It then blocks this
                     // request until its lease expires.
-                    let isTaken = !isNamed && lost != nil && [409, 423].contains(code)
-                    let hasEnded = [502, 504].contains(code)
-                    guard isTaken || hasEnded && left > .zero else { return response }
-                    lost = lost ?? response.detail
-                case .interrupted(let why, let isTimeout):
-                    if !isTimeout || left == .zero { lost = lost ?? why }
+                    let isBlockedBySelf =
+                        !usesIdempotencyKey && unknownReason != nil && [409, 423].contains(code)
+                    let isGatewayError = [502, 504].contains(code)
+                    guard isBlockedBySelf || isGatewayError && remaining > .zero else {
+                        return response
+                    }
+                    unknownReason = unknownReason ?? response.detail
+                case .interrupted(let reason, let isTimeout):
+                    if !isTimeout || remaining == .zero { unknownReason = unknownReason ?? reason }
                 // The next attempt has a new token, or is refused immediately.
                 case .tokenExpired: break
                 }
-            } catch HTTPClient.Failure.unknown(let why) where left > .zero {
-                lost = why
-            } catch HTTPClient.Failure.unavailable where lost != nil {
-                throw HTTPClient.Failure.unknown(lost ?? "")
+            } catch HTTPClient.Failure.unknown(let reason) where remaining > .zero {
+                unknownReason = reason
+            } catch HTTPClient.Failure.unavailable where unknownReason != nil {
+                throw HTTPClient.Failure.unknown(unknownReason ?? "")
             }
-            if let lost, left == .zero { throw HTTPClient.Failure.unknown(lost) }
+            if let unknownReason, remaining == .zero {
+                throw HTTPClient.Failure.unknown(unknownReason)
+            }
             usleep(200_000)
         }
     }
@@ -283,7 +291,7 @@ extension Interval {
 
 extension HTTPResponse {
     /// Prints the error and returns the exit code.
-    func refused() -> Int32 {
+    func reportFailure() -> Int32 {
         Output.error("parley: \(detail)")
         return status.code < 500 ? 1 : 3
     }
@@ -301,7 +309,7 @@ struct NodeReport {
     var cluster: String? { reader.string("cluster_id") }
     /// The upload coordinator; nil without a leader, when no uploads are accepted. The node itself
     /// keeps reporting the last coordinator.
-    var presentCoordinator: String? { leader == nil ? nil : reader.string("coordinator") }
+    var activeCoordinator: String? { leader == nil ? nil : reader.string("coordinator") }
     var isReady: Bool { reader.bool("ready") == true }
 
     /// The members that lack images, and how many each one lacks.
@@ -319,7 +327,7 @@ struct NodeReport {
     func text(_ key: StaticString) -> String? { reader.string(key) }
 }
 
-extension HTTPClient.Failure: ExitCoded {
+extension HTTPClient.Failure: ExitCodeProviding {
     /// No node could handle the request.
     public var exitCode: Int32 { 3 }
 }

@@ -48,8 +48,10 @@ extension HTTPResponse {
 
     /// For a response that is not from a node: whether the request may have reached one. Some proxies send 503 after
     /// they have forwarded a request.
-    var mayBeForwarded: Bool { !(300..<500).contains(status.code) }
+    var mayHaveBeenForwarded: Bool { !(300..<500).contains(status.code) }
 
     /// The error message for a response that is not from a node.
-    var foreignCause: String { "a response with status \(status.code) that is not from a node" }
+    var notFromNodeMessage: String {
+        "a response with status \(status.code) that is not from a node"
+    }
 }

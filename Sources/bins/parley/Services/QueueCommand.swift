@@ -14,74 +14,75 @@ enum QueueCommand {
                parley queue nack NAME RECEIPT [--refund]
                parley queue stats [NAME]
 
-        send      puts a message in: a JSON object; without one, or with -, each line of the standard input is
-                  one. Empty lines are passed over. The first line that cannot be sent ends the command, which
-                  says its number and how many were sent: go on with that line
-        receive   takes a message and prints its receipt and the message, with a tab between them; it is
-                  nobody else's for the time of --visibility (30s). Numbers stay as they were sent
-        ack       the work on the message is done, and it is gone
-        nack      gives the message back; with --refund this delivery does not count as an attempt
-        stats     how much is in the queue, or in all
+        send      enqueue a JSON object. Without one, or with -, each line of standard input is a
+                  message; blank lines are skipped. The command stops at the first line that cannot
+                  be sent, and reports its number and how many were sent, so that you can resume
+        receive   print a message's receipt, a tab and the message, with its numbers unchanged. The
+                  message is hidden from other consumers for --visibility (default 30s)
+        ack       acknowledge a message, which deletes it
+        nack      return a message to the queue; with --refund, this delivery does not count as an attempt
+        stats     show the message counts of one queue, or of all queues
 
         \(NodeClient.usage)
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
-        let action = words.next() ?? ""
-        var plain: [String] = []
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
+        let action = arguments.next() ?? ""
+        var positional: [String] = []
         var query: [String] = []
-        var patience = Interval.zero
+        var maxWait = Interval.zero
         var refunds = false
-        let nodes = try NodeClient(&words) { word, words throws(UsageError) in
-            switch (action, word) {
+        let nodes = try NodeClient(&arguments) { argument, arguments throws(UsageError) in
+            switch (action, argument) {
             case ("send", "--delay"), ("receive", "--visibility"):
-                let time = try words.time(of: word, upTo: .seconds(7 * 86_400))
-                query.append("\(word.dropFirst(2))=\(time.inSeconds)")
+                let time = try arguments.duration(of: argument, upTo: .seconds(7 * 86_400))
+                query.append("\(argument.dropFirst(2))=\(time.inSeconds)")
             case ("receive", "--wait"):
-                patience = try words.time(of: word, upTo: .seconds(3_600))
+                maxWait = try arguments.duration(of: argument, upTo: .seconds(3_600))
             case ("send", "--priority"):
-                query.append("priority=\(try words.number(of: word, in: 0...9))")
+                query.append("priority=\(try arguments.number(of: argument, in: 0...9))")
             case ("receive", "--max"):
-                query.append("max=\(try words.number(of: word, in: 1...100))")
+                query.append("max=\(try arguments.number(of: argument, in: 1...100))")
             case ("nack", "--refund"): refunds = true
-            case (_, "--"): plain += words.takeRest()
-            case _ where word.hasPrefix("--"): return false
-            default: plain.append(word)
+            case (_, "--"): positional += arguments.takeRemaining()
+            case _ where argument.hasPrefix("--"): return false
+            default: positional.append(argument)
             }
             return true
         }
-        let path = plain.first.map { "/queue/\(pathSegment($0))" } ?? ""
-        switch (action, plain.count) {
-        case ("send", 2) where plain[1] != "-":
-            let response = try send(nodes, path, query, Array(plain[1].utf8))
+        let path = positional.first.map { "/queue/\(pathSegment($0))" } ?? ""
+        switch (action, positional.count) {
+        case ("send", 2) where positional[1] != "-":
+            let response = try send(nodes, path, query, Array(positional[1].utf8))
             return try nodes.show(response) { $0.string("id") ?? "" }
         case ("send", 1...2): return try sendLines(nodes, path, query)
         case ("send", 3...):
-            throw UsageError("'\(plain[2])' is one word too many: put quotes around the JSON")
+            throw UsageError(
+                "'\(positional[2])' is an unexpected argument: put quotes around the JSON")
         case ("receive", 1):
-            let response = try nodes.post(for: patience) {
+            let response = try nodes.post(for: maxWait) {
                 let wait = "wait=\($0.inSeconds)"
                 return "\(path)/receive?\((query + [wait]).joined(separator: "&"))"
             }
             return try nodes.show(response) { _ in lines(JSONObject(response.body)) }
         case ("ack", 2), ("nack", 2):
-            let body = JSONWriter.object { $0.field("receipt", plain[1]) }
+            let body = JSONWriter.object { $0.field("receipt", positional[1]) }
             if refunds {
-                let response = try nodes.ask("POST", "\(path)/nack?refund=true", body)
+                let response = try nodes.request("POST", "\(path)/nack?refund=true", body)
                 // Older nodes may refuse the parameter.
                 if response.status.code != 400 { return try nodes.show(response) { _ in "" } }
             }
             return try nodes.show("POST", "\(path)/\(action)", body) { _ in "" }
         case ("stats", 1):
             return try nodes.show("GET", path + "/stats") {
-                var table = Table(head)
+                var table = Table(header)
                 table.add(row($0))
                 return table.text
             }
-        case ("stats", 0): return try nodes.list("/queues", head, of: "queues", row)
+        case ("stats", 0): return try nodes.list("/queues", header, of: "queues", row)
         default:
             throw UsageError(
-                "queue takes send, receive, ack, nack or stats, and the name of a queue")
+                "queue expects send, receive, ack, nack or stats, and a queue name")
         }
     }
 
@@ -89,23 +90,23 @@ enum QueueCommand {
     private static func send(
         _ nodes: NodeClient, _ path: String, _ query: [String], _ message: [UInt8]
     ) throws -> HTTPResponse {
-        let name = "dedup=" + String(UInt64.random(in: 0 ... .max), radix: 36)
-        let target = "\(path)?\((query + [name]).joined(separator: "&"))"
-        let end = NodeClient.now + nodes.timeout
+        let deduplication = "dedup=" + String(UInt64.random(in: 0 ... .max), radix: 36)
+        let target = "\(path)?\((query + [deduplication]).joined(separator: "&"))"
+        let deadline = NodeClient.now + nodes.timeout
         /// Why the outcome of an earlier attempt is unknown.
-        var lost: String?
+        var unknownReason: String?
         while true {
             do {
-                let response = try nodes.ask("POST", target, message)
+                let response = try nodes.request("POST", target, message)
                 // A proxy returns 502 or 504 when the node behind it has failed.
-                guard [502, 504].contains(response.status.code), NodeClient.now < end else {
+                guard [502, 504].contains(response.status.code), NodeClient.now < deadline else {
                     return response
                 }
-                lost = response.detail
-            } catch HTTPClient.Failure.unknown(let why) where NodeClient.now < end {
-                lost = why
-            } catch HTTPClient.Failure.unavailable(let why) where lost != nil {
-                throw HTTPClient.Failure.unknown(lost ?? why)
+                unknownReason = response.detail
+            } catch HTTPClient.Failure.unknown(let reason) where NodeClient.now < deadline {
+                unknownReason = reason
+            } catch HTTPClient.Failure.unavailable(let reason) where unknownReason != nil {
+                throw HTTPClient.Failure.unknown(unknownReason ?? reason)
             }
             usleep(200_000)
         }
@@ -117,28 +118,28 @@ enum QueueCommand {
     ) throws -> Int32 {
         var lines = InputLines(limit: 1 << 20)
         var sent = 0
-        func stop(at line: Int, _ why: String, mayBeSent: Bool = false) {
-            Output.error("parley: \(why)")
+        func stop(at line: Int, _ reason: String, mayBeSent: Bool = false) {
+            Output.error("parley: \(reason)")
             Output.error(
                 "parley: messages sent before line \(line): \(sent). "
                     + (mayBeSent
-                        ? "That line may be in the queue, and nothing after it"
-                        : "Go on with that line, as with tail -n +\(line)"))
+                        ? "That line may have been enqueued; no later line was"
+                        : "Resume from that line, for example with tail -n +\(line)"))
         }
         while true {
-            guard let part = Files.part(of: STDIN_FILENO) else {
+            guard let chunk = Files.chunk(of: STDIN_FILENO) else {
                 stop(
                     at: lines.number,
-                    "the input cannot be read: \(String(cString: strerror(errno)))")
+                    "cannot read the input: \(String(cString: strerror(errno)))")
                 return 1
             }
-            for line in part.isEmpty ? lines.end() : lines.take(part) where !line.isBlank {
+            for line in chunk.isEmpty ? lines.end() : lines.append(chunk) where !line.isBlank {
                 guard let text = line.text else {
-                    stop(at: line.number, line.fault ?? "")
+                    stop(at: line.number, line.error ?? "")
                     return 1
                 }
-                if let fault = Self.layoutFault(of: text) {
-                    stop(at: line.number, "line \(line.number) \(fault)")
+                if let problem = Self.jsonLinesError(of: text) {
+                    stop(at: line.number, "line \(line.number) \(problem)")
                     return 1
                 }
                 do {
@@ -157,17 +158,17 @@ enum QueueCommand {
                     return failure.exitCode
                 }
             }
-            if part.isEmpty { return 0 }
+            if chunk.isEmpty { return 0 }
         }
     }
 
     /// An error message if the line looks like part of a JSON document rather than JSON Lines.
-    private static func layoutFault(of line: String) -> String? {
+    private static func jsonLinesError(of line: String) -> String? {
         switch (line.first { !$0.isWhitespace }, line.last { !$0.isWhitespace }) {
         case ("[", _):
             "begins a JSON array, but each line must be one object (JSON Lines): jq -c '.[]' converts it"
         case ("{", "{"), ("{", "["), ("{", ","):
-            "is not one whole object, as each line must be (JSON Lines): jq -c . joins the lines of an object"
+            "is not a complete object, but each line must be one (JSON Lines): jq -c . joins the lines of an object"
         default: nil
         }
     }
@@ -189,7 +190,7 @@ enum QueueCommand {
         "WAITING": "waiting_consumers",
     ]
 
-    private static let head = ["QUEUE"] + columns.map(\.key) + ["HOME"]
+    private static let header = ["QUEUE"] + columns.map(\.key) + ["HOME"]
 
     private static func row(_ reader: JSONReader) -> [String] {
         [reader.string("queue") ?? ""] + columns.map { "\(reader.int64($0.value) ?? 0)" }

@@ -8,13 +8,13 @@ enum StatusCommand {
     static let usage = """
         usage: parley status [options]
 
-        Asks each node for its part in the cluster and prints a table.
+        Prints a table with the role and progress of each node.
 
         \(NodeClient.usage)
         """
 
-    static func run(_ words: inout Arguments) throws -> Int32 {
-        try show(NodeClient(&words))
+    static func run(_ arguments: inout Arguments) throws -> Int32 {
+        try show(NodeClient(&arguments))
     }
 
     /// Prints a table, or with `--json` the nodes' responses. Returns the exit code.
@@ -22,29 +22,29 @@ enum StatusCommand {
         var table = Table([
             "ADDRESS", "NODE", "ROLE", "LEADER", "TERM", "COMMITTED", "APPLIED", "READY",
         ])
-        var answers: [String] = []
-        var isWhole = true
+        var bodies: [String] = []
+        var areAllReady = true
         var refusal: AccessRefusal?
         for node in try nodes.addresses() {
-            let time = min(nodes.timeout, .seconds(2))
+            let timeout = min(nodes.timeout, .seconds(2))
             let response: HTTPResponse
             let report: NodeReport
             do {
-                response = try node.askWithToken("GET", "/cluster", within: time)
+                response = try node.requestWithToken("GET", "/cluster", within: timeout)
                 guard response.isFromNode(method: "GET", path: "/cluster") else {
-                    throw HTTPClient.Failure.unavailable(response.foreignCause)
+                    throw HTTPClient.Failure.unavailable(response.notFromNodeMessage)
                 }
                 report = try NodeReport(response)
             } catch {
                 refusal = error as? AccessRefusal ?? refusal
-                isWhole = false
-                answers.append("null")
-                let what = error is AccessRefusal ? "refuses" : "away"
-                table.add(["\(node.endpoint)", what] + Array(repeating: "", count: 6))
+                areAllReady = false
+                bodies.append("null")
+                let state = error is AccessRefusal ? "refuses" : "away"
+                table.add(["\(node.endpoint)", state] + Array(repeating: "", count: 6))
                 continue
             }
-            answers.append(String(decoding: response.body, as: UTF8.self))
-            isWhole = isWhole && report.isReady
+            bodies.append(String(decoding: response.body, as: UTF8.self))
+            areAllReady = areAllReady && report.isReady
             let numbers = (["term", "commit_index", "applied_index"] as [StaticString]).map {
                 report.number($0).map { "\($0)" } ?? ""
             }
@@ -52,8 +52,8 @@ enum StatusCommand {
                 ["\(node.endpoint)", report.name ?? "", report.role, report.leader ?? "none"]
                     + numbers + [report.isReady ? "yes" : "no"])
         }
-        Output.line(nodes.isJSON ? "[\(answers.joined(separator: ","))]" : table.text)
+        Output.line(nodes.isJSON ? "[\(bodies.joined(separator: ","))]" : table.text)
         if let refusal { Output.error("parley: \(refusal)") }
-        return isWhole ? 0 : 1
+        return areAllReady ? 0 : 1
     }
 }

@@ -8,9 +8,9 @@ import TerminalClient
 struct Table {
     private var rows: [[String]]
 
-    init(_ head: [String]) { rows = [head] }
+    init(_ header: [String]) { rows = [header] }
 
-    mutating func add(_ row: [String]) { rows.append(row.map(Output.plain)) }
+    mutating func add(_ row: [String]) { rows.append(row.map(Output.sanitized)) }
 
     var text: String {
         var widths = rows[0].indices.map { column in
@@ -28,37 +28,37 @@ struct Table {
 extension NodeClient {
     /// Sends a request and prints the response. Returns the exit code.
     func show(
-        _ method: String, _ path: String, _ body: [UInt8] = [], _ text: (JSONReader) -> String
+        _ method: String, _ path: String, _ body: [UInt8] = [], _ format: (JSONReader) -> String
     ) throws -> Int32 {
-        try show(try ask(method, path, body), text)
+        try show(try request(method, path, body), format)
     }
 
     /// Prints a response, verbatim with `--json` and otherwise formatted by `format`. Returns the
     /// exit code.
-    func show(_ response: HTTPResponse, _ text: (JSONReader) -> String) throws -> Int32 {
+    func show(_ response: HTTPResponse, _ format: (JSONReader) -> String) throws -> Int32 {
         if isJSON {
             Output.line(String(decoding: response.body, as: UTF8.self))
             return response.status == .ok ? 0 : response.status.code < 500 ? 1 : 3
         }
-        guard response.status == .ok else { return response.refused() }
+        guard response.status == .ok else { return response.reportFailure() }
         let reader = JSONReader(maximumBytes: 256 << 20)
         try reader.parse(response.body)
-        let words = text(reader)
-        if !words.isEmpty { Output.line(words) }
+        let output = format(reader)
+        if !output.isEmpty { Output.line(output) }
         return 0
     }
 
     /// Prints a paginated list as one table. With `--json`, prints only the first page, which
     /// includes the cursor for the next. Returns the exit code.
     func list(
-        _ path: String, _ head: [String], of key: StaticString, _ row: (JSONReader) -> [String]
+        _ path: String, _ header: [String], of key: StaticString, _ row: (JSONReader) -> [String]
     ) throws -> Int32 {
         guard !isJSON else { return try show("GET", path) { _ in "" } }
-        var table = Table(head)
+        var table = Table(header)
         var page = path
         while true {
-            let response = try ask("GET", page)
-            guard response.status == .ok else { return response.refused() }
+            let response = try request("GET", page)
+            guard response.status == .ok else { return response.reportFailure() }
             let reader = JSONReader(maximumBytes: 256 << 20)
             try reader.parse(response.body)
             reader.forEach(key) {

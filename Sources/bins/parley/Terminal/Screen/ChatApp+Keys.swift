@@ -10,39 +10,39 @@ extension ChatApp {
             form.isConnecting = false
             form.notice = "given up"
         case .enter: connect()
-        case .tab, .backTab, .up, .down: form.isAtUser.toggle()
+        case .tab, .backTab, .up, .down: form.isUserFocused.toggle()
         default:
             guard !form.isConnecting else { return }
-            _ = form.isAtUser ? form.user.take(key) : form.nodes.take(key)
+            _ = form.isUserFocused ? form.user.handle(key) : form.nodes.handle(key)
         }
     }
 
     // MARK: - Rooms
 
     /// A gap between keys this long means that the user has stopped typing.
-    static let pause = Interval.seconds(1)
+    static let typingPause = Interval.seconds(1)
 
     mutating func onListKey(_ key: Key) {
-        if now < list.deafUntil {
-            list.deafUntil = now + Self.pause
+        if now < list.ignoreKeysUntil {
+            list.ignoreKeysUntil = now + Self.typingPause
             return
         }
         if list.newRoom != nil { return onNameKey(key) }
         list.notice = ""
-        if let room = list.doomed {
-            list.doomed = nil
-            if key == .text("y") { feed(.delete(room: room.id)) }
+        if let room = list.pendingDeletion {
+            list.pendingDeletion = nil
+            if key == .text("y") { stepSession(.delete(room: room.id)) }
             return
         }
         switch key {
-        case .text("d"): list.doomed = list.chosen
+        case .text("d"): list.pendingDeletion = list.selectedRoom
         case .text("q"): quit(0)
         case .escape: leaveNodes()
         case .text("r"): refresh()
         case .text("c"): list.newRoom = LineEditor(limit: TextRules.maximumName)
         case .enter:
-            guard let chosen = list.chosen else { return }
-            enterRoom(chosen.name, .join(chosen))
+            guard let selectedRoom = list.selectedRoom else { return }
+            enterRoom(selectedRoom.name, .join(selectedRoom))
         case .up: list.move(by: -1)
         case .down: list.move(by: 1)
         case .pageUp: list.move(by: -listHeight)
@@ -65,22 +65,22 @@ extension ChatApp {
             }
             list.newRoom = nil
             enterRoom(name, .enter(name: name, creates: true))
-        default: _ = list.newRoom?.take(key)
+        default: _ = list.newRoom?.handle(key)
         }
     }
 
     /// Switches to the chat screen, and passes `input` to the session to enter the room.
-    mutating func enterRoom(_ name: String, _ way: ChatSession.Input) {
-        place = .room
+    mutating func enterRoom(_ name: String, _ input: ChatSession.Input) {
+        screen = .room
         room = ChatScreen(name: name)
-        feed(way)
+        stepSession(input)
     }
 
     /// Reloads the list of rooms, if it is shown.
     mutating func refresh() {
-        guard place == .rooms else { return }
+        guard screen == .rooms else { return }
         list.isLoading = true
-        feed(.list)
+        stepSession(.list)
     }
 
     /// Disconnects and returns to the connect form.
@@ -91,7 +91,7 @@ extension ChatApp {
             form.user.set(session.user)
         }
         disconnect()
-        place = .form
+        screen = .form
     }
 
     // MARK: - Chat
@@ -105,15 +105,15 @@ extension ChatApp {
             room.log.scrollToEnd()
             guard let session, session.lines.count < Self.lineLimit else {
                 // Keep the line breaks of pasted text.
-                _ = room.input.take(.text("\n"))
-                return say("\(Self.lineLimit) lines are not acknowledged; wait a moment")
+                _ = room.input.handle(.text("\n"))
+                return appendNotice("\(Self.lineLimit) lines are not acknowledged; wait a moment")
             }
             var text = room.input.text
             while text.last == "\n" { text.removeLast() }
             let count = text.unicodeScalars.count
             guard count <= TextRules.maximumContent else {
-                return say(
-                    "a message has \(TextRules.maximumContent) characters at the most, and this \(count)"
+                return appendNotice(
+                    "a message has \(TextRules.maximumContent) characters at most, and this one has \(count)"
                 )
             }
             room.input.set("")
@@ -124,43 +124,43 @@ extension ChatApp {
         case .down: room.log.scrollDown(1)
         default:
             room.mayLoseLines = false
-            _ = room.input.take(key)
+            _ = room.input.handle(key)
         }
     }
 
     /// Sends a line, or runs it if it is a command.
     private mutating func onLine(_ line: String) {
         if line.isEmpty { return }
-        if line.hasPrefix("//") { return feed(.say(String(line.dropFirst()))) }
-        guard line.hasPrefix("/") else { return feed(.say(line)) }
+        if line.hasPrefix("//") { return stepSession(.sendLine(String(line.dropFirst()))) }
+        guard line.hasPrefix("/") else { return stepSession(.sendLine(line)) }
         switch line {
         case "/members":
-            say("in the room: " + (session?.members.keys ?? []).joined(separator: ", "))
+            appendNotice("in the room: " + (session?.members.keys ?? []).joined(separator: ", "))
         case "/leave": if mayLeave() { leaveRoom() }
         case "/quit": if mayLeave() { quit(0) }
-        case "/delete": if let room = session?.room { feed(.delete(room: room)) }
-        case "/help": say(Self.commands)
-        default: say("unknown command; " + Self.commands)
+        case "/delete": if let room = session?.room { stepSession(.delete(room: room)) }
+        case "/help": appendNotice(Self.commands)
+        default: appendNotice("unknown command; " + Self.commands)
         }
     }
 
     private static let commands =
-        "there are /members, /delete, /leave, /quit and /help; //text says /text"
+        "commands: /members, /delete, /leave, /quit and /help; //text sends /text"
 
     /// True if leaving loses no lines, or if the user was warned and has confirmed.
     private mutating func mayLeave() -> Bool {
         let count = session?.lines.count ?? 0
         if count == 0 || room.mayLoseLines { return true }
         room.mayLoseLines = true
-        say("not acknowledged: \(count); the same again leaves and drops what waits")
+        appendNotice("not acknowledged: \(count); repeat to leave and drop them")
         return false
     }
 
-    mutating func say(_ text: String) { room.log.add(.notice(text), columns: logColumns) }
+    mutating func appendNotice(_ text: String) { room.log.add(.notice(text), columns: logColumns) }
 
     private mutating func leaveRoom() {
         list.isLoading = true
-        place = .rooms
-        feed(.leaveRoom)
+        screen = .rooms
+        stepSession(.leaveRoom)
     }
 }

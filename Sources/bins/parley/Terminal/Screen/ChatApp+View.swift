@@ -10,7 +10,7 @@ extension ChatApp {
     /// Renders the whole screen. The result depends only on this value.
     public func render() -> Frame {
         var frame = Frame(size)
-        switch place {
+        switch screen {
         case .form: drawForm(&frame)
         case .rooms: drawList(&frame)
         case .room: drawRoom(&frame)
@@ -23,9 +23,9 @@ extension ChatApp {
     private func drawForm(_ frame: inout Frame) {
         frame.putBar(0, " Parley: connect")
         frame.putInput(
-            2, label: " Nodes  ", form.nodes, isActive: !form.isAtUser && !form.isConnecting)
+            2, label: " Nodes  ", form.nodes, isActive: !form.isUserFocused && !form.isConnecting)
         frame.putInput(
-            3, label: " User   ", form.user, isActive: form.isAtUser && !form.isConnecting)
+            3, label: " User   ", form.user, isActive: form.isUserFocused && !form.isConnecting)
         frame.put(5, " " + SafeText.line(form.notice), .bold)
         frame.put(size.rows - 1, " Enter connect  Tab other field  Escape quit", .dim)
     }
@@ -41,20 +41,20 @@ extension ChatApp {
         frame.putBar(0, " Parley: \(count)", right: list.isLoading ? " loading " : " \(user) ")
         frame.put(1, row("  Room", "Members", "Admin", "Description"), .bold)
         let first = max(0, min(list.selected - listHeight + 1, list.rooms.count - listHeight))
-        for (place, room) in list.rooms.dropFirst(first).prefix(listHeight).enumerated() {
-            let isSelected = first + place == list.selected
+        for (index, room) in list.rooms.dropFirst(first).prefix(listHeight).enumerated() {
+            let isSelected = first + index == list.selected
             let text = row(
                 (isSelected ? "> " : "  ") + SafeText.line(room.name), "\(room.memberCount)",
                 SafeText.line("\(room.admin)"), SafeText.line(room.description))
-            frame.put(2 + place, text, isSelected ? .reverse : .plain)
+            frame.put(2 + index, text, isSelected ? .reverse : .plain)
         }
         if list.rooms.isEmpty, !list.isLoading {
-            frame.put(2, "  There are no rooms; c makes one.")
+            frame.put(2, "  There are no rooms; press c to create one.")
         }
         if let name = list.newRoom {
             let label = list.notice.isEmpty ? " New room: " : " \(list.notice): "
             frame.putInput(size.rows - 2, label: label, name, isActive: true)
-        } else if let room = list.doomed {
+        } else if let room = list.pendingDeletion {
             frame.putBar(size.rows - 2, " Delete \(SafeText.line(room.name))? y deletes it")
         } else {
             frame.putBar(
@@ -63,7 +63,7 @@ extension ChatApp {
         let keys =
             list.newRoom == nil
             ? " Enter join  c create  d delete  r refresh  Escape disconnect  q quit"
-            : " Enter make and join  Escape back"
+            : " Enter create and join  Escape back"
         frame.put(size.rows - 1, keys, .dim)
     }
 

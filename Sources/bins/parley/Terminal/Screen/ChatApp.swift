@@ -22,7 +22,7 @@ public struct ChatApp: Equatable, Sendable {
         /// Whether to create the first room if it does not exist.
         public var createsRoom = true
         /// Skips the connect form, because the settings are complete.
-        public var connectsAtOnce = false
+        public var connectsImmediately = false
         /// The offset of displayed times from UTC, in minutes.
         public var utcOffset = 0
         /// Must differ between clients; see `ChatSession`.
@@ -56,14 +56,14 @@ public struct ChatApp: Equatable, Sendable {
         case quit(Int32)
     }
 
-    enum Place: Equatable, Sendable { case form, rooms, room }
+    enum Screen: Equatable, Sendable { case form, rooms, room }
 
     /// The maximum number of unacknowledged lines. Further lines are refused.
     static let lineLimit = 10_000
 
     let settings: Settings
     var session: ChatSession?
-    var place = Place.form
+    var screen = Screen.form
     var form: ConnectScreen
     var list = RoomsScreen()
     var room = ChatScreen(name: "")
@@ -91,15 +91,15 @@ public struct ChatApp: Equatable, Sendable {
     public mutating func step(_ event: Event, at now: Instant, into out: inout [Effect]) {
         self.now = now
         switch event {
-        case .start: if settings.connectsAtOnce { connect() }
+        case .start: if settings.connectsImmediately { connect() }
         case .key(let key):
-            switch place {
+            switch screen {
             case .form: onFormKey(key)
             case .rooms: onListKey(key)
             case .room: onRoomKey(key)
             }
         case .resized(let size): self.size = size
-        case .link(let input): feed(input)
+        case .link(let input): stepSession(input)
         case .quit(let code): quit(code)
         }
         out += self.out
@@ -115,22 +115,26 @@ public struct ChatApp: Equatable, Sendable {
         form.notice = "connecting to \(nodes[0].authority)"
         sessions += 1
         session = ChatSession(
-            nodes: nodes, user: user, patience: .oneRound, seed: settings.seed &+ sessions)
-        feed(.connect)
+            nodes: nodes, user: user, retryPolicy: .oneRound, seed: settings.seed &+ sessions)
+        stepSession(.connect)
     }
 
     /// Steps the session and handles its effects.
-    mutating func feed(_ input: ChatSession.Input) {
+    mutating func stepSession(_ input: ChatSession.Input) {
         var effects: [ChatSession.Effect] = []
         session?.step(input, at: now, into: &effects)
         for effect in effects {
-            if case .tell(let news) = effect { hear(news) } else { out.append(.link(effect)) }
+            if case .notify(let notification) = effect {
+                handle(notification)
+            } else {
+                out.append(.link(effect))
+            }
         }
     }
 
     /// Ends the session, if there is one.
     mutating func disconnect() {
-        if let session { out.append(.link(session.isOpen ? .close : .abandon(why: "given up"))) }
+        if let session { out.append(.link(session.isOpen ? .close : .abandon(reason: "given up"))) }
         session = nil
         status = ""
     }

@@ -41,11 +41,11 @@ struct ChatLog: Equatable, Sendable {
         let waiting = pending.flatMap {
             Self.lines("  ... ", "", $0, columns).map { $0.map { Span($0.text, .dim) } }
         }
-        let shown = isAtEnd ? waiting.suffix(max(1, height / 2)) : []
-        let lines = lastLines(scroll + height - shown.count, columns: columns)
+        let visiblePending = isAtEnd ? waiting.suffix(max(1, height / 2)) : []
+        let lines = lastLines(scroll + height - visiblePending.count, columns: columns)
         // After the window grows, the scroll offset may reach past the first line.
         let end = max(lines.count - scroll, min(lines.count, height))
-        return lines[..<end].suffix(height - shown.count) + shown
+        return lines[..<end].suffix(height - visiblePending.count) + visiblePending
     }
 
     /// At least the last `count` lines, or all of them if there are fewer.

@@ -58,11 +58,11 @@ public struct Frame: Equatable, Sendable {
     /// Sets a row, clipped to the screen.
     mutating func put(_ row: Int, _ spans: [Span]) {
         guard rows.indices.contains(row) else { return }
-        var left = size.columns
+        var remaining = size.columns
         rows[row] = []
-        for span in spans where left > 0 {
-            let text = TextLayout.clipped(span.text, to: left)
-            left -= TextWidth.columns(of: text)
+        for span in spans where remaining > 0 {
+            let text = TextLayout.clipped(span.text, to: remaining)
+            remaining -= TextWidth.columns(of: text)
             rows[row].append(Span(text, span.style))
         }
     }
@@ -73,12 +73,12 @@ public struct Frame: Equatable, Sendable {
 
     /// Draws a full-width bar, with `right` at its right end if there is room.
     mutating func putBar(_ row: Int, _ left: String, right: String = "") {
-        let room = size.columns - TextWidth.columns(of: right)
-        guard room > 8, !right.isEmpty else {
+        let available = size.columns - TextWidth.columns(of: right)
+        guard available > 8, !right.isEmpty else {
             put(row, TextLayout.padded(left, to: size.columns), .reverse)
             return
         }
-        put(row, TextLayout.padded(left, to: room) + right, .reverse)
+        put(row, TextLayout.padded(left, to: available) + right, .reverse)
     }
 
     /// Draws a label and an input line. If the line is active, it gets the cursor.

@@ -5,7 +5,7 @@ struct ConnectScreen: Equatable, Sendable {
     /// Comma-separated addresses.
     var nodes: LineEditor
     var user: LineEditor
-    var isAtUser: Bool
+    var isUserFocused: Bool
     /// An error or a progress message.
     var notice = ""
     var isConnecting = false
@@ -13,26 +13,26 @@ struct ConnectScreen: Equatable, Sendable {
     init(nodes: String, user: String) {
         self.nodes = LineEditor(nodes, limit: 1_000)
         self.user = LineEditor(user, limit: TextRules.maximumName)
-        isAtUser = true
+        isUserFocused = true
     }
 
     /// Validates the input. On failure, sets `notice` and returns nil.
     mutating func check() -> (nodes: [WebSocketURL], user: String)? {
         let parts = NodeAddresses.list(nodes.text)
-        if let wrong = parts.first(where: { NodeAddresses.webSocket($0) == nil }) {
-            notice = "\(wrong) is no address such as 127.0.0.1:8081"
-            isAtUser = false
+        if let invalid = parts.first(where: { NodeAddresses.webSocket($0) == nil }) {
+            notice = "\(invalid) is not an address such as 127.0.0.1:8081"
+            isUserFocused = false
             return nil
         }
         guard !parts.isEmpty else {
             notice = "which node? An address such as 127.0.0.1:8081"
-            isAtUser = false
+            isUserFocused = false
             return nil
         }
         let name = user.text
         guard !name.isEmpty, name.utf8.count <= TextRules.maximumName else {
             notice = "a user name has 1 to \(TextRules.maximumName) bytes"
-            isAtUser = true
+            isUserFocused = true
             return nil
         }
         return (parts.compactMap(NodeAddresses.webSocket), name)
@@ -46,21 +46,21 @@ struct RoomsScreen: Equatable, Sendable {
     /// The name of a new room, while it is being typed.
     var newRoom: LineEditor?
     /// The room whose deletion awaits confirmation.
-    var doomed: RoomSummary?
+    var pendingDeletion: RoomSummary?
     var isLoading = false
     /// The result of the user's last action.
     var notice = ""
     /// Keys are ignored until this time: the user may still be typing into a room that has just
     /// disappeared.
-    var deafUntil = Instant.zero
+    var ignoreKeysUntil = Instant.zero
 
-    var chosen: RoomSummary? { rooms.indices.contains(selected) ? rooms[selected] : nil }
+    var selectedRoom: RoomSummary? { rooms.indices.contains(selected) ? rooms[selected] : nil }
 
     /// Replaces the list; the same room stays selected.
     mutating func show(_ rooms: [RoomSummary]) {
-        let chosen = chosen?.id
+        let selectedID = selectedRoom?.id
         self.rooms = rooms.sorted { ($0.name, $0.id) < ($1.name, $1.id) }
-        selected = self.rooms.firstIndex { $0.id == chosen } ?? selected
+        selected = self.rooms.firstIndex { $0.id == selectedID } ?? selected
         move(by: 0)
         isLoading = false
     }

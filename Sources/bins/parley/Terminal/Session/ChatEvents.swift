@@ -9,12 +9,12 @@ extension ChatSession {
         /// The requested connection is open.
         case opened
         /// The connection attempt failed, or the open connection was closed.
-        case ended(why: String)
+        case ended(reason: String)
         case received(ServerMessage)
         /// The node sent a message that this client cannot decode.
         case unreadable(String)
         /// The token is missing or was rejected. Retrying would not help.
-        case noAccess(why: String)
+        case noAccess(reason: String)
         /// Enter the room with this name. If it does not exist and `creates` is set, create it.
         case enter(name: String, creates: Bool)
         /// Enter a room from a list.
@@ -22,14 +22,14 @@ extension ChatSession {
         /// Leave the room, dropping unacknowledged lines.
         case leaveRoom
         /// Send a message of 1 to 5,000 characters.
-        case say(String)
+        case sendLine(String)
         /// List the rooms.
         case list
         case delete(room: UniqueID)
         /// End of input: close once every line has been acknowledged and echoed back.
         case finish
         /// A timer fired. The payload is when the connection last received bytes, if there is one.
-        case tick(lastHeard: Instant?)
+        case tick(lastReceivedAt: Instant?)
     }
 
     /// The output of `step`. Effects must be performed in order.
@@ -40,19 +40,19 @@ extension ChatSession {
         /// Close the connection gracefully; `ended` follows.
         case close
         /// Abort the connection; `ended` follows.
-        case abandon(why: String)
-        case tell(News)
+        case abandon(reason: String)
+        case notify(Notification)
     }
 
     /// What a session reports to the user interface.
-    public enum News: Equatable, Sendable {
+    public enum Notification: Equatable, Sendable {
         case connected(WebSocketURL)
         /// The connection was lost or could not be opened. `next` is tried after `wait`.
-        case lost(WebSocketURL, why: String, next: WebSocketURL, wait: Interval)
+        case lost(WebSocketURL, reason: String, next: WebSocketURL, wait: Interval)
         /// No node is usable, and the session has stopped.
-        case gaveUp(why: String)
+        case gaveUp(reason: String)
         /// The session has ended normally.
-        case over
+        case finished
         /// The request failed temporarily and will be retried automatically.
         case waiting(RequestError)
         /// The room cannot be entered, or no longer exists. The user is in no room.
@@ -63,7 +63,7 @@ extension ChatSession {
         case rooms([RoomSummary])
         /// The user is in the room. `isRejoin` is true if they had been in it before, as after a
         /// reconnect.
-        case joined(JoinReply, node: WebSocketURL, isBack: Bool)
+        case joined(JoinReply, node: WebSocketURL, isRejoin: Bool)
         /// These messages are no longer in the history, or never arrived.
         case missed(ClosedRange<UInt64>)
         /// A chat message. Messages are reported in order, once each.
@@ -88,15 +88,15 @@ extension ChatSession {
     }
 }
 
-extension ChatSession.News {
+extension ChatSession.Notification {
     /// The message for the user; empty for notifications that the interface renders itself.
     public var text: String {
         switch self {
         case .waiting(let error), .failed(let error): "\(error.explanation)"
         case .refused(let room, let error): "\(room): \(error.explanation)"
         case .missed(let range):
-            "messages \(History.place(of: range.lowerBound)) to "
-                + "\(History.place(of: range.upperBound)) are missing"
+            "messages \(History.numberInEpoch(of: range.lowerBound)) to "
+                + "\(History.numberInEpoch(of: range.upperBound)) are missing"
         case .memberJoined(let user): "\(user) joined"
         case .memberLeft(let user, .requested): "\(user) left"
         case .memberLeft(let user, .disconnected): "\(user) left (disconnected)"
@@ -107,7 +107,9 @@ extension ChatSession.News {
         case .roomDeleted(let room): "\(room) was deleted"
         case .notSent(let line, let error): "not sent: \(line.prefix(60)): \(error.explanation)"
         case .unreadable(let what): what
-        case .connected, .lost, .gaveUp, .over, .rooms, .joined, .message, .left, .deletionBegun: ""
+        case .connected, .lost, .gaveUp, .finished, .rooms, .joined, .message, .left,
+            .deletionBegun:
+            ""
         }
     }
 }

@@ -12,66 +12,66 @@ extension RequestError {
 
 /// Entering and leaving rooms, and handling messages from the node.
 extension ChatSession {
-    mutating func setGoal(_ goal: Goal) {
-        precondition(self.goal == nil, "a room is left before another is entered")
-        self.goal = goal
+    mutating func setTarget(_ target: TargetRoom) {
+        precondition(self.target == nil, "the current room must be left before entering another")
+        self.target = target
         retryAt = nil
         if link == .open { enter() }
     }
 
     /// The number of past messages requested on first joining a room.
-    static let firstHistory: UInt64 = 100
+    static let initialHistoryLimit: UInt64 = 100
 
     /// Joins the target room if its id is known, and otherwise looks it up by name.
     mutating func enter() {
-        guard let goal else { return }
-        if let room = goal.id {
+        guard let target else { return }
+        if let room = target.id {
             phase = .joining
-            let since = goal.wasEntered ? goal.lastSeen : nil
-            let limit = goal.wasEntered ? nil : Self.firstHistory
-            ask(.joinRoom(room: room, user: user, since: since, limit: limit))
+            let since = target.wasEntered ? target.lastSeen : nil
+            let limit = target.wasEntered ? nil : Self.initialHistoryLimit
+            send(.joinRoom(room: room, user: user, since: since, limit: limit))
         } else {
             phase = .finding
-            askForRooms()
+            requestRooms()
         }
     }
 
     /// Looks up the target room, or else starts a requested listing. Does nothing while a room
     /// query is in flight.
-    mutating func askForRooms() {
+    mutating func requestRooms() {
         guard roomQuery == nil else { return }
-        if phase == .finding, let goal {
-            ask(RoomQuery(name: goal.name))
+        if phase == .finding, let target {
+            send(RoomQuery(name: target.name))
         } else if isListing {
             listedRooms = []
-            ask(RoomQuery())
+            send(RoomQuery())
         }
     }
 
-    private mutating func ask(_ query: RoomQuery) {
+    private mutating func send(_ query: RoomQuery) {
         roomQuery = query
-        ask(query == RoomQuery() ? .discoverRooms : .findRooms(query))
+        send(query == RoomQuery() ? .discoverRooms : .findRooms(query))
     }
 
     mutating func onLeaveRoom() {
-        guard let goal else { return }
+        guard let target else { return }
         let mayBeMember = link == .open && (phase == .inRoom || phase == .joining)
-        forgetRoom()
-        if mayBeMember, let room = goal.id {
-            ask(.leaveRoom(room: room, user: user))
+        resetRoom()
+        if mayBeMember, let room = target.id {
+            send(.leaveRoom(room: room, user: user))
         } else {
-            tell(.left)
+            notify(.left)
         }
     }
 
     /// Clears the target room and all state that belongs to it.
-    mutating func forgetRoom() {
-        goal = nil
+    mutating func resetRoom() {
+        target = nil
         phase = .lobby
         retryAt = nil
         lines = []
         members = [:]
-        if link == .open { outSince = nil }
+        if link == .open { stalledSince = nil }
     }
 
     mutating func onMessage(_ message: ServerMessage) {
@@ -81,13 +81,13 @@ extension ChatSession {
         case .globalRoomsList(let rooms, let reach): onRooms(rooms, next: reach.next)
         case .roomCreated(let room, _, _):
             guard phase == .creating else { return }
-            goal?.id = room.id
+            target?.id = room.id
             enter()
         case .createFailed(let error, let room):
             guard phase == .creating else { return }
             if let room {
                 // Another client created it first, or the list was too long to include it.
-                goal?.id = room
+                target?.id = room
                 enter()
             } else if error == .nameTaken {
                 retryLater()
@@ -96,9 +96,9 @@ extension ChatSession {
             }
         case .joined(let reply): onJoined(reply)
         case .joinFailed(let room, let error, _):
-            guard phase == .joining, room == goal?.id || room == Self.unnamed else { return }
-            if error == .roomNotFound, goal?.creates == true {
-                goal?.id = nil
+            guard phase == .joining, room == target?.id || room == Self.unnamed else { return }
+            if error == .roomNotFound, target?.creates == true {
+                target?.id = nil
                 retryLater()
             } else {
                 onRefused(error)
@@ -106,30 +106,30 @@ extension ChatSession {
         case .left, .leaveFailed:
             // A failure means that the user was not a member, or that there is no leader. The node
             // removes the user anyway when the connection ends.
-            if goal == nil { tell(.left) }
+            if target == nil { notify(.left) }
         case .newMessage(let room, let message): onNewMessage(room, message)
         case .messageSent(let room, _, let sequence, _, let id):
-            guard let goal, room == goal.id, let id, id == lines.first?.id else { return }
-            self.goal?.lastOwn = max(goal.lastOwn, sequence)
+            guard let target, room == target.id, let id, id == lines.first?.id else { return }
+            self.target?.lastSent = max(target.lastSent, sequence)
             dropFirstLine()
         case .messageFailed(_, let id, let error, _): onNotSent(id, error)
         case .memberJoined(let room, let user, _, _):
-            guard room == goal?.id, phase == .inRoom else { return }
+            guard room == target?.id, phase == .inRoom else { return }
             members[user] = true
-            if user != self.user { tell(.memberJoined(user)) }
+            if user != self.user { notify(.memberJoined(user)) }
         case .memberLeft(let room, let user, _, let reason, _):
-            guard room == goal?.id, phase == .inRoom else { return }
+            guard room == target?.id, phase == .inRoom else { return }
             onMemberLeft(user, reason)
         case .deletionBegun(let room, _, let initiator):
-            guard room == goal?.id || initiator == nil else { return }
-            tell(.deletionBegun(by: initiator))
-        case .deletionDone: tell(.deleted)
+            guard room == target?.id || initiator == nil else { return }
+            notify(.deletionBegun(by: initiator))
+        case .deletionDone: notify(.deleted)
         case .deletionFailed(_, _, let error, let reason):
-            tell(.notDeleted(error, reason: reason))
+            notify(.notDeleted(error, reason: reason))
         case .roomDeleted(let room, let name):
-            guard room == goal?.id else { return }
-            forgetRoom()
-            tell(.roomDeleted(name))
+            guard room == target?.id else { return }
+            resetRoom()
+            notify(.roomDeleted(name))
         case .roomsList, .roomsPage, .answer: break
         }
     }
@@ -141,26 +141,26 @@ extension ChatSession {
         guard let query = exchange(&roomQuery, with: nil) else { return }
         failures = 0
         if let name = query.name {
-            if phase == .finding, let goal, goal.name == name { onLookup(of: goal, rooms) }
+            if phase == .finding, let target, target.name == name { onLookup(of: target, rooms) }
         } else if let next {
             listedRooms += rooms
-            return ask(RoomQuery(after: next))
+            return send(RoomQuery(after: next))
         } else {
             isListing = false
-            tell(.rooms(exchange(&listedRooms, with: []) + rooms))
-            leaveWhenDone()
+            notify(.rooms(exchange(&listedRooms, with: []) + rooms))
+            closeIfFinished()
         }
-        askForRooms()
+        requestRooms()
     }
 
     /// Older nodes answer a lookup with all rooms.
-    private mutating func onLookup(of goal: Goal, _ rooms: [RoomSummary]) {
-        if let found = rooms.first(where: { $0.name == goal.name }) {
-            self.goal?.id = found.id
+    private mutating func onLookup(of target: TargetRoom, _ rooms: [RoomSummary]) {
+        if let found = rooms.first(where: { $0.name == target.name }) {
+            self.target?.id = found.id
             enter()
-        } else if goal.creates {
+        } else if target.creates {
             phase = .creating
-            ask(.createRoom(name: goal.name, creator: user, description: ""))
+            send(.createRoom(name: target.name, creator: user, description: ""))
         } else {
             onRefused(.roomNotFound)
         }
@@ -171,49 +171,50 @@ extension ChatSession {
         if error.isTransient {
             onTransient(error)
         } else {
-            let name = goal?.name ?? ""
-            forgetRoom()
-            tell(.refused(room: name, error.unlessDeleting))
+            let name = target?.name ?? ""
+            resetRoom()
+            notify(.refused(room: name, error.unlessDeleting))
         }
     }
 
     private mutating func onJoined(_ reply: JoinReply) {
-        guard phase == .joining, let goal, goal.id == reply.room.id else { return }
+        guard phase == .joining, let target, target.id == reply.room.id else { return }
         members = [:]
         for name in reply.members { members[name] = true }
-        self.goal?.name = reply.room.name
-        self.goal?.wasEntered = true
+        self.target?.name = reply.room.name
+        self.target?.wasEntered = true
         // If the room is deleted later, do not silently recreate it.
-        self.goal?.creates = false
+        self.target?.creates = false
         let before = reply.historyFrom - min(reply.historyFrom, 1)
-        tell(.joined(reply, node: node, isBack: goal.wasEntered))
-        if !goal.wasEntered {
-            self.goal?.lastSeen = before
-        } else if !reply.historyComplete, before > goal.lastSeen {
-            tell(.missed(max(goal.lastSeen, History.origin(of: before - 1)) + 1...before))
-            self.goal?.lastSeen = before
-        } else if before != goal.lastSeen {
+        notify(.joined(reply, node: node, isRejoin: target.wasEntered))
+        if !target.wasEntered {
+            self.target?.lastSeen = before
+        } else if !reply.historyComplete, before > target.lastSeen {
+            notify(.missed(max(target.lastSeen, History.origin(of: before - 1)) + 1...before))
+            self.target?.lastSeen = before
+        } else if before != target.lastSeen {
             // The cluster was restored from a backup, and all messages are sent again.
-            self.goal?.lastSeen = before
-            self.goal?.lastOwn = min(goal.lastOwn, before)
+            self.target?.lastSeen = before
+            self.target?.lastSent = min(target.lastSent, before)
         }
         phase = .inRoom
-        if !isEnding || lines.isEmpty { outSince = nil }
+        if !isFinishing || lines.isEmpty { stalledSince = nil }
         failures = 0
         retryAt = nil
         sendNext()
     }
 
     private mutating func onNewMessage(_ room: UniqueID, _ message: ChatMessage) {
-        guard let goal, room == goal.id, phase == .inRoom, message.sequence > goal.lastSeen else {
+        guard let target, room == target.id, phase == .inRoom, message.sequence > target.lastSeen
+        else {
             return
         }
-        if message.sequence > goal.lastSeen + 1 {
-            tell(.missed(goal.lastSeen + 1...message.sequence - 1))
+        if message.sequence > target.lastSeen + 1 {
+            notify(.missed(target.lastSeen + 1...message.sequence - 1))
         }
-        self.goal?.lastSeen = message.sequence
-        tell(.message(message))
-        leaveWhenDone()
+        self.target?.lastSeen = message.sequence
+        notify(.message(message))
+        closeIfFinished()
     }
 
     private mutating func onMemberLeft(_ user: String, _ reason: LeaveReason) {
@@ -227,20 +228,20 @@ extension ChatSession {
             }
         }
         members[user] = nil
-        tell(.memberLeft(user, reason))
+        notify(.memberLeft(user, reason))
     }
 
     private mutating func onFailed(_ error: RequestError) {
         roomQuery = nil
         if phase == .finding || phase == .creating {
             onRefused(error)
-            if !error.isTransient { askForRooms() }
+            if !error.isTransient { requestRooms() }
         } else if isListing, error.isTransient, phase == .lobby {
             onTransient(error)
         } else {
             isListing = false
-            tell(.failed(error.unlessDeleting))
-            leaveWhenDone()
+            notify(.failed(error.unlessDeleting))
+            closeIfFinished()
         }
     }
 
@@ -248,12 +249,12 @@ extension ChatSession {
     /// fail over. An immediate one would happen on any node, for example if the room's host cluster
     /// is down, so retry here.
     private mutating func onTransient(_ error: RequestError) {
-        let hasTried = now >= sentAt + Self.trialLimit
-        if hasTried, error == .unavailable || error == .outcomeUnknown {
-            out.append(.abandon(why: "the node reaches no leader"))
+        let wasSlow = now >= sentAt + Self.slowFailureThreshold
+        if wasSlow, error == .unavailable || error == .outcomeUnknown {
+            out.append(.abandon(reason: "the node cannot reach a leader"))
         } else {
             retryLater()
-            tell(.waiting(error))
+            notify(.waiting(error))
         }
     }
 
@@ -269,7 +270,7 @@ extension ChatSession {
         } else if error == .roomNotFound {
             onRefused(error)
         } else {
-            tell(.notSent(line.text, error.unlessDeleting))
+            notify(.notSent(line.text, error.unlessDeleting))
             dropFirstLine()
         }
     }
@@ -278,7 +279,7 @@ extension ChatSession {
     private mutating func dropFirstLine() {
         lines.removeFirst()
         retryAt = nil
-        if isEnding { outSince = lines.isEmpty ? nil : now }
+        if isFinishing { stalledSince = lines.isEmpty ? nil : now }
         sendNext()
     }
 }

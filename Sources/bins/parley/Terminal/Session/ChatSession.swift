@@ -15,7 +15,7 @@ import Protocols
 /// removes up to half of each delay, so that clients do not all reconnect at once.
 public struct ChatSession: Equatable, Sendable {
     /// When a session gives up.
-    public enum Patience: Equatable, Sendable {
+    public enum RetryPolicy: Equatable, Sendable {
         /// When every node has failed once before the first connection; never after that.
         case oneRound
         /// When the room cannot be entered within this time at the start, or when no line can be
@@ -42,7 +42,7 @@ public struct ChatSession: Equatable, Sendable {
     }
 
     /// The room that the user wants to be in.
-    struct Goal: Equatable, Sendable {
+    struct TargetRoom: Equatable, Sendable {
         var name: String
         var id: UniqueID?
         var creates: Bool
@@ -50,7 +50,7 @@ public struct ChatSession: Equatable, Sendable {
         var wasEntered = false
         var lastSeen: UInt64 = 0
         /// The highest sequence number assigned to one of this user's lines.
-        var lastOwn: UInt64 = 0
+        var lastSent: UInt64 = 0
     }
 
     /// A message that is not acknowledged yet.
@@ -62,21 +62,21 @@ public struct ChatSession: Equatable, Sendable {
     }
 
     /// A node that leaves a request unanswered for this long is considered dead.
-    static let answerLimit = Interval.seconds(12)
+    static let responseTimeout = Interval.seconds(12)
     /// A failure that takes this long means that the node has no leader: nodes try to reach one for
     /// 5 s.
-    static let trialLimit = Interval.seconds(3)
+    static let slowFailureThreshold = Interval.seconds(3)
     /// Nodes ping after 25 s of silence, so twice that without a byte means a dead connection.
-    static let silenceLimit = Interval.seconds(50)
+    static let idleTimeout = Interval.seconds(50)
     /// How long a finishing session waits for the echo of its acknowledged lines.
-    static let echoLimit = Interval.seconds(3)
+    static let echoTimeout = Interval.seconds(3)
     /// The maximum delay before the next node is tried.
-    public static let longestWait = Interval.seconds(2)
+    public static let maxBackoff = Interval.seconds(2)
 
     /// The nodes, in the order in which they are tried.
     public let nodes: [WebSocketURL]
     public let user: String
-    private let patience: Patience
+    private let retryPolicy: RetryPolicy
     private let seed: UInt64
     /// Lines that are not acknowledged, oldest first.
     public internal(set) var lines: [Line] = []
@@ -87,7 +87,7 @@ public struct ChatSession: Equatable, Sendable {
 
     var link = Link.idle
     var phase = Phase.lobby
-    var goal: Goal?
+    var target: TargetRoom?
     var isListing = false
     /// The room query in flight. There is only one at a time, because replies do not identify their
     /// query.
@@ -102,10 +102,10 @@ public struct ChatSession: Equatable, Sendable {
     private var lineCount = 0
     /// Since when the session has been outside the target room or, when finishing, has delivered no
     /// line; `nil` while all is well.
-    var outSince: Instant?
+    var stalledSince: Instant?
     private(set) var sentAt = Instant.zero
-    private var lastHeard = Instant.zero
-    private(set) var isEnding = false
+    private var lastReceivedAt = Instant.zero
+    private(set) var isFinishing = false
     /// The time and the accumulated effects of the current step.
     private(set) var now = Instant.zero
     var out: [Effect] = []
@@ -115,11 +115,11 @@ public struct ChatSession: Equatable, Sendable {
     /// - Parameters:
     ///   - nodes: must not be empty.
     ///   - seed: makes line ids and delays differ between clients.
-    public init(nodes: [WebSocketURL], user: String, patience: Patience, seed: UInt64) {
+    public init(nodes: [WebSocketURL], user: String, retryPolicy: RetryPolicy, seed: UInt64) {
         precondition(!nodes.isEmpty, "a session needs a node")
         self.nodes = nodes
         self.user = user
-        self.patience = patience
+        self.retryPolicy = retryPolicy
         self.seed = seed
         node = nodes[0]
         prng = Prng(seed: seed)
@@ -127,58 +127,58 @@ public struct ChatSession: Equatable, Sendable {
 
     public var isOpen: Bool { link == .open }
     /// The id of the target room; `nil` while only its name is known.
-    public var room: UniqueID? { goal?.id }
+    public var room: UniqueID? { target?.id }
     /// True while lines can be sent immediately.
     public var isInRoom: Bool { link == .open && phase == .inRoom }
 
     /// Handles an input and appends the resulting effects to `out`.
     public mutating func step(_ input: Input, at now: Instant, into out: inout [Effect]) {
         self.now = now
-        take(input)
+        handle(input)
         out += self.out
         self.out = []
     }
 
-    private mutating func take(_ input: Input) {
+    private mutating func handle(_ input: Input) {
         switch input {
         case .connect:
             guard link == .idle else { return }
-            outSince = now
+            stalledSince = now
             connect()
         case .opened: onOpened()
-        case .ended(let why): onEnded(why)
+        case .ended(let reason): onEnded(reason)
         case .received(let message):
             guard link == .open else { return }
-            lastHeard = now
+            lastReceivedAt = now
             onMessage(message)
-        case .unreadable(let what): tell(.unreadable(what))
-        case .noAccess(let why):
-            guard link == .open else { return onEnded(why) }
-            tell(.gaveUp(why: why))
+        case .unreadable(let what): notify(.unreadable(what))
+        case .noAccess(let reason):
+            guard link == .open else { return onEnded(reason) }
+            notify(.gaveUp(reason: reason))
             out.append(.close)
             link = .idle
         case .enter(let name, let creates):
-            setGoal(Goal(name: name, id: nil, creates: creates))
-        case .join(let room): setGoal(Goal(name: room.name, id: room.id, creates: false))
+            setTarget(TargetRoom(name: name, id: nil, creates: creates))
+        case .join(let room): setTarget(TargetRoom(name: room.name, id: room.id, creates: false))
         case .leaveRoom: onLeaveRoom()
-        case .say(let text):
-            guard goal != nil, !isEnding else { return }
+        case .sendLine(let text):
+            guard target != nil, !isFinishing else { return }
             lineCount += 1
             let prefix = String(seed, radix: 16)
             lines.append(Line(id: "\(prefix)-\(lineCount)", text: text))
             sendNext()
         case .list:
             isListing = true
-            if link == .open { askForRooms() }
+            if link == .open { requestRooms() }
         case .delete(let room):
             if link == .open {
-                ask(.deleteRoom(room: room, user: user))
+                send(.deleteRoom(room: room, user: user))
             } else {
-                tell(.notDeleted(.unavailable, reason: nil))
+                notify(.notDeleted(.unavailable, reason: nil))
             }
         case .finish: onFinish()
-        case .tick(let heard):
-            if let heard { lastHeard = max(lastHeard, heard) }
+        case .tick(let receivedAt):
+            if let receivedAt { lastReceivedAt = max(lastReceivedAt, receivedAt) }
             onTick()
         }
     }
@@ -189,9 +189,9 @@ public struct ChatSession: Equatable, Sendable {
         switch link {
         case .waiting(let until): times.append(until)
         case .open:
-            times.append(lastHeard + Self.silenceLimit)
-            if waitsForAnswer { times.append(sentAt + Self.answerLimit) }
-            if waitsForEcho { times.append(sentAt + Self.echoLimit) }
+            times.append(lastReceivedAt + Self.idleTimeout)
+            if waitsForAnswer { times.append(sentAt + Self.responseTimeout) }
+            if waitsForEcho { times.append(sentAt + Self.echoTimeout) }
         case .idle, .connecting, .closing: break
         }
         return times.compactMap { $0 }.min()
@@ -212,57 +212,57 @@ public struct ChatSession: Equatable, Sendable {
         guard link == .connecting else { return }
         link = .open
         hasOpened = true
-        lastHeard = now
-        tell(.connected(node))
-        if goal != nil {
+        lastReceivedAt = now
+        notify(.connected(node))
+        if target != nil {
             enter()
         } else {
-            outSince = nil
+            stalledSince = nil
         }
-        askForRooms()
+        requestRooms()
     }
 
-    private mutating func onEnded(_ why: String) {
+    private mutating func onEnded(_ reason: String) {
         switch link {
         case .idle, .waiting: return
         case .closing:
             link = .idle
-            tell(.over)
+            notify(.finished)
             return
         case .connecting, .open: break
         }
         phase = .lobby
         retryAt = nil
-        outSince = outSince ?? now
+        stalledSince = stalledSince ?? now
         for position in lines.indices { lines[position].isInFlight = false }
         failures += 1
-        if patience == .oneRound, !hasOpened, failures >= nodes.count {
+        if retryPolicy == .oneRound, !hasOpened, failures >= nodes.count {
             link = .idle
-            tell(.gaveUp(why: "\(node.authority): \(why)"))
+            notify(.gaveUp(reason: "\(node.authority): \(reason)"))
             return
         }
-        let wait = drawWait()
+        let wait = nextBackoff()
         link = .waiting(until: now + wait)
         let next = nodes[nextNode % nodes.count]
-        tell(.lost(node, why: why, next: next, wait: wait))
+        notify(.lost(node, reason: reason, next: next, wait: wait))
     }
 
     /// No delay until every node has been tried, then exponential backoff with up to 50% jitter.
-    private mutating func drawWait() -> Interval {
+    private mutating func nextBackoff() -> Interval {
         let more = failures - nodes.count
         guard more > 0 else { return .zero }
-        let longest = min(Self.longestWait, Interval.milliseconds(100 << Int64(min(more, 5))))
-        return prng.interval(from: longest / 2, to: longest)
+        let upperBound = min(Self.maxBackoff, Interval.milliseconds(100 << Int64(min(more, 5))))
+        return prng.interval(from: upperBound / 2, to: upperBound)
     }
 
     // MARK: - Time
 
     /// When the session gives up, if a timeout applies.
     private var givesUpAt: Instant? {
-        guard case .time(let limit) = patience, let outSince, link != .idle,
-            goal?.wasEntered != true || isEnding
+        guard case .time(let limit) = retryPolicy, let stalledSince, link != .idle,
+            target?.wasEntered != true || isFinishing
         else { return nil }
-        return outSince + limit
+        return stalledSince + limit
     }
 
     private var waitsForAnswer: Bool {
@@ -274,12 +274,13 @@ public struct ChatSession: Equatable, Sendable {
     }
 
     /// True while a finishing session waits for the echo of its acknowledged lines.
-    private var waitsForEcho: Bool { isEnding && lines.isEmpty && phase == .inRoom }
+    private var waitsForEcho: Bool { isFinishing && lines.isEmpty && phase == .inRoom }
 
     private mutating func onTick() {
-        if let givesUpAt, now >= givesUpAt, case .time(let limit) = patience {
+        if let givesUpAt, now >= givesUpAt, case .time(let limit) = retryPolicy {
             let rest = lines.isEmpty ? "" : "; \(lines.count) lines were not acknowledged"
-            tell(.gaveUp(why: "no node serves for \(limit.milliseconds / 1000) s\(rest)"))
+            notify(
+                .gaveUp(reason: "no node was available for \(limit.milliseconds / 1000) s\(rest)"))
             if link == .open { out.append(.close) }
             link = .idle
             return
@@ -290,12 +291,13 @@ public struct ChatSession: Equatable, Sendable {
             self.retryAt = nil
             onRetry()
         }
-        if waitsForEcho, now >= sentAt + Self.echoLimit {
+        if waitsForEcho, now >= sentAt + Self.echoTimeout {
             close()
-        } else if waitsForAnswer, now >= sentAt + Self.answerLimit {
-            out.append(.abandon(why: "no answer for \(Self.answerLimit.milliseconds / 1000) s"))
-        } else if now >= lastHeard + Self.silenceLimit {
-            out.append(.abandon(why: "silent for \(Self.silenceLimit.milliseconds / 1000) s"))
+        } else if waitsForAnswer, now >= sentAt + Self.responseTimeout {
+            out.append(
+                .abandon(reason: "no answer for \(Self.responseTimeout.milliseconds / 1000) s"))
+        } else if now >= lastReceivedAt + Self.idleTimeout {
+            out.append(.abandon(reason: "silent for \(Self.idleTimeout.milliseconds / 1000) s"))
         }
     }
 
@@ -303,16 +305,16 @@ public struct ChatSession: Equatable, Sendable {
         switch phase {
         case .inRoom: sendNext()
         case .lobby, .finding, .creating, .joining:
-            if goal != nil { enter() }
-            askForRooms()
+            if target != nil { enter() }
+            requestRooms()
         }
     }
 
     // MARK: - Requests
 
-    mutating func tell(_ news: News) { out.append(.tell(news)) }
+    mutating func notify(_ notification: Notification) { out.append(.notify(notification)) }
 
-    mutating func ask(_ request: ChatRequest) {
+    mutating func send(_ request: ChatRequest) {
         sentAt = now
         out.append(.send(request))
     }
@@ -324,14 +326,14 @@ public struct ChatSession: Equatable, Sendable {
 
     /// Sends the oldest unacknowledged line, unless it is in flight.
     mutating func sendNext() {
-        guard isInRoom, let room = goal?.id else { return }
+        guard isInRoom, let room = target?.id else { return }
         guard let line = lines.first else {
-            leaveWhenDone()
+            closeIfFinished()
             return
         }
         guard !line.isInFlight, retryAt == nil else { return }
         lines[0].isInFlight = true
-        ask(
+        send(
             .sendMessage(
                 room: room, user: user, content: line.text, clientMessageID: line.id))
     }
@@ -339,27 +341,27 @@ public struct ChatSession: Equatable, Sendable {
     // MARK: - Finishing
 
     private mutating func onFinish() {
-        guard !isEnding else { return }
-        isEnding = true
+        guard !isFinishing else { return }
+        isFinishing = true
         // The timeout for delivering the remaining lines starts now.
-        if outSince != nil || !lines.isEmpty { outSince = now }
+        if stalledSince != nil || !lines.isEmpty { stalledSince = now }
         if lines.isEmpty, !isInRoom {
             if link == .open {
                 close()
             } else {
                 link = .idle
-                tell(.over)
+                notify(.finished)
             }
         } else {
-            leaveWhenDone()
+            closeIfFinished()
         }
     }
 
     /// Closes a finishing session once every line is acknowledged and echoed, and no listing is
     /// pending.
-    mutating func leaveWhenDone() {
-        guard isEnding, lines.isEmpty, !isListing, isInRoom, let goal,
-            goal.lastSeen >= goal.lastOwn
+    mutating func closeIfFinished() {
+        guard isFinishing, lines.isEmpty, !isListing, isInRoom, let target,
+            target.lastSeen >= target.lastSent
         else { return }
         close()
     }

@@ -18,15 +18,15 @@ public struct InputLines: Sendable {
         /// The content without the line terminator; nil if the line is rejected.
         public let text: String?
         /// Why the line is rejected; nil if it is valid.
-        public let fault: String?
+        public let error: String?
 
         public var isBlank: Bool { text?.allSatisfy(\.isWhitespace) == true }
     }
 
-    private enum Form { case utf8, littleEndian, bigEndian }
+    private enum Encoding { case utf8, littleEndian, bigEndian }
 
     private let limit: Int
-    private var form: Form?
+    private var encoding: Encoding?
     /// The number of the next line.
     public private(set) var number = 1
     /// The code units of the unterminated line.
@@ -41,11 +41,11 @@ public struct InputLines: Sendable {
     public init(limit: Int) { self.limit = limit }
 
     /// Adds input, and returns the lines that it completes.
-    public mutating func take(_ part: [UInt8]) -> [Line] {
+    public mutating func append(_ part: [UInt8]) -> [Line] {
         rest += part
         // Wait while the bytes could still be the start of a byte order mark.
-        if form == nil, rest.count < 3,
-            Self.marks.contains(where: { $0.bytes.starts(with: rest) && $0.bytes != rest })
+        if encoding == nil, rest.count < 3,
+            Self.byteOrderMarks.contains(where: { $0.bytes.starts(with: rest) && $0.bytes != rest })
         {
             return []
         }
@@ -57,38 +57,38 @@ public struct InputLines: Sendable {
         var lines = read()
         if !rest.isEmpty {
             lines.append(
-                refused("ends in the middle of a character of UTF-16: save the text as UTF-8"))
+                rejected("ends in the middle of a character of UTF-16: save the text as UTF-8"))
         } else if length > 0 {
             lines.append(endLine())
         }
         return lines
     }
 
-    private static let marks: [(bytes: [UInt8], form: Form)] = [
+    private static let byteOrderMarks: [(bytes: [UInt8], encoding: Encoding)] = [
         ([0xEF, 0xBB, 0xBF], .utf8), ([0xFF, 0xFE], .littleEndian), ([0xFE, 0xFF], .bigEndian),
     ]
 
     private mutating func read() -> [Line] {
-        if form == nil, !rest.isEmpty {
-            let mark = Self.marks.first { rest.starts(with: $0.bytes) }
-            form = mark?.form ?? .utf8
+        if encoding == nil, !rest.isEmpty {
+            let mark = Self.byteOrderMarks.first { rest.starts(with: $0.bytes) }
+            encoding = mark?.encoding ?? .utf8
             rest.removeFirst(mark?.bytes.count ?? 0)
         }
         var lines: [Line] = []
         let bytes = exchange(&rest, with: [])
-        guard let form, form != .utf8 else {
-            for byte in bytes { take(UInt16(byte), &lines) }
+        guard let encoding, encoding != .utf8 else {
+            for byte in bytes { append(UInt16(byte), &lines) }
             return lines
         }
-        for place in stride(from: 0, to: bytes.count - 1, by: 2) {
-            let (first, second) = (UInt16(bytes[place]), UInt16(bytes[place + 1]))
-            take(form == .littleEndian ? first | second << 8 : first << 8 | second, &lines)
+        for index in stride(from: 0, to: bytes.count - 1, by: 2) {
+            let (first, second) = (UInt16(bytes[index]), UInt16(bytes[index + 1]))
+            append(encoding == .littleEndian ? first | second << 8 : first << 8 | second, &lines)
         }
         if !bytes.count.isMultiple(of: 2) { rest = [bytes[bytes.count - 1]] }
         return lines
     }
 
-    private mutating func take(_ unit: UInt16, _ lines: inout [Line]) {
+    private mutating func append(_ unit: UInt16, _ lines: inout [Line]) {
         let isSecondHalf = endedWithCR && unit == 0x0A
         endedWithCR = unit == 0x0D
         if isSecondHalf { return }
@@ -99,22 +99,23 @@ public struct InputLines: Sendable {
 
     private mutating func endLine() -> Line {
         let units = exchange(&units, with: [])
-        let isWhole = exchange(&length, with: 0) <= limit
-        guard isWhole else { return refused("is longer than \(limit) bytes") }
+        let isWithinLimit = exchange(&length, with: 0) <= limit
+        guard isWithinLimit else { return rejected("is longer than \(limit) bytes") }
         guard !units.contains(0) else {
-            return refused("has a zero byte: this is no text, or UTF-16 without its mark")
+            return rejected(
+                "has a NUL byte: this is binary data, or UTF-16 without a byte order mark")
         }
         let text =
-            form == .utf8
+            encoding == .utf8
             ? String(validating: units.map { UInt8($0) }, as: UTF8.self)
             : String(validating: units, as: UTF16.self)
-        guard let text else { return refused("is not UTF-8: save the text as UTF-8") }
+        guard let text else { return rejected("is not UTF-8: save the text as UTF-8") }
         defer { number += 1 }
-        return Line(number: number, text: text, fault: nil)
+        return Line(number: number, text: text, error: nil)
     }
 
-    private mutating func refused(_ why: String) -> Line {
+    private mutating func rejected(_ reason: String) -> Line {
         defer { number += 1 }
-        return Line(number: number, text: nil, fault: "line \(number) \(why)")
+        return Line(number: number, text: nil, error: "line \(number) \(reason)")
     }
 }

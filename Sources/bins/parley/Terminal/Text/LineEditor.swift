@@ -22,7 +22,7 @@ public struct LineEditor: Equatable, Sendable {
     }
 
     /// Applies an editing key. Returns false for any other key.
-    public mutating func take(_ key: Key) -> Bool {
+    public mutating func handle(_ key: Key) -> Bool {
         switch key {
         case .text(let scalar):
             guard text.unicodeScalars.count < limit else { return true }

@@ -11,16 +11,16 @@ public enum NodeAddresses {
     /// invalid.
     public static func webSocket(_ text: String) -> WebSocketURL? {
         let (scheme, rest) = split(text) ?? ("http", text)
-        guard let own = ["http": "ws", "https": "wss"][scheme] else {
+        guard let webSocketScheme = ["http": "ws", "https": "wss"][scheme] else {
             return WebSocketURL("\(scheme)://\(rest)")
         }
         // The path is a prefix, and the node's WebSocket is at `/` under it.
         let isPrefix = !rest.hasSuffix("/") && !rest.contains { "?#".contains($0) }
-        return WebSocketURL("\(own)://\(rest)\(isPrefix ? "/" : "")")
+        return WebSocketURL("\(webSocketScheme)://\(rest)\(isPrefix ? "/" : "")")
     }
 
     /// The address of a node for an HTTP client.
-    public struct HTTPPlace: Equatable, Sendable {
+    public struct HTTPAddress: Equatable, Sendable {
         /// The host and the port.
         public let authority: String
         /// Whether the scheme uses TLS; nil if there is no scheme.
@@ -31,7 +31,7 @@ public enum NodeAddresses {
 
     /// Parses an address for an HTTP client; `ws` and `wss` are accepted too. Returns nil for any
     /// other scheme, and if there is a user, a query or a fragment, which would be lost.
-    public static func http(_ text: String) -> HTTPPlace? {
+    public static func http(_ text: String) -> HTTPAddress? {
         let parts = split(text)
         let rest = parts?.rest ?? text
         let authority = String(rest.prefix { $0 != "/" })
@@ -40,20 +40,20 @@ public enum NodeAddresses {
             prefix.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F })
         else { return nil }
         guard let scheme = parts?.scheme else {
-            return HTTPPlace(authority: authority, isEncrypted: nil, prefix: prefix)
+            return HTTPAddress(authority: authority, isEncrypted: nil, prefix: prefix)
         }
         guard let isEncrypted = ["http": false, "ws": false, "https": true, "wss": true][scheme]
         else { return nil }
         // In an IPv6 address, the port follows the closing bracket.
         let end = authority.split(separator: "]", omittingEmptySubsequences: false).last
         let hasPort = end?.contains(":") == true
-        return HTTPPlace(
+        return HTTPAddress(
             authority: hasPort ? authority : authority + (isEncrypted ? ":443" : ":80"),
             isEncrypted: isEncrypted, prefix: prefix)
     }
 
     private static func split(_ text: String) -> (scheme: String, rest: String)? {
-        guard let mark = text.firstRange(of: "://") else { return nil }
-        return (text[..<mark.lowerBound].lowercased(), String(text[mark.upperBound...]))
+        guard let separator = text.firstRange(of: "://") else { return nil }
+        return (text[..<separator.lowerBound].lowercased(), String(text[separator.upperBound...]))
     }
 }

@@ -1,7 +1,7 @@
 /// Sanitizes untrusted text for display in a terminal.
 public enum SafeText {
     /// The maximum number of combining marks kept on one character; text can stack hundreds.
-    private static let mostMarks = 3
+    private static let maxCombiningMarks = 3
 
     /// Sanitizes text as one line. Line breaks and tabs become spaces, and other control characters
     /// U+FFFD. Invisible characters, including bidirectional controls, are removed.
@@ -22,7 +22,7 @@ public enum SafeText {
                 marks += 1
                 // Without a base character, a mark would combine with whatever is printed before
                 // it.
-                if marks <= mostMarks, !result.isEmpty, !isSelector(scalar) {
+                if marks <= maxCombiningMarks, !result.isEmpty, !isSelector(scalar) {
                     result.append(scalar)
                 }
             default:

@@ -17,10 +17,12 @@ public enum TextLayout {
     /// Fits the column widths of a table into `columns`, with two spaces between them. The widest
     /// ones shrink first, to no less than eight.
     public static func widths(_ wanted: [Int], in columns: Int) -> [Int] {
-        let place = columns - 2 * (wanted.count - 1)
-        var most = wanted.max() ?? 0
-        while most > 8, wanted.reduce(0, { $0 + min($1, most) }) > place { most -= 1 }
-        return wanted.map { min($0, most) }
+        let available = columns - 2 * (wanted.count - 1)
+        var maxWidth = wanted.max() ?? 0
+        while maxWidth > 8, wanted.reduce(0, { $0 + min($1, maxWidth) }) > available {
+            maxWidth -= 1
+        }
+        return wanted.map { min($0, maxWidth) }
     }
 
     /// Wraps text to `columns`, at spaces where possible. All lines but the first start with
@@ -31,8 +33,8 @@ public enum TextLayout {
         var rest = text[...]
         var lines: [String] = []
         repeat {
-            let room = max(1, lines.isEmpty ? columns : columns - indent)
-            var part = prefix(rest, columns: room)
+            let available = max(1, lines.isEmpty ? columns : columns - indent)
+            var part = prefix(rest, columns: available)
             // A character wider than the whole line still has to go somewhere.
             if part.isEmpty, let first = rest.first { part = String(first) }
             var next = rest.index(rest.startIndex, offsetBy: part.count)
@@ -54,10 +56,10 @@ public enum TextLayout {
     static func prefix(_ text: Substring, columns: Int) -> String {
         var width = 0
         var end = text.startIndex
-        for place in text.indices {
-            width += TextWidth.columns(of: String(text[place]))
+        for index in text.indices {
+            width += TextWidth.columns(of: String(text[index]))
             if width > columns { break }
-            end = text.index(after: place)
+            end = text.index(after: index)
         }
         return String(text[..<end])
     }

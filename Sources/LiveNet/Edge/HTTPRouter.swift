@@ -1,0 +1,232 @@
+/// What the router needs from a node, apart from its services.
+public protocol HTTPHost {
+    /// Parses request bodies.
+    var reader: JSONReader { get }
+    var requiresTokens: Bool { get }
+    /// The origins whose pages may use the node.
+    var allowedOrigins: AllowedOrigins { get }
+    /// The cached permissions, if the previous request on this connection had the same
+    /// `Authorization` field; otherwise nil.
+    func access(cachedFor field: String) -> Access?
+    /// The permissions that a token grants; nil if the node does not require tokens. Throws if the
+    /// token is missing or invalid.
+    func access(by token: HTTPToken?) throws(HTTPProblem) -> Access?
+    /// The methods allowed on one of the node's own paths, such as `/health`; empty for other
+    /// paths.
+    func methods(at path: [String]) -> [HTTPMethod]
+    /// Parses an XML-RPC request.
+    func calls(in body: [UInt8]) -> RPCRequest
+}
+
+/// Routes and authenticates HTTP requests, and refuses those that no client may make, before
+/// anything is executed. Authorization is mostly left to the node's state machine, which knows the
+/// names of rooms.
+public enum HTTPRouter {
+    /// The header fields common to all responses for a subject.
+    public static func fields(about subject: HTTPSubject) -> HTTPFields {
+        subject == .page ? AllowedOrigins.fields : ImageEdge.fields
+    }
+
+    /// Classifies a request. The subject determines the CORS headers of both successes and errors.
+    public static func subject(
+        of request: HTTPRequest, isRPCPort: Bool, at host: any HTTPHost
+    ) -> HTTPSubject {
+        guard !isRPCPort else { return .other }
+        let subject = ImageEdge.subject(of: request)
+        guard subject == .other, let origin = request.fields["origin"],
+            host.allowedOrigins.contains(origin, requestHost: request.host)
+        else { return subject }
+        return .page
+    }
+
+    /// Authenticates the head of a request that has a body. Public routes need a token here too,
+    /// because none of them takes a body.
+    public static func access(
+        forBodyOf head: HTTPRequest, at host: any HTTPHost
+    ) throws(HTTPProblem) -> Access? {
+        var head = head
+        return try access(of: &head, host, isRequired: true)
+    }
+
+    /// Routes a request, and determines what its token allows. On the XML-RPC port (`isRPCPort`),
+    /// POST requests are calls, and other requests may only read.
+    public static func action(
+        of request: HTTPRequest, isRPCPort: Bool = false, at host: any HTTPHost
+    ) -> (HTTPAction, HTTPSubject, Access?) {
+        let subject = subject(of: request, isRPCPort: isRPCPort, at: host)
+        if let problem = request.codingProblem { return (.respond(problem), subject, nil) }
+        do throws(HTTPProblem) {
+            guard host.requiresTokens else {
+                return (try action(of: request, isRPCPort, subject, host), subject, nil)
+            }
+            var request = request
+            let access = try access(of: &request, host)
+            let action = try action(of: request, isRPCPort, subject, host)
+            return (action, subject, access)
+        } catch {
+            return (.refuse(error), subject, nil)
+        }
+    }
+
+    private static func access(
+        of request: inout HTTPRequest, _ host: any HTTPHost, isRequired: Bool = false
+    ) throws(HTTPProblem) -> Access? {
+        if let field = request.fields["authorization"], let access = host.access(cachedFor: field) {
+            return access
+        }
+        let token = request.takeToken()
+        do throws(HTTPProblem) {
+            return try host.access(by: token)
+        } catch {
+            if !isRequired, request.isPublic { return nil }
+            var problem = error
+            problem.lacksToken = token == nil
+            throw problem
+        }
+    }
+
+    private static func action(
+        of request: HTTPRequest, _ isRPCPort: Bool, _ subject: HTTPSubject, _ host: any HTTPHost
+    ) throws(HTTPProblem) -> HTTPAction {
+        if !isRPCPort, let action = try HTTPAction.ofImage(request) { return action }
+        if subject == .page, request.method == .options,
+            let preflight = AllowedOrigins.answer(toPreflight: request)
+        {
+            return .respond(preflight)
+        }
+        let isCrossOrigin = request.isFromForeignPage && subject == .other
+        if isCrossOrigin, ![.get, .head, .options].contains(request.method) {
+            throw crossOriginProblem
+        }
+        if isRPCPort, ![.get, .head].contains(request.method) { return try calls(request, host) }
+        let action = try action(of: request, host)
+        try check(action, request, isRPCPort: isRPCPort, isCrossOrigin: isCrossOrigin)
+        // Any page may use images, but it must not use up the idempotency keys that programs need.
+        if subject == .images, case .service(let serviceRequest) = action,
+            serviceRequest.keyedCommand != nil,
+            request.isFromForeignPage,
+            !host.allowedOrigins.contains(request.fields["origin"] ?? "", requestHost: request.host)
+        {
+            throw crossOriginProblem
+        }
+        return action
+    }
+
+    private static func calls(
+        _ request: HTTPRequest, _ host: any HTTPHost
+    ) throws(HTTPProblem) -> HTTPAction {
+        guard request.method == .post else {
+            return .respond(
+                .problem(
+                    .methodNotAllowed, "XML-RPC is spoken here: POST a call",
+                    fields: ["Allow": "GET, HEAD, POST"]))
+        }
+        guard isXML(request.fields["content-type"]) else {
+            return .respond(
+                .problem(.unsupportedMediaType, "XML-RPC is spoken here: Content-Type: text/xml"))
+        }
+        return .call(host.calls(in: request.body))
+    }
+
+    /// True for XML media types, and if the type is missing.
+    private static func isXML(_ type: String?) -> Bool {
+        guard let type else { return true }
+        let name = type.prefix { $0 != ";" }.lowercased().filter { !$0.isWhitespace }
+        return name == "text/xml" || name == "application/xml" || name.hasSuffix("+xml")
+    }
+
+    // MARK: Restrictions
+
+    /// Restricts cross-origin pages and the XML-RPC port to reads. The method is not enough to
+    /// tell: `GET /queue/{name}` consumes a message.
+    private static func check(
+        _ action: HTTPAction, _ request: HTTPRequest, isRPCPort: Bool, isCrossOrigin: Bool
+    ) throws(HTTPProblem) {
+        let isCommand: Bool
+        switch action {
+        case .backup, .queryNode(.backup): isCommand = true
+        case .service(let serviceRequest), .createImage(let serviceRequest, _):
+            isCommand = !serviceRequest.message.isQuery
+        case .respond, .refuse, .queryNode, .upload, .download, .call: return
+        }
+        guard isCommand else { return }
+        if isRPCPort { throw HTTPProblem(.notFound, "No such resource", "Ask the HTTP port.") }
+        if isCrossOrigin { throw crossOriginProblem }
+        if request.isBrowsersGet, action != .queryNode(.backup) {
+            throw HTTPProblem(
+                HTTPStatus(403), "Forbidden",
+                "Any page can make a browser send this GET. POST to /queue/{name}/receive instead.")
+        }
+    }
+
+    private static let crossOriginProblem = HTTPProblem(
+        HTTPStatus(403), "Forbidden",
+        "A page of another site asked for this. Open nodes serve programs, and pages on their own hosts."
+    )
+
+    private static func isForOperators(_ method: HTTPMethod, _ first: String?) -> Bool {
+        first == "backup" || method != .get && ["members", "cluster", "access"].contains(first)
+    }
+
+    // MARK: Routes
+
+    private static func action(
+        of request: HTTPRequest, _ host: any HTTPHost
+    ) throws(HTTPProblem) -> HTTPAction {
+        guard let target = try? HTTPTarget(request.target) else {
+            throw HTTPProblem(.badRequest, "Bad request target", "The path cannot be decoded.")
+        }
+        if request.mayBeRebound, isForOperators(request.method, target.segments.first) {
+            throw HTTPProblem(
+                HTTPStatus(403), "Forbidden",
+                "Any site may have given the node this name: use its IP address.")
+        }
+        if request.method == .get, target.segments.count == 1, target.segments[0] == "backup" {
+            return .queryNode(.backup)
+        }
+        let found = try ServiceRoutes.match(request, target, host.reader)
+        if let serviceRequest = found.request {
+            guard serviceRequest.nodeRequest != nil else {
+                return .queryNode(.staleRead(serviceRequest))
+            }
+            guard request.method == .post, ImageEdge.isAddressed(by: request),
+                ImageEdge.hasBytes(request.fields)
+            else { return .service(serviceRequest) }
+            return .createImage(
+                serviceRequest, hasChecksum: try Checksum.read(request.fields) != nil)
+        }
+        // A trailing slash is ignored.
+        let path = target.segments.last == "" ? target.segments.dropLast() : target.segments
+        let nodeMethods = host.methods(at: path)
+        if nodeMethods.contains(where: { $0.serves(request.method) }) {
+            return .queryNode(.status(request, path: path))
+        }
+        let allowed = found.allowed + nodeMethods
+        guard !allowed.isEmpty else {
+            throw HTTPProblem(
+                .notFound, "No such resource",
+                ServiceRoutes.hint(request.method, target)
+                    ?? "Nothing is answered here. GET /openapi.yaml describes what is.")
+        }
+        return .respond(options(allowed, request.method, target))
+    }
+
+    /// The response to OPTIONS, or to an unsupported method: it lists the allowed methods.
+    private static func options(
+        _ allowed: [HTTPMethod], _ method: HTTPMethod, _ target: HTTPTarget
+    ) -> HTTPResponse {
+        var allowed = allowed
+        if allowed.contains(.get), !allowed.contains(.head) { allowed.append(.head) }
+        let names = Set(allowed.map(\.name)).sorted().joined(separator: ", ")
+        var response =
+            method == .options
+            ? HTTPResponse(HTTPStatus(204))
+            : HTTPProblem(.methodNotAllowed, "Method not allowed", "Answered here: \(names).")
+                .response
+        response.fields.append("Allow", names)
+        if target.segments.first == "images" {
+            for (name, value) in ImageEdge.capabilities { response.fields.append(name, value) }
+        }
+        return response
+    }
+}

@@ -1,0 +1,112 @@
+import Glibc
+
+/// Normalizes setting values, around which editors, shells and environment files may leave quotes,
+/// spaces or line breaks.
+public enum SettingValue {
+    private static let quotes: [Unicode.Scalar: Unicode.Scalar] = [
+        "\"": "\"", "'": "'", "\u{201C}": "\u{201D}", "\u{2018}": "\u{2019}",
+    ]
+
+    /// Trims white space and quotes. Docker keeps the quotes that a shell removes, and a file saved
+    /// on Windows leaves a trailing CR.
+    public static func trimmed(_ text: String) -> String {
+        var rest = text.unicodeScalars[...]
+        while true {
+            while let last = rest.last, isSpace(last) { rest.removeLast() }
+            while let first = rest.first, isSpace(first) { rest.removeFirst() }
+            guard rest.count > 1, let first = rest.first, quotes[first] == rest.last else { break }
+            rest = rest.dropFirst().dropLast()
+        }
+        return String(rest)
+    }
+
+    /// Trims only trailing line breaks, because a secret may start or end with a space or a quote.
+    static func secret(_ text: String) -> String {
+        var rest = text.unicodeScalars[...]
+        while let last = rest.last, last == "\r" || last == "\n" { rest.removeLast() }
+        return String(rest)
+    }
+
+    /// Includes no-break spaces, which come from web pages, and zero-width characters, from
+    /// editors.
+    private static func isSpace(_ scalar: Unicode.Scalar) -> Bool {
+        scalar.properties.isWhitespace || ["\u{FEFF}", "\u{200B}", "\u{2060}"].contains(scalar)
+    }
+
+    /// Trims a path and expands a leading `~/` as a shell does.
+    ///
+    /// Earlier versions used paths verbatim, so the verbatim path is used if it is the only one
+    /// that exists.
+    public static func path(_ text: String) -> String {
+        var path = trimmed(text)
+        if path.hasPrefix("~/"), let home = getenv("HOME") {
+            path = String(cString: home) + path.dropFirst()
+        }
+        return path != text && access(path, F_OK) != 0 && access(text, F_OK) == 0 ? text : path
+    }
+
+    /// A name in lower case without separators: `dataDir`, `data-dir` and `DATA_DIR` are the same.
+    static func folded(_ name: String) -> String {
+        String(name.lowercased().filter { $0.isLetter || $0.isNumber })
+    }
+
+    /// The name with the smallest edit distance to `name`.
+    static func nearest(to name: String, among names: [String]) -> String? {
+        names.min { editDistance(name, $0) < editDistance(name, $1) }
+    }
+
+    /// True if a name is probably a typo of a known one: `pers` for `PEERS`.
+    static func isLikelyIntended(_ known: String, by name: String) -> Bool {
+        let (long, short) = (folded(name), folded(known))
+        return editDistance(name, known) < 2 || short.count > 4 && long.hasPrefix(short)
+    }
+
+    /// The Levenshtein distance between the folded names.
+    static func editDistance(_ one: String, _ other: String) -> Int {
+        let (a, b) = (Array(folded(one)), Array(folded(other)))
+        var row = Array(0...b.count)
+        for (i, one) in a.enumerated() {
+            var diagonal = i
+            row[0] = i + 1
+            for (j, other) in b.enumerated() {
+                let changed = diagonal + (one == other ? 0 : 1)
+                diagonal = row[j + 1]
+                row[j + 1] = min(changed, row[j] + 1, diagonal + 1)
+            }
+        }
+        return row[b.count]
+    }
+}
+
+/// Reads a small text file, in any encoding that editors commonly use.
+func readText(_ path: String) throws(SettingError) -> String {
+    let bytes = try readBytes(path)
+    do { return try TextFile.read(bytes) } catch { throw SettingError("\(error)") }
+}
+
+/// Reads a file of at most 1 MB.
+func readBytes(_ path: String) throws(SettingError) -> [UInt8] {
+    guard let file = fopen(path, "re") else {
+        throw SettingError("cannot be read: \(errnoMessage(errno))\(hiddenHomeHint(path))")
+    }
+    defer { fclose(file) }
+    var bytes: [UInt8] = []
+    var part = [UInt8](repeating: 0, count: 64 << 10)
+    while bytes.count <= 1 << 20 {
+        let count = fread(&part, 1, part.count, file)
+        guard count > 0 else { break }
+        bytes += part[..<count]
+    }
+    guard ferror(file) == 0 else { throw SettingError("cannot be read: \(errnoMessage(errno))") }
+    guard bytes.count <= 1 << 20 else { throw SettingError("is longer than 1 MB") }
+    return bytes
+}
+
+/// A hint for a file in a home directory. systemd hides these directories from the node, which
+/// makes the system's error message misleading.
+func hiddenHomeHint(_ path: String) -> String {
+    let isHidden = ["/home/", "/root/", "/run/user/"].contains { path.hasPrefix($0) }
+    return isHidden && getenv("NOTIFY_SOCKET") != nil
+        ? " (parley@.service hides home directories from the node: put the file into /etc/parley, where"
+            + " the user parley can read it)" : ""
+}

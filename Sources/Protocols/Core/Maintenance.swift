@@ -1,0 +1,185 @@
+/// The timers and progress of a node's background work.
+package struct Maintenance: Equatable, Sendable {
+    /// The node should bootstrap a cluster by itself: its disk is empty and it has no configured
+    /// peers, or an operator requested it.
+    package var mustBootstrap = false
+    /// The bytes of log applied since the last snapshot.
+    package var logBytes = 0
+    /// The part of `logBytes` that the snapshot in progress covers.
+    var encodedLogBytes = 0
+    /// The value of `logBytes` when the last snapshot part was encoded.
+    var partLogBytes = 0
+    /// The size of the last snapshot.
+    var snapshotBytes: Int
+    /// When to continue taking or restoring a snapshot.
+    var snapshotAt: Instant?
+    /// Set while the node is draining.
+    package var drain: Drain?
+    /// Whether the disk was last logged as stalled.
+    package var isDiskStalled = false
+    /// Pending requests must be proposed again once the committed entries are applied.
+    package var mustPropose = false
+    /// When the node's session was last renewed by a command.
+    private(set) var renewedAt: Instant
+    /// The last index whose state digest this node proposed as a checkpoint.
+    var checkpointed = LogIndex.zero
+    var firstSessionRequestedAt: Instant?
+    /// When the node last requested a session.
+    var sessionRequestedAt: Instant?
+    /// When the node last had a leader.
+    package var leaderSeenAt: Instant
+    private(set) var nextPeriodAt: Instant
+    /// The newest version that all members support, and since when this leader has known that.
+    var pendingUpgrade: PendingUpgrade?
+    /// The log index of the last leadership transfer request that this node handled.
+    package var lastTransferRequest: UInt64 = 0
+    /// The commit point one period ago, in this leader's term. A learner that has it has caught up.
+    var committedBefore = SnapshotPoint.zero
+    /// What blocks the membership change that this leader is making.
+    package var memberObstacle: MemberObstacle?
+    /// The number of the node's last request that announces a member.
+    var announcement: UInt64?
+    /// The number of the node's last `expireSessions` request.
+    var expiry: UInt64?
+    /// When the leader must next propose `expireSessions`.
+    var expiryAt: Instant?
+    /// When to resume deferred work.
+    private(set) var resumeAt: Instant?
+
+    struct PendingUpgrade: Equatable, Sendable {
+        let version: UInt32
+        let at: Instant
+    }
+
+    /// How often the periodic work is due.
+    static let period = Interval.milliseconds(250)
+
+    init(_ now: Instant, snapshotBytes: Int) {
+        self.snapshotBytes = snapshotBytes
+        renewedAt = now
+        leaderSeenAt = now
+        nextPeriodAt = now
+    }
+
+    package var isDraining: Bool { drain != nil }
+
+    mutating func renewed(_ now: Instant) { renewedAt = now }
+    /// Makes the next snapshot due, by counting the log as large enough.
+    package mutating func forceSnapshot(atLeast bytes: Int) {
+        logBytes += max(bytes, snapshotBytes)
+    }
+    package mutating func scheduleResume(_ time: Instant) { resumeAt = min(resumeAt ?? time, time) }
+
+    /// Clears the resume time once it has passed. Work that still cannot finish schedules it again.
+    package mutating func didResume(_ now: Instant) {
+        if let time = resumeAt, time <= now { resumeAt = nil }
+    }
+
+    /// Returns true once per period.
+    package mutating func isDue(_ now: Instant) -> Bool {
+        guard now >= nextPeriodAt else { return false }
+        nextPeriodAt = now + Maintenance.period
+        return true
+    }
+
+    @inline(__always)
+    var deadline: Instant {
+        var earliest = nextPeriodAt
+        if let resumeAt { earliest = min(earliest, resumeAt) }
+        if let drain { earliest = min(earliest, drain.deadline) }
+        if let snapshotAt { earliest = min(earliest, snapshotAt) }
+        if let expiryAt { earliest = min(earliest, expiryAt) }
+        return earliest
+    }
+}
+
+extension NodeCore {
+    // MARK: The node's own session
+
+    /// Opens the node's session, or renews it after a third of its lifetime without a command.
+    package mutating func maintainSession() {
+        guard raft.leader != nil else { return }
+        guard session != nil else {
+            if let requested = maintenance.sessionRequestedAt,
+                now - requested < configuration.limits.proposalRetry
+            {
+                return
+            }
+            maintenance.sessionRequestedAt = now
+            maintenance.firstSessionRequestedAt = maintenance.firstSessionRequestedAt ?? now
+            let command = Command(
+                session: SessionID(0), sequence: 0, acknowledgedBelow: 0,
+                operation: .openNodeSession(
+                    node: configuration.id, incarnation: configuration.incarnation,
+                    boot: configuration.boot, at: wallTime))
+            stepRaft(.propose(.command, payload: command.encoded()))
+            return
+        }
+        if now - maintenance.renewedAt >= configuration.state.nodeSessionLife / 3 {
+            submit(.keepAlive)
+        }
+    }
+
+    // MARK: Leader duties
+
+    /// Proposes `expireSessions` as soon as something has expired in cluster time.
+    package mutating func expireState() {
+        maintenance.expiryAt = nil
+        guard raft.role == .leader, session != nil, let expiry = state.nextExpiry,
+            let clusterTime = raft.clusterTime(at: now)
+        else { return }
+        if let requested = maintenance.expiry, requests.commands.contains(requested) { return }
+        guard expiry <= clusterTime else {
+            maintenance.expiryAt = now + (expiry - clusterTime)
+            return
+        }
+        maintenance.expiry = submit(.expireSessions(at: wallTime))
+    }
+
+    package mutating func maintainCluster() {
+        if let checkpoint = state.checkpoints.last, checkpoint.index > maintenance.checkpointed {
+            maintenance.checkpointed = checkpoint.index
+            stepRaft(.propose(.checkpoint, payload: checkpoint.encoded()))
+        }
+        raiseVersion()
+        changeMembers()
+    }
+
+    /// Raises the cluster version once all members have supported a newer one for `upgradeDelay`.
+    private mutating func raiseVersion() {
+        guard let version = peering.commonVersion(of: state.members), version > state.clusterVersion
+        else {
+            maintenance.pendingUpgrade = nil
+            return
+        }
+        if maintenance.pendingUpgrade?.version != version {
+            maintenance.pendingUpgrade = Maintenance.PendingUpgrade(version: version, at: now)
+        }
+        let delay = configuration.limits.upgradeDelay
+        // The log may not be applied yet, so the state's stamp is not a reliable age.
+        let isYoung = raft.clusterTime(at: now).map { $0 < .zero + delay } ?? false
+        guard isYoung || now - (maintenance.pendingUpgrade?.at ?? now) >= delay else {
+            return
+        }
+        let payload = ClusterVersionPayload(clusterVersion: version)
+        stepRaft(.propose(.clusterVersion, payload: payload.encoded()))
+    }
+}
+
+/// The progress of a graceful shutdown.
+package struct Drain: Equatable, Sendable {
+    /// When the node stops, even if work remains.
+    package let until: Instant
+    /// When each connection is to be closed.
+    package var closing = TimerHeap<Instant, ConnectionID>()
+
+    package init(
+        until: Instant,
+        closing: TimerHeap<Instant, ConnectionID> = TimerHeap<Instant, ConnectionID>()
+    ) {
+        self.until = until
+        self.closing = closing
+    }
+
+    var deadline: Instant { min(until, closing.next ?? until) }
+}

@@ -1,0 +1,54 @@
+/// What the node needs to know about a request. It is computed on arrival, so that each command is
+/// decoded only once.
+public struct RequestInfo: Equatable, Sendable {
+    /// How a request counts against the size limit of the replicated state.
+    package enum Growth: Equatable, Sendable {
+        /// It adds nothing permanent.
+        case none
+        /// It adds little, and may exceed the limit by an eighth.
+        case small
+        /// Like `small`, but the memory is released automatically: an idempotency key or a wait
+        /// queue entry. This is allowed even for a caller who has filled the state, who may be the
+        /// worker that drains it.
+        case transient
+        /// It may add any amount, and is refused once the limit is reached.
+        case full
+    }
+
+    /// Why the request is invalid, regardless of the state.
+    package var validationError: RequestError?
+    /// Its cost for rate limiting; an ordinary request costs 1.
+    package var cost = 1
+    /// The first cluster version that supports it.
+    package var since: UInt32 = 1
+    /// How long the client is willing to wait, in addition to the request timeout.
+    package var maxWait = Interval.zero
+    package var growth = Growth.none
+    /// About how many bytes it may add to the state.
+    package var size = NodeCore.commandOverhead
+    /// The service messages: one, or all commands of a batch.
+    package var messages: [ServiceMessage] = []
+    /// Those that grant the client something, such as a lock.
+    package var grants: [ServiceMessage] = []
+    /// It lists all items of a service.
+    package var isList = false
+    package var idempotencyKey: String?
+
+    package init(
+        validationError: RequestError? = nil, cost: Int = 1, since: UInt32 = 1,
+        maxWait: Interval = Interval.zero, growth: RequestInfo.Growth = Growth.none,
+        size: Int = NodeCore.commandOverhead, messages: [ServiceMessage] = [],
+        grants: [ServiceMessage] = [], isList: Bool = false, idempotencyKey: String? = nil
+    ) {
+        self.validationError = validationError
+        self.cost = cost
+        self.since = since
+        self.maxWait = maxWait
+        self.growth = growth
+        self.size = size
+        self.messages = messages
+        self.grants = grants
+        self.isList = isList
+        self.idempotencyKey = idempotencyKey
+    }
+}

@@ -1,0 +1,126 @@
+/// What to do for an HTTP request. It is determined once, when the request is routed.
+public enum HTTPAction: Equatable, Sendable {
+    /// Send this response.
+    case respond(HTTPResponse)
+    /// Refuse the request.
+    case refuse(HTTPProblem)
+    /// Send a command or query to a service.
+    case service(ServiceRequest)
+    /// Query the node, which returns the next action.
+    indirect case queryNode(HTTPLocalQuery)
+    /// Create an image and upload the request body as its first bytes.
+    case createImage(ServiceRequest, hasChecksum: Bool)
+    /// Upload the request body as the bytes of an image at `offset`.
+    case upload(id: String, offset: UInt64, hasChecksum: Bool)
+    /// Send an image or a range of it, unless the client's copy is current.
+    case download(id: String, range: String?, ifNoneMatch: String?)
+    /// Send a backup of the whole state.
+    case backup
+    /// Execute the calls of an XML-RPC request.
+    indirect case call(RPCRequest)
+}
+
+/// A query that a node answers locally, without contacting another member.
+public enum HTTPLocalQuery: Equatable, Sendable {
+    /// A service query that may be answered from the local state, however stale.
+    case staleRead(ServiceRequest)
+    /// A request about the node itself, such as its health.
+    case status(HTTPRequest, path: [String])
+    /// Whether the caller can have a backup now.
+    case backup
+}
+
+/// The category of a request, which determines the header fields of its responses.
+public enum HTTPSubject: UInt8, Equatable, Sendable {
+    /// No additional fields.
+    case other
+    /// Responses state the tus version and allow cross-origin reads.
+    case images
+    /// Like `images`, for a tus client that queries its offset. It must not mistake a temporary
+    /// failure for the end of its upload.
+    case upload
+    /// Responses allow the requesting web page to read them.
+    case page
+}
+
+/// An HTTP request to a service, with everything that its response depends on.
+public struct ServiceRequest: Equatable, Sendable {
+    private struct Fields: Equatable, Sendable {
+        let message: ServiceMessage
+        let service: UInt8
+        let keyedCommand: ServiceMessage?
+        let nodeRequest: ClientRequest?
+        let waits: Bool
+        let knownTag: String?
+        let unknownParameters: [String]
+    }
+
+    /// Boxed in a one-element array: a request is copied a dozen times, and each copy then retains
+    /// one reference instead of ten.
+    private let fields: [Fields]
+
+    /// The command or query.
+    public var message: ServiceMessage { fields[0].message }
+    /// The number of the service whose edge encodes the response.
+    public var service: UInt8 { fields[0].service }
+    /// The command itself, if `message` is a batch only to carry an idempotency key.
+    public var keyedCommand: ServiceMessage? { fields[0].keyedCommand }
+    /// The request for the node; nil if a stale local read is enough.
+    public var nodeRequest: ClientRequest? { fields[0].nodeRequest }
+    /// The client may have asked to wait, so the response time does not measure the node's latency.
+    public var waits: Bool { fields[0].waits }
+    /// The entity tag that the client has. A response with the same tag is not sent again.
+    public var knownTag: String? { fields[0].knownTag }
+    /// Unknown parameter names.
+    public var unknownParameters: [String] { fields[0].unknownParameters }
+
+    public init(
+        _ message: ServiceMessage, service: UInt8, keyedCommand: ServiceMessage? = nil,
+        nodeRequest: ClientRequest?, waits: Bool = false, knownTag: String? = nil,
+        unknownParameters: [String] = []
+    ) {
+        fields = [
+            Fields(
+                message: message, service: service, keyedCommand: keyedCommand,
+                nodeRequest: nodeRequest, waits: waits,
+                knownTag: knownTag, unknownParameters: unknownParameters)
+        ]
+    }
+}
+
+/// The operations of a conversation that need a library or the node's state. Within one step, equal
+/// arguments must give equal results.
+public protocol ConversationCodec {
+    /// Routes a request, and determines what its token allows.
+    func route(of request: HTTPRequest) -> (HTTPAction, HTTPSubject, Access?)
+    var requiresTokens: Bool { get }
+    /// Encodes a service's answer.
+    func response(_ answer: ServiceMessage, to request: ServiceRequest) -> HTTPResponse
+    /// Encodes an error.
+    func response(_ problem: HTTPProblem) -> HTTPResponse
+    /// The current time plus `interval`, as an HTTP date (RFC 9110, 5.6.7).
+    func date(in interval: Interval) -> String
+    /// The header fields common to all responses for a subject.
+    func fields(about subject: HTTPSubject) -> HTTPFields
+    var backup: Backup { get }
+    /// False while there is no leader, when every call would time out.
+    var hasLeader: Bool { get }
+    /// False while the node is building as many room lists for other clusters as its memory allows.
+    var mayListRooms: Bool { get }
+    /// Why the body of a request with this head is not accepted; nil if it is.
+    func refusal(ofHead head: HTTPRequest) -> HTTPProblem?
+    /// True if the request's token cannot be verified yet. The driver delivers `resume` when it
+    /// can.
+    func defers(_ request: HTTPRequest) -> Bool
+    /// The subject of a request that is refused before it is complete.
+    func subject(ofHead head: HTTPRequest) -> HTTPSubject
+    /// True while a WebSocket client needs a token and has presented none.
+    var isAnonymous: Bool { get }
+}
+
+extension ConversationCodec {
+    public func refusal(ofHead head: HTTPRequest) -> HTTPProblem? { nil }
+    public func defers(_ request: HTTPRequest) -> Bool { false }
+    public func subject(ofHead head: HTTPRequest) -> HTTPSubject { .other }
+    public var isAnonymous: Bool { false }
+}

@@ -1,0 +1,138 @@
+extension ClientRequest {
+    /// The permissions that a request requires, and whether this node has the data to determine
+    /// them.
+    struct Requirements: Equatable, Sendable {
+        var permissions: [Permission] = []
+        /// The room or image is unknown here, possibly because the node is behind.
+        var hasUnknownRoom = false
+    }
+
+    /// The permissions that this caller needs, using a narrower image permission where the caller
+    /// has one that suffices. `isCaughtUp` means that everything committed before the request is
+    /// applied.
+    func requirements(
+        _ info: RequestInfo, _ state: ReplicatedState, for access: Access?, isCaughtUp: Bool
+    ) -> Requirements {
+        var requirements = requirements(info, state)
+        guard let access, requirements.permissions.contains(where: { $0.kind == Images.scope })
+        else {
+            return requirements
+        }
+        var permissions = ImagePermissions(access, state.images, isCaughtUp: isCaughtUp)
+        if case .images(.append(let id, _, _)) = self {
+            return Requirements(permissions: [permissions.permission(toAppendTo: id)])
+        }
+        for (index, message) in info.messages.enumerated() where message.service == Images.number {
+            requirements.permissions[index] = permissions.permission(
+                for: message, general: requirements.permissions[index])
+        }
+        requirements.hasUnknownRoom = permissions.hasUnknownImage
+        return requirements
+    }
+
+    /// The permissions that suffice for any caller. The list starts with one for each of
+    /// `info.messages`.
+    func requirements(_ info: RequestInfo, _ state: ReplicatedState) -> Requirements {
+        switch self {
+        case .openSession:
+            return Requirements(permissions: [ClientRequest.session(of: Registers.number)])
+        case .service(let message, .some):
+            return Requirements(
+                permissions: info.permissions + [ClientRequest.session(of: message.service)])
+        case .service, .watch: return Requirements(permissions: info.permissions)
+        case .images(.append(let id, _, _)):
+            return Requirements(permissions: [Permission(Images.scope, id, isWrite: true)])
+        case .images: return Requirements()
+        case .chat(let request): return request.requirements(state)
+        }
+    }
+}
+
+extension ClientRequest {
+    /// Session IDs are guessable and sessions have no owner, so a client could read another's
+    /// answers and use up its sequence numbers. Sessions are meant for registers, so using one
+    /// requires access to all registers. Other services support them only for tests.
+    private static func session(of service: UInt8) -> Permission {
+        service == Registers.number
+            ? Permission(Registers.scope, nil, isWrite: true)
+            : Permission(Permission.everything, nil, isWrite: true)
+    }
+
+    /// The request continues an upload or download that was already authorized.
+    var isContinuation: Bool {
+        switch self {
+        case .images(.append): false
+        case .images: true
+        case .openSession, .service, .chat, .watch: false
+        }
+    }
+}
+
+extension RequestInfo {
+    /// One permission for each service message.
+    var permissions: [Permission] {
+        messages.map {
+            Permission(Services.scope(of: $0.service), isList ? nil : $0.key, isWrite: !$0.isQuery)
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// The required permissions, as they would be written in a token.
+    public var rights: String {
+        RequestInfo(self).permissions.map { "`\($0)`" }.joined(separator: " and ")
+    }
+}
+
+extension ChatRequest {
+    fileprivate func requirements(_ state: ReplicatedState) -> ClientRequest.Requirements {
+        switch self {
+        // The answer only includes the rooms that the caller may read.
+        case .listRooms, .discoverRooms, .findRooms: return ClientRequest.Requirements()
+        case .createRoom(let name, let creator, _):
+            return ClientRequest.Requirements(
+                permissions: [Permission(Self.scope, name, isWrite: true), .act(as: creator)])
+        case .joinRoom(let room, let user, _, _):
+            return requirements(room, isWrite: false, user, state)
+        case .leaveRoom(_, let user):
+            return ClientRequest.Requirements(permissions: [.act(as: user)])
+        case .deleteRoom(let room, let user), .sendMessage(let room, let user, _, _):
+            return requirements(room, isWrite: true, user, state)
+        case .call(let call, let context):
+            let names = Set([context.caller, call.sender].compactMap { $0?.text }).sorted()
+            let callers: [String?] = names.isEmpty ? [nil] : names
+            return ClientRequest.Requirements(
+                permissions: callers.map { Permission(Permission.peer, $0, isWrite: true) })
+        }
+    }
+
+    private func requirements(
+        _ id: UniqueID, isWrite: Bool, _ user: String, _ state: ReplicatedState
+    ) -> ClientRequest.Requirements {
+        let room = state.room(id)
+        return ClientRequest.Requirements(
+            permissions: [Permission(Self.scope, room?.name, isWrite: isWrite), .act(as: user)],
+            hasUnknownRoom: room == nil)
+    }
+}
+
+extension FederationCall {
+    /// The cluster that the call claims to come from, if it names one.
+    fileprivate var sender: ClusterName? {
+        switch self {
+        case .joinRoom(_, _, let from), .leaveRoom(_, _, let from),
+            .forwardMessage(_, _, _, let from), .memberDisconnected(_, _, let from, _):
+            from
+        case .prepareDeletion(_, _, let coordinator): coordinator
+        case .heartbeat, .hostedRooms, .messageBroadcast, .memberEventBroadcast, .commitDeletion,
+            .rollbackDeletion:
+            nil
+        }
+    }
+}
+
+extension Permission {
+    fileprivate static func act(as user: String) -> Permission {
+        Permission(Permission.user, user, isWrite: true)
+    }
+}

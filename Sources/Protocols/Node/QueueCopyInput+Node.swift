@@ -1,0 +1,8 @@
+extension QueueCopyInput {
+    /// `live` lists the members that the node can reach, including itself, ascending.
+    public init(_ node: Node, live: [NodeID]) {
+        self.init(
+            node.state.services.state(of: Queues.self) ?? Queues(), live: live,
+            hasLeader: node.raft.leader != nil)
+    }
+}

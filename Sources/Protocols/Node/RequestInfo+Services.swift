@@ -1,0 +1,51 @@
+extension RequestInfo {
+    /// Describes a request to a service, or a batch.
+    init(_ message: ServiceMessage, numbering: RequestNumbering? = nil) {
+        self.init()
+        let batch = message.batch
+        messages = batch?.commands ?? [message]
+        idempotencyKey = batch?.key
+        since =
+            batch.map { max(Services.empty.since($0), Batch.since) }
+            ?? Services.since(message.service)
+        growth = idempotencyKey == nil ? .none : .transient
+        size = message.body.count + messages.count * NodeCore.commandOverhead
+        guard batch?.isValid ?? true, numbering?.sequence != 0 else {
+            validationError = .invalidRequest
+            return
+        }
+        for message in messages {
+            let traits = Services.traits(of: message)
+            maxWait = max(maxWait, traits.maxWait)
+            since = max(since, traits.since)
+            if traits.isList { isList = true }
+            if traits.grantsResource { grants.append(message) }
+            if traits.maxWait > .zero, growth == .none { growth = .transient }
+            // A client-numbered command keeps waiting after the client disconnects.
+            if traits.growsState || numbering != nil && traits.maxWait > .zero { growth = .full }
+            let isPlain = batch == nil || !message.isQuery && traits.maxWait == .zero
+            if !traits.isValid || !isPlain { validationError = .invalidRequest }
+        }
+        if let idempotencyKey, IdempotencySlot.isMalformed(idempotencyKey) {
+            validationError = .invalidRequest
+        }
+        if batch != nil, grants.count > Batch.maxGrants { validationError = .invalidRequest }
+    }
+}
+
+extension ClientRequest {
+    /// How long the client is willing to wait, in addition to the request timeout.
+    public var maxWait: Interval {
+        switch self {
+        case .service(let message, _): RequestInfo(message).maxWait
+        case .watch(_, _, let wait): wait
+        case .openSession, .chat, .images: .zero
+        }
+    }
+
+    /// The request grants the client something, such as a lock.
+    public var grantsResource: Bool {
+        guard case .service(let message, _) = self else { return false }
+        return !RequestInfo(message).grants.isEmpty
+    }
+}

@@ -1,0 +1,108 @@
+/// The context of the log entry being applied: its inputs to services, and what they produce
+/// besides their answer.
+public struct AppliedEntry: Sendable {
+    public let index: LogIndex
+    /// The entry's cluster time.
+    public let stamp: ClusterTime
+    /// How many times the cluster has been recreated from a backup.
+    public let epoch: UInt64
+    /// The cluster version. The result of an entry may only change with this version: all nodes
+    /// must reach the same state during a rolling upgrade and when they replay the log.
+    public let version: UInt32
+    /// The voting members.
+    public internal(set) var members: [Member] = []
+    /// Identifies the command.
+    public package(set) var ticket: Ticket
+    /// The caller whose token authorized the command; see `Command.caller`.
+    public package(set) var caller: String?
+    public let limits: StateLimits
+    /// Effects for the node, in order. Those of earlier entries may come first.
+    public package(set) var effects: [StateEffect]
+    /// The index in `effects` of this entry's first effect.
+    package let firstEffect: Int
+    /// The rare paths that were taken.
+    public package(set) var marks = MarkSet()
+    /// Answers to commands that were waiting.
+    package var settled: [Settled] = []
+    /// Keys that the entry may have changed, for watchers. Services add the keys that expire.
+    package var changed: [ServiceKey] = []
+    /// Whether to record `stateChanges` for the `StateLedger`. Results do not depend on it.
+    package var isMetered = false
+    package var stateChanges: [StateChange] = []
+
+    package init(
+        index: LogIndex, stamp: ClusterTime, epoch: UInt64, version: UInt32, members: [Member] = [],
+        ticket: Ticket, caller: String? = nil, limits: StateLimits, effects: [StateEffect],
+        firstEffect: Int, marks: MarkSet = MarkSet(), settled: [Settled] = [],
+        changed: [ServiceKey] = [], isMetered: Bool = false, stateChanges: [StateChange] = []
+    ) {
+        self.index = index
+        self.stamp = stamp
+        self.epoch = epoch
+        self.version = version
+        self.members = members
+        self.ticket = ticket
+        self.caller = caller
+        self.limits = limits
+        self.effects = effects
+        self.firstEffect = firstEffect
+        self.marks = marks
+        self.settled = settled
+        self.changed = changed
+        self.isMetered = isMetered
+        self.stateChanges = stateChanges
+    }
+
+    package struct Settled: Sendable {
+        package let ticket: Ticket
+        package let answer: [UInt8]
+    }
+
+    /// The next value of a counter, such as a version.
+    ///
+    /// A new epoch starts far above any value of an earlier one, so a value issued after the backup
+    /// was taken is never mistaken for a current one.
+    public func nextNumber(after last: UInt64) -> UInt64 { max(last + 1, epoch << 40 + 1) }
+
+    /// Advances a counter and returns its new value.
+    package func increment(_ last: inout UInt64) -> UInt64 {
+        last = nextNumber(after: last)
+        return last
+    }
+
+    /// A fencing token, greater than those of all earlier entries. It distinguishes the current
+    /// holder of a lock from previous ones.
+    public var fence: UInt64 { epoch << 40 + index.rawValue }
+
+    /// The ID of the session that this entry opens. It includes the epoch, because a client may
+    /// still use a session that was opened after the backup from which the cluster was restored.
+    package var newSession: SessionID { SessionID(version >= 7 ? fence : index.rawValue) }
+
+    /// Answers a waiting command.
+    public mutating func settle(_ ticket: Ticket, _ answer: some Wire) {
+        settled.append(Settled(ticket: ticket, answer: answer.encoded()))
+    }
+}
+
+extension AppliedEntry {
+    /// Records a change in the size of the state, if the entry is metered.
+    package mutating func meter(
+        _ bytes: Int, of service: UInt8, keys: @autoclosure () -> [TextKey],
+        isTransient: @autoclosure () -> Bool = false
+    ) {
+        guard isMetered, bytes != 0 else { return }
+        stateChanges.append(
+            StateChange(service: service, keys: keys(), bytes: bytes, isTransient: isTransient()))
+    }
+}
+
+/// A change in the size of the state, made by one entry under one key.
+package struct StateChange: Equatable, Sendable {
+    package let service: UInt8
+    /// The keys that the change may belong to; empty if the service does not report them.
+    package let keys: [TextKey]
+    /// Negative if memory was freed.
+    package let bytes: Int
+    /// The memory is released without a command, as for an idempotency key or a waiting request.
+    package var isTransient = false
+}

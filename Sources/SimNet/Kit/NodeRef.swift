@@ -1,0 +1,36 @@
+/// Lets checkers read a node in place after each step. Passing a `Node` by value would copy 1,500
+/// bytes each time.
+package struct NodeRef: Replica {
+    /// Only valid during the call that receives it.
+    package let pointer: UnsafePointer<Node>
+
+    package init(pointer: UnsafePointer<Node>) {
+        self.pointer = pointer
+    }
+
+    package var summary: ReplicaSummary {
+        ReplicaSummary(
+            incarnation: pointer.pointee.configuration.incarnation,
+            boot: pointer.pointee.configuration.boot, term: pointer.pointee.raft.term,
+            vote: pointer.pointee.raft.vote, role: pointer.pointee.raft.role,
+            commit: pointer.pointee.raft.commitIndex, applied: pointer.pointee.state.applied.index,
+            durable: pointer.pointee.raft.durableIndex, start: pointer.pointee.raft.log.start,
+            last: pointer.pointee.raft.log.last, isInRepair: pointer.pointee.raft.isInRepair)
+    }
+
+    package var voters: [NodeID] { pointer.pointee.raft.quorum.voters }
+
+    package func term(at index: LogIndex) -> Term? { pointer.pointee.raft.log.term(at: index) }
+
+    package func entry(at index: LogIndex) -> Entry? { pointer.pointee.raft.log.entry(at: index) }
+}
+
+extension UnsafePointer<Node> {
+    /// Reads a computed property of the node without copying it. Access through `pointee` would
+    /// copy the whole node first, because the compiler cannot rule out a concurrent mutation.
+    /// `body` must not modify the node.
+    @inline(never)
+    public func withNode<Answer>(_ body: (inout Node) -> Answer) -> Answer {
+        body(&UnsafeMutablePointer(mutating: self).pointee)
+    }
+}

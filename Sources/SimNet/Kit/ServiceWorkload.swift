@@ -1,0 +1,84 @@
+/// The workload and the checker with which the simulator tests a service.
+package struct ServiceSimulation: Sendable {
+    /// The service's number.
+    package let service: UInt8
+    /// The lowest cluster version that supports the workload.
+    package let minVersion: UInt32
+    /// Whether clients may use the service over HTTP.
+    package let speaksHTTP: Bool
+    package let makeWorkload: @Sendable (WorkloadOptions, ClientID) -> any ServiceWorkload
+    package let makeChecker: @Sendable () -> any ServiceChecker
+
+    public init<Workload: ServiceWorkload>(
+        _ service: UInt8, minVersion: UInt32? = nil, speaksHTTP: Bool = true,
+        _ workload: Workload.Type,
+        makeChecker: @escaping @Sendable () -> any ServiceChecker
+    ) {
+        self.service = service
+        self.minVersion = minVersion ?? Services.since(service)
+        self.speaksHTTP = speaksHTTP
+        makeWorkload = { Workload($0, $1) }
+        self.makeChecker = makeChecker
+    }
+}
+
+/// Generates one simulated client's requests to a service. `ServiceClient` sends and retries them,
+/// in the same way for all services.
+public protocol ServiceWorkload: Equatable, Sendable {
+    init(_ options: WorkloadOptions, _ id: ClientID)
+    /// True once the client has completed everything that it must do after faults stop.
+    var isSatisfied: Bool { get }
+    /// Returns the next request. After faults have stopped, `isQuiescing` is true and requests
+    /// follow each other without think time.
+    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage
+    /// The request for a scenario's order, or nil if the order does not apply to this service.
+    func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage?
+    /// Handles an answer. Returns false if it is not a valid answer to the request.
+    mutating func accept(
+        _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
+    ) -> Bool
+}
+
+extension ServiceWorkload {
+    public func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? { nil }
+}
+
+/// Configures a simulated client of a service.
+public struct WorkloadOptions: Equatable, Sendable {
+    /// The names of the locks, queues or other resources that the client uses.
+    public var keys: [String] = ["r0"]
+    /// The mean pause between two operations.
+    package var thinkTime = Interval.milliseconds(400)
+    /// How long the client waits for an answer.
+    package var timeout = Interval.seconds(3)
+    /// Whether the client numbers its commands in a session.
+    package var usesSession = true
+    /// The maximum number of operations before faults stop.
+    public var maxOperations = Int.max
+    package var speaksHTTP = false
+    /// Whether the client only follows a scenario's orders. It then sends each request once, to the
+    /// node that the scenario names.
+    package var isScripted = false
+    /// The prefix of the values that it writes. Nil derives one from the client ID.
+    package var tag: String?
+    /// The user in its tokens. Nil derives one from the client ID.
+    package var user: String?
+    /// Multiplies the leases, delays and waits that the client requests.
+    package var timeScale: Int64 = 1
+
+    package init() {}
+
+    /// Encodes a string as a JSON value for the client to store.
+    package func value(_ text: String) -> [UInt8] { Array("\"\(text)\"".utf8) }
+
+    /// Encodes a string as a JSON queue message.
+    package func message(_ text: String) -> [UInt8] {
+        Array("{\"data\":\"\(text)\"}".utf8)
+    }
+
+    /// A random duration for a request. One in ten is six times as long.
+    package func randomDuration(_ milliseconds: Range<Int>, _ prng: inout Prng) -> Interval {
+        let randomDuration = Interval.milliseconds(Int64(prng.int(in: milliseconds))) * timeScale
+        return prng.chance(1, in: 10) ? randomDuration * 6 : randomDuration
+    }
+}

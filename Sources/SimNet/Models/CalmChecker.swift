@@ -1,0 +1,168 @@
+/// Without faults, there are no elections, refusals, disconnections or long waits.
+///
+/// The world reports each disturbance and how long its effects may last. A leadership transfer
+/// causes one election, which must take no longer than its messages and writes require.
+package struct CalmChecker: Checker {
+    package static let name = "calm"
+    /// How many steps were checked while the cluster was calm.
+    package private(set) var exercised = 0
+
+    /// Latency bounds for a cluster without faults, and the refusals that are allowed even then.
+    package struct Bounds: Sendable {
+        /// The longest time that a request may wait at its node.
+        package var maxWait = Interval.zero
+        /// The longest time from a leadership transfer request until another node leads.
+        package var maxTransferTime = Interval.zero
+        /// The time after which a node times out a request.
+        package var requestTimeout = Interval.zero
+        /// Refusals that are expected because the run uses small limits.
+        package var allowedErrors: [RequestError] = []
+        /// Clients may be disconnected, because histories are too short for those that fall behind.
+        package var mayDisconnectClients = false
+
+        package init() {}
+    }
+
+    private let bounds: Bounds
+    /// When the cluster became or will become calm, unless `isDisturbedIndefinitely`.
+    private var calmSince = Instant.zero
+    private var isDisturbedIndefinitely = true
+    /// The end of the window in which a new leader may take over.
+    private var transferDeadline = Instant.zero
+    /// The term in which each leadership transfer request was acted on.
+    private var transferTerms: [UInt64: Term] = [:]
+    /// The nodes that are shutting down.
+    private var isDraining = PerNode(false)
+
+    package init(_ bounds: Bounds) { self.bounds = bounds }
+
+    /// A disturbance may have effects until `time`, or indefinitely if the flag is set.
+    package mutating func disturbed(until time: Instant, isDisturbedIndefinitely: Bool) {
+        calmSince = max(calmSince, time)
+        self.isDisturbedIndefinitely = isDisturbedIndefinitely
+    }
+
+    /// All disturbances are over. Their effects may last until `time`.
+    package mutating func disturbancesEnded(by time: Instant) { calmSince = time }
+
+    /// A node was asked to transfer its leadership, if it is the leader.
+    package mutating func transferRequested(at now: Instant) {
+        transferDeadline = now + bounds.maxTransferTime
+    }
+
+    /// A leader acts on an operator's transfer request. Only one term may act on each request.
+    package mutating func transferStarted(_ request: UInt64, in term: Term) throws(Violation) {
+        guard let first = transferTerms.updateValue(term, forKey: request), first != term else {
+            return
+        }
+        throw Violation(
+            Self.name,
+            "the leader of term \(term.rawValue) starts a transfer, but that of \(first.rawValue) had done so"
+        )
+    }
+
+    package mutating func startedDraining(_ id: NodeID) { isDraining[id] = true }
+
+    package mutating func started(_ id: NodeID) { isDraining[id] = false }
+
+    /// `localTime` is the time on the node's clock.
+    @inline(__always)
+    package mutating func stepped(
+        _ id: NodeID, _ node: NodeRef, _ event: NodeEvent, _ effects: [NodeEffect],
+        before: ReplicaSummary?, localTime: Instant, at now: Instant
+    ) throws(Violation) {
+        guard !isDisturbedIndefinitely, now >= calmSince else { return }
+        try check(of: node, id, event, effects, before, localTime, now)
+    }
+
+    private mutating func check(
+        of node: NodeRef, _ id: NodeID, _ event: NodeEvent, _ effects: [NodeEffect],
+        _ before: ReplicaSummary?, _ localTime: Instant, _ now: Instant
+    ) throws(Violation) {
+        exercised += 1
+        let (role, term) = (node.pointer.pointee.raft.role, node.pointer.pointee.raft.term)
+        if let before, before.role != role || before.term != term, now > transferDeadline {
+            throw violation(
+                "\(id) becomes \(role) in term \(term.rawValue) and was \(before.role) in term "
+                    + "\(before.term.rawValue)", now)
+        }
+        if let arrivedAt = Node.waitingSince(node.pointer) {
+            let wait = localTime - arrivedAt
+            if wait > bounds.maxWait, now - calmSince > wait,
+                now > transferDeadline + bounds.maxWait
+            {
+                throw violation(
+                    "a request has waited at \(id) for \(wait.nanoseconds / 1_000) us, where "
+                        + "\(bounds.maxWait.nanoseconds / 1_000) us are enough", now)
+            }
+        }
+        guard !isDraining[id] else { return }
+        for position in effects.indices {
+            switch effects[position] {
+            case .reply(let connection, let message):
+                // `majorityAtRisk` can persist indefinitely without any other fault.
+                guard let error = message.failure, error.isTransient, error != .majorityAtRisk,
+                    !bounds.allowedErrors.contains(error)
+                else { continue }
+                // During an upgrade, new services and commands are unavailable until the last node
+                // is upgraded.
+                if case .serviceFailed(let service, _, .unavailable) = message,
+                    max(Services.since(service), event.commandVersion(from: connection))
+                        > node.pointer.pointee.state.clusterVersion
+                {
+                    continue
+                }
+                // The request may have begun during the disturbance and only time out now.
+                if error == .unavailable || error == .outcomeUnknown,
+                    now - calmSince < bounds.requestTimeout
+                {
+                    continue
+                }
+                throw violation("\(id) tells client \(connection.slot) \(message)", now)
+            // An upgrade can enable images, which triggers a coordinator election.
+            case .note(.clusterVersion): transferDeadline = max(transferDeadline, now)
+            case .send(_, .images(.bully(.election))) where now > transferDeadline + .seconds(2):
+                throw violation("\(id) starts an election of the image coordinator", now)
+            case .close(let connection, .serviceRestart) where !bounds.mayDisconnectClients:
+                throw violation("\(id) disconnects client \(connection.slot)", now)
+            default: continue
+            }
+        }
+    }
+
+    private func violation(_ what: String, _ now: Instant) -> Violation {
+        Violation(
+            CalmChecker.name,
+            "\(what), although the cluster has been calm for \((now - calmSince).milliseconds) ms"
+        )
+    }
+}
+
+extension NodeEvent {
+    /// The lowest cluster version that supports this client's command in this event, or 0 if there
+    /// is no such command.
+    fileprivate func commandVersion(from client: ConnectionID) -> UInt32 {
+        guard case .request(client, .service(let message, _)) = self else { return 0 }
+        return Services.traits(of: message).since
+    }
+}
+
+extension ServerMessage {
+    /// The error, if this message reports a failed request.
+    package var failure: RequestError? {
+        switch self {
+        case .chat(.createFailed(let error, _)), .chat(.joinFailed(_, let error, _)),
+            .chat(.leaveFailed(_, let error)),
+            .chat(.messageFailed(_, _, let error, _)), .chat(.deletionFailed(_, _, let error, _)),
+            .serviceFailed(_, _, let error), .failed(let error):
+            error
+        case .chat(.roomsList), .chat(.roomsPage), .chat(.globalRoomsList), .chat(.roomCreated),
+            .chat(.joined),
+            .chat(.left), .chat(.messageSent), .chat(.newMessage),
+            .chat(.memberJoined), .chat(.memberLeft), .chat(.deletionBegun), .chat(.deletionDone),
+            .chat(.roomDeleted),
+            .chat(.answer), .sessionOpened, .answered, .images:
+            nil
+        }
+    }
+}

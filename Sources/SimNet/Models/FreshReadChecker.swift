@@ -1,0 +1,72 @@
+/// A read reflects every entry that was committed when the read began. ReadIndex guarantees this
+/// for any key (section 6.4 of Ongaro's thesis).
+///
+/// A majority confirms the leader after the read began, so the leader has every entry that any node
+/// knew to be committed. If a connection has several pending reads, an answer is compared with the
+/// oldest, because the checker cannot tell which read it belongs to.
+package struct FreshReadChecker: Checker {
+    package static let name = "fresh-reads"
+    /// How many answers were compared with an earlier commit index.
+    package private(set) var exercised = 0
+
+    /// For each pending read, oldest first: the highest commit index on any node when it began.
+    private var pendingReads = PerConnection<[LogIndex]>([])
+
+    package init() {}
+
+    package mutating func willStep(_ id: NodeID, _ event: NodeEvent, committed: LogIndex) {
+        switch event {
+        case .request(let connection, let request) where request.isRead:
+            pendingReads.update(id, connection) { $0.append(committed) }
+        case .disconnected(let connection): pendingReads.remove(id, connection)
+        case .request, .connected, .backlog, .tick, .peerUp, .peerDown, .peer, .persisted,
+            .snapshotSaved, .wallClock, .drain, .transfer, .called, .imageFile, .found, .access:
+            break
+        }
+    }
+
+    /// Checks an answer from a node that has applied entries up to `applied`.
+    package mutating func answered(
+        _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, from applied: LogIndex
+    ) throws(Violation) {
+        let isValue: Bool
+        switch message {
+        case .answered(let answer) where answer.isQuery: isValue = true
+        // The answer is marked as possibly stale.
+        case .chat(.globalRoomsList(_, let reach)) where reach.isOld: isValue = false
+        case _ where message.isRoomList: isValue = true
+        case .failed: isValue = false
+        default: return
+        }
+        guard let oldest = pendingReads[id, connection].first else { return }
+        pendingReads.update(id, connection) { $0.removeLast() }
+        guard isValue else { return }
+        exercised += 1
+        try Self.require(
+            applied >= oldest,
+            "\(id) answers a read from its state at \(applied.rawValue), and "
+                + "\(oldest.rawValue) was committed when the read began")
+    }
+
+    package mutating func crashed(_ id: NodeID) { pendingReads.removeAll(of: id) }
+}
+
+extension ServerMessage {
+    /// True for a list of rooms, which a node may send to several clients at once.
+    package var isRoomList: Bool {
+        switch self {
+        case .chat(.roomsList), .chat(.roomsPage), .chat(.globalRoomsList): true
+        default: false
+        }
+    }
+}
+
+extension ClientRequest {
+    fileprivate var isRead: Bool {
+        switch self {
+        case .chat(.listRooms), .chat(.discoverRooms), .chat(.findRooms), .watch: true
+        case .service(let message, _): message.isQuery
+        default: false
+        }
+    }
+}

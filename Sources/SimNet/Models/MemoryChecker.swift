@@ -1,0 +1,108 @@
+/// Every queue, buffer and log stays within its limit, and histories retain at least what is
+/// promised.
+///
+/// A node is checked only once per `checkInterval` steps, because usage grows slowly.
+package struct MemoryChecker: Checker {
+    package static let name = "memory"
+    /// How many bounds were compared.
+    package private(set) var exercised = 0
+
+    /// The number of steps, counted over all nodes, between two checks.
+    static let checkInterval = 64
+    /// How many bytes a log may exceed its limits by, for entries that arrive while a slow disk
+    /// writes a snapshot and for the entry that crosses a limit.
+    static let logSlack = 512 << 10
+
+    /// How many internal requests a node may have besides those of its clients: session renewals,
+    /// removals of disconnected users, and image reports.
+    static let internalRequests = 64
+
+    private var steps = 0
+
+    package init() {}
+
+    /// Counts a step, and returns true if the node must be checked.
+    package mutating func isDue() -> Bool {
+        steps += 1
+        return steps % MemoryChecker.checkInterval == 0
+    }
+
+    mutating func compare(
+        _ id: NodeID, _ what: StaticString, _ value: Int, limit: Int
+    ) throws(Violation) {
+        exercised += 1
+        try Self.require(
+            value <= limit, "\(id) has \(what) of \(value), over the bound of \(limit)")
+    }
+
+    package mutating func check(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let raft = node.pointee.configuration.raft
+        let limits = node.pointee.configuration.limits
+        // A log may reach twice the size that triggers a snapshot, because the previous snapshot
+        // may still be in progress. The trigger size grows with the last snapshot.
+        let trigger = max(limits.snapshotLogBytes, node.pointee.raft.snapshot?.size ?? 0)
+        try compare(
+            id, "a log", node.pointee.raft.log.byteCount,
+            limit: 4 * trigger + 2 * Raft.trailingForTransfers * raft.trailingBytes
+                + raft.uncommittedBytes
+                + MemoryChecker.logSlack)
+        // A new leader also counts older entries as uncommitted until it commits one of its own.
+        if node.pointee.raft.log.term(at: node.pointee.raft.commitIndex)
+            == node.pointee.raft.term
+        {
+            try compare(
+                id, "uncommitted bytes", node.pointee.raft.uncommittedBytes,
+                limit: raft.uncommittedBytes + MemoryChecker.maxEntryBytes)
+        }
+        // Other clusters may have as many pending calls as clients have requests.
+        let requestSources = node.pointee.configuration.federation.peers.isEmpty ? 1 : 2
+        try compare(
+            id, "pending requests", node.withNode { $0.pendingCount },
+            limit: requestSources * limits.pendingRequests + MemoryChecker.internalRequests)
+        try compare(
+            id, "pending bytes", node.withNode { $0.pendingBytes },
+            limit: limits.pendingBytes + MemoryChecker.maxEntryBytes)
+        // Requests that were in flight when the limit was reached may also have to wait.
+        try compare(
+            id, "waiting bytes", node.withNode { $0.waitingBytes },
+            limit: 2 * limits.pendingBytes + MemoryChecker.maxEntryBytes)
+        try checkState(id, node)
+    }
+
+    private mutating func checkState(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let limits = node.pointee.configuration.state
+        let sessions = node.pointee.state.sessions
+        try compare(id, "client sessions", sessions.clientCount, limit: limits.clientSessions)
+        for (_, session) in sessions.table {
+            try compare(
+                id, "kept outcomes", session.outcomes.count, limit: limits.outcomesPerSession)
+        }
+        // A history may exceed its limits by one block, and a block by one message.
+        let blockCount = limits.historyBlockBytes / MemoryChecker.minMessageBytes + 1
+        for (_, room) in node.pointee.state.rooms.table {
+            try compare(
+                id, "messages", room.history.count, limit: limits.historyCount + blockCount)
+            try compare(
+                id, "a history", room.history.byteCount,
+                limit: limits.historyBytes + 2 * limits.historyBlockBytes
+                    + MemoryChecker.maxEntryBytes)
+            // A history must not be shorter than promised either. Skip this if the limits were
+            // changed, because the old ones are unknown here.
+            guard room.host == nil, room.history.firstSequence > 1,
+                limits.historyAge == .zero, node.pointee.configuration.limits.history == nil
+            else { continue }
+            try Self.require(
+                room.history.count >= limits.historyCount
+                    || room.history.byteCount >= limits.historyBytes,
+                "\(id) keeps \(room.history.count) messages, and \(limits.historyCount) are "
+                    + "promised")
+        }
+    }
+
+    /// The largest entry that a client can cause: 5,000 characters of up to four bytes, and the
+    /// rest of the command.
+    private static let maxEntryBytes = 64 << 10
+
+    /// The minimum size of a message in a history: its ID, its time and two lengths.
+    private static let minMessageBytes = 26
+}

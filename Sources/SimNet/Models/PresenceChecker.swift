@@ -1,0 +1,149 @@
+/// Only members of a room receive its messages, and an idle member is removed once and not too
+/// early.
+///
+/// Tracks the answers that confirm a join, a leave or an accepted message. Between the last such
+/// answer and a removal, at least the inactivity timeout must pass, less the node's clock drift.
+package struct PresenceChecker: Checker {
+    package static let name = "presence"
+    /// How many deliveries and removals were compared with earlier answers to the client.
+    package private(set) var exercised = 0
+
+    private struct Client: Sendable {
+        var rooms: [UniqueID] = []
+        var answeredAt = Instant.zero
+    }
+
+    private var clients = PerConnection(Client())
+    /// The maximum clock drift, in parts per million.
+    private let drift: Int64
+
+    package init(drift: Int64) { self.drift = drift }
+
+    package mutating func willStep(_ id: NodeID, _ event: NodeEvent) {
+        guard case .disconnected(let connection) = event else { return }
+        clients.remove(id, connection)
+    }
+
+    /// Checks the effects of a step. The node removes members that have been idle for `timeout`.
+    package mutating func stepped(
+        _ id: NodeID, _ effects: [NodeEffect], timeout: Interval, at now: Instant
+    ) throws(Violation) {
+        for position in effects.indices {
+            switch effects[position] {
+            case .reply(let connection, let message):
+                try answered(id, connection, message, timeout, now)
+            case .deliver(let receivers, .chat(.newMessage(let room, _))):
+                for receiver in receivers { try checkDelivery(id, receiver, room) }
+            case .close(let connection, _): clients.remove(id, connection)
+            case .deliver, .send, .persist, .saveSnapshot, .compactLog, .note, .halt, .call,
+                .abandonCall, .imageFile:
+                break
+            }
+        }
+    }
+
+    /// At the end of a run, each room must contain exactly the clients that joined it.
+    ///
+    /// A node that is not in `nodes` is permanently unreachable. Its former clients may still be
+    /// listed until its session expires.
+    package mutating func finished(
+        _ joined: [(room: UniqueID, user: TextKey)], _ nodes: [Node]
+    ) throws(Violation) {
+        var memberships = joined.sorted { ($0.room, $0.user) < ($1.room, $1.user) }
+        // Two clients may be the same user.
+        for index in memberships.indices.dropFirst().reversed()
+        where memberships[index] == memberships[index - 1] {
+            memberships.remove(at: index)
+        }
+        let others = nodes.first.map { Self.unreachableMemberships($0, nodes) } ?? []
+        var first = 0
+        while first < memberships.count {
+            let room = memberships[first].room
+            let next = memberships[first...].firstIndex { $0.room != room } ?? memberships.count
+            let expected = memberships[first..<next].map(\.user)
+            let lingering = others.filter { $0.room == room }.map { TextKey($0.user) }
+            for node in nodes {
+                exercised += 1
+                let members = node.state.room(room)?.members.map(\.key) ?? []
+                // With a short inactivity timeout, a client may not have learned of its removal
+                // yet.
+                let timeout = node.configuration.limits.inactivityTimeout
+                let mayLag = timeout > .zero && timeout < .seconds(60)
+                try Self.require(
+                    members.allSatisfy { expected.contains($0) || lingering.contains($0) }
+                        && (mayLag || expected.allSatisfy(members.contains)),
+                    "\(node.configuration.id) has \(members.map(\.text)) in room \(room), "
+                        + "where \(expected.map(\.text)) are")
+            }
+            first = next
+        }
+    }
+
+    /// The memberships of clients on permanently unreachable nodes, which last until those nodes'
+    /// sessions expire.
+    private static func unreachableMemberships(_ node: Node, _ core: [Node]) -> [Membership] {
+        let unreachable = node.state.sessions.nodes.map(\.key).filter { member in
+            !core.contains { $0.configuration.id == member }
+        }
+        return unreachable.compactMap { node.state.nodeSession(of: $0) }
+            .flatMap { node.state.rooms.memberships(of: $0) }
+    }
+
+    package mutating func crashed(_ id: NodeID) { clients.removeAll(of: id) }
+
+    private mutating func answered(
+        _ id: NodeID, _ connection: ConnectionID, _ message: ServerMessage, _ timeout: Interval,
+        _ now: Instant
+    ) throws(Violation) {
+        switch message {
+        case .chat(.joined(let reply)):
+            let room = reply.room.id
+            update(id, connection, now) { if !$0.rooms.contains(room) { $0.rooms.append(room) } }
+        case .chat(.left(let room, _)):
+            update(id, connection, now) { $0.rooms.removeAll { $0 == room } }
+        case .chat(.messageSent): update(id, connection, now) { _ in }
+        case .chat(.newMessage(let room, _)): try checkDelivery(id, connection, room)
+        case .chat(.memberLeft(let room, _, _, .inactive, _)):
+            try checkRemoval(id, connection, room, timeout, now)
+        default: break
+        }
+    }
+
+    private mutating func update(
+        _ id: NodeID, _ connection: ConnectionID, _ now: Instant, _ change: (inout Client) -> Void
+    ) {
+        clients.update(id, connection) {
+            change(&$0)
+            $0.answeredAt = now
+        }
+    }
+
+    private mutating func checkDelivery(
+        _ id: NodeID, _ connection: ConnectionID, _ room: UniqueID
+    ) throws(Violation) {
+        exercised += 1
+        try Self.require(
+            clients[id, connection].rooms.contains(room),
+            "\(id) gives connection \(connection.slot).\(connection.generation) a message of "
+                + "room \(room), which it has not joined or was removed from")
+    }
+
+    private mutating func checkRemoval(
+        _ id: NodeID, _ connection: ConnectionID, _ room: UniqueID, _ timeout: Interval,
+        _ now: Instant
+    ) throws(Violation) {
+        exercised += 1
+        let name = "connection \(connection.slot).\(connection.generation)"
+        try Self.require(
+            clients[id, connection].rooms.contains(room),
+            "\(id) removes \(name) from room \(room), of which it is not a member")
+        let idle = now - clients[id, connection].answeredAt
+        // A fast clock reaches the timeout early. The microsecond allows for rounding.
+        let minimum = timeout - timeout / 1_000_000 * (drift + 1) - .microseconds(1)
+        try Self.require(
+            timeout > .zero && idle >= minimum,
+            "\(id) removes \(name) from room \(room) after \(idle.milliseconds) ms, and members "
+                + "may be idle for \(timeout.milliseconds) ms")
+        clients.update(id, connection) { $0.rooms.removeAll { $0 == room } }
+    }
+}

@@ -1,0 +1,140 @@
+// Sessions ensure that each command is executed at most once.
+extension ChatModel {
+    struct OpenSession: Sendable {
+        let id: SessionID
+        /// The node that owns the session. Nil for a client session.
+        let node: NodeID?
+        var lastActive: ClusterTime
+        /// Commands with lower sequence numbers are no longer executed.
+        var floor: UInt64 = 1
+        /// The sequence numbers of executed commands, from `floor` on.
+        var executed: [UInt64] = []
+    }
+
+    /// The latest start of a node that had a session.
+    struct NodeStart: Sendable {
+        let node: NodeID
+        var incarnation: Incarnation
+        var boot: Boot
+    }
+
+    /// Renews the command's session, and returns true if the command must be executed.
+    mutating func admit(_ command: Command) -> Bool {
+        switch command.operation {
+        case .openNodeSession, .withdrawWaits: return true
+        case .expireSessions where command.session.rawValue == 0: return true
+        default: break
+        }
+        guard let position = sessions.lastIndex(where: { $0.id == command.session }) else {
+            return false
+        }
+        sessions[position].lastActive = stamp
+        let floor = max(sessions[position].floor, command.acknowledgedBelow)
+        sessions[position].floor = floor
+        if let first = sessions[position].executed.first, first < floor {
+            sessions[position].executed.removeAll { $0 < floor }
+        }
+        switch command.operation {
+        case .keepAlive where command.sequence == 0: return true
+        case .expireSessions where command.sequence == 0: return true
+        default: break
+        }
+        guard command.sequence >= floor, !sessions[position].executed.contains(command.sequence)
+        else {
+            return false
+        }
+        sessions[position].executed.append(command.sequence)
+        while sessions[position].executed.count > max(1, limits.outcomesPerSession) {
+            let lowest = sessions[position].executed.min() ?? 0
+            sessions[position].floor = lowest + 1
+            sessions[position].executed.removeAll { $0 == lowest }
+        }
+        return true
+    }
+
+    /// Ensures that a command that has not been executed yet never will be.
+    mutating func refuse(_ sequence: UInt64, of session: SessionID) {
+        guard let position = sessions.lastIndex(where: { $0.id == session }),
+            sequence >= sessions[position].floor, !sessions[position].executed.contains(sequence)
+        else { return }
+        sessions[position].executed.append(sequence)
+    }
+
+    mutating func openSession(
+        of node: NodeID, _ incarnation: Incarnation, _ boot: Boot, _ at: WallTime
+    ) {
+        guard members.isEmpty || members.contains(Member(id: node, incarnation: incarnation))
+        else { return }
+        let open = sessions.lastIndex { $0.node == node }
+        if let position = starts.firstIndex(where: { $0.node == node }) {
+            guard starts[position].incarnation == incarnation, boot >= starts[position].boot else {
+                return
+            }
+            if boot == starts[position].boot, let open {
+                sessions[open].lastActive = stamp
+                return
+            }
+            starts[position].boot = boot
+        } else {
+            starts.append(NodeStart(node: node, incarnation: incarnation, boot: boot))
+        }
+        if let open { endSession(open, .nodeUnreachable, at) }
+        sessions.append(
+            OpenSession(id: SessionID(index.rawValue), node: node, lastActive: stamp))
+        recordLiveNodes()
+    }
+
+    mutating func openClientSession() {
+        while sessions.count(where: { $0.node == nil }) >= max(1, limits.clientSessions) {
+            var oldest: Int?
+            for (position, session) in sessions.enumerated() where session.node == nil {
+                if oldest.map({ session.lastActive < sessions[$0].lastActive }) ?? true {
+                    oldest = position
+                }
+            }
+            guard let oldest else { break }
+            services.endSession(sessions.remove(at: oldest).id)
+        }
+        sessions.append(
+            OpenSession(id: SessionID(index.rawValue), node: nil, lastActive: stamp))
+    }
+
+    mutating func expireSessions(_ at: WallTime) {
+        services.expire()
+        var expired: [OpenSession] = []
+        for position in sessions.indices {
+            let session = sessions[position]
+            let lifetime = session.node == nil ? limits.clientSessionLife : limits.nodeSessionLife
+            guard stamp - session.lastActive >= lifetime else { continue }
+            // Since version 5, a client keeps its session for as long as it is waiting for a
+            // service.
+            if version >= Members.since, session.node == nil, services.isWaiting(session.id) {
+                sessions[position].lastActive = stamp
+            } else {
+                expired.append(session)
+            }
+        }
+        // Node sessions expire before client sessions, each in order of last activity.
+        func order(_ session: OpenSession) -> (Int, ClusterTime, UInt64) {
+            (session.node == nil ? 1 : 0, session.lastActive, session.id.rawValue)
+        }
+        for session in expired.sorted(by: { order($0) < order($1) }) {
+            guard let position = sessions.firstIndex(where: { $0.id == session.id }) else {
+                continue
+            }
+            endSession(position, .nodeUnreachable, at)
+        }
+        recordLiveNodes()
+    }
+
+    private mutating func endSession(_ position: Int, _ reason: LeaveReason, _ at: WallTime) {
+        let session = sessions.remove(at: position)
+        services.endSession(session.id)
+        endMemberships(reason, at) { $1.connection.session == session.id }
+    }
+
+    private mutating func recordLiveNodes() {
+        let nodes = sessions.compactMap(\.node).sorted()
+        if nodes != liveNodes.last?.nodes { liveNodes.append((index, nodes)) }
+    }
+}

@@ -1,0 +1,223 @@
+// Answers to service clients must agree with the outcomes of their commands and with the log.
+extension ModelChecker {
+    /// The outcome of a command, according to the log.
+    struct CommandOutcome: Sendable {
+        let commandID: CommandID
+        /// The node that submitted the command in its own session. Nil for a client session.
+        let node: NodeID?
+        let command: ServiceMessage
+        let answer: ServiceMessage
+        let stamp: ClusterTime
+        /// The answer was sent to a client.
+        var wasDelivered = false
+    }
+
+    /// Far more than the number of pending requests.
+    private static let maxOutcomes = 2_048
+
+    mutating func record(_ outcome: CommandOutcome) {
+        if outcomes.count >= Self.maxOutcomes { outcomes.removeFirst(Self.maxOutcomes / 2) }
+        outcomes.append(outcome)
+    }
+
+    /// True if a service's answer is correct.
+    mutating func isValidServiceAnswer(
+        _ answer: ServiceMessage, _ pending: PendingRequest, _ stepTime: StepTime, _ step: Step
+    ) -> Bool {
+        switch pending.request {
+        case .watch(let sent, _, _): return isValidQueryAnswer(answer, sent, stepTime, step)
+        case .service(let sent, _) where sent.isQuery:
+            return isValidQueryAnswer(answer, sent, stepTime, step)
+        case .service(let sent, let numbering):
+            guard ServiceModel.covers(sent.service) else { return true }
+            let known = outcomes.indices.last { index in
+                let outcome = outcomes[index]
+                if let numbering {
+                    return outcome.commandID.session == numbering.session
+                        && outcome.commandID.sequence == numbering.sequence
+                }
+                return outcome.node == step.id && !outcome.wasDelivered
+                    && (outcome.command.isLogged(sent)
+                        || outcome.command.isLogged(sent.withoutRefund))
+                    && isAcceptable(answer, outcome.answer, pending, stepTime)
+            }
+            guard let known else {
+                return outcomes.count < Self.maxOutcomes / 2 ? false : numbering != nil
+            }
+            outcomes[known].wasDelivered = true
+            return isAcceptable(answer, outcomes[known].answer, pending, stepTime)
+        case .openSession, .chat, .images: return true
+        }
+    }
+
+    // MARK: Queries
+
+    /// What a node knows about the time during a step.
+    struct StepTime {
+        var now = Instant.zero
+        /// The cluster time before the step.
+        var stamp = ClusterTime.zero
+        /// The latest cluster time that the node may assume.
+        var latest = ClusterTime.zero
+        /// How long the node waits for the outcome of a request.
+        var timeout = Interval.zero
+    }
+
+    /// Checks the answer to a query. It is accepted unchecked if the key has changed since
+    /// `step.entries.lowerBound`.
+    private mutating func isValidQueryAnswer(
+        _ answer: ServiceMessage, _ sent: ServiceMessage, _ stepTime: StepTime, _ step: Step
+    ) -> Bool {
+        guard ServiceModel.covers(sent.service), !step.didInstallSnapshot,
+            model.services.lastChange(of: sent) <= step.entries.lowerBound
+        else { return true }
+        let time = model.services.time(of: answer, since: stepTime.stamp) ?? stepTime.stamp
+        exercised += 1
+        return time >= stepTime.stamp && time <= stepTime.latest
+            && answer.withoutBytes == model.services.answer(to: sent, at: time)
+    }
+
+    // MARK: Commands
+
+    /// True if a client may receive `actual` for the logged outcome `expected`. They can differ
+    /// because the node fills in the remaining lease and message bodies later.
+    private func isAcceptable(
+        _ actual: ServiceMessage, _ expected: ServiceMessage, _ pending: PendingRequest,
+        _ stepTime: StepTime
+    ) -> Bool {
+        if case .done(let parts)? = expected.batchAnswer {
+            guard case .done(let others)? = actual.batchAnswer, others.count == parts.count else {
+                return false
+            }
+            return zip(others, parts).allSatisfy {
+                // A later command in the batch may have released the lock.
+                $0 == $1 && $0.service == Locks.number || isAcceptable($0, $1, pending, stepTime)
+            }
+        }
+        // A node assumes the latest possible cluster time: all the time since it sent its last
+        // completed command may have passed. The bound does not hold for a request that was retried
+        // or has waited a long time.
+        let elapsed = stepTime.now - pending.arrivedAt
+        let isBounded = !pending.mayBeRetry && elapsed < stepTime.timeout - stepTime.timeout / 16
+        let maxElapsed = isBounded ? (elapsed * 2 + stepTime.timeout) * 17 / 16 : .seconds(1 << 30)
+        switch expected.answer(of: Locks.self) {
+        case .granted(let grant)?, .renewed(let grant)?:
+            switch actual.answer(of: Locks.self) {
+            case .granted(var other)?, .renewed(var other)?:
+                let used = grant.lease - other.lease
+                other.lease = grant.lease
+                return grant == other && used >= .zero && used <= maxElapsed
+                    && actual.isGrant == expected.isGrant
+            case .stale?:
+                return grant.lease <= maxElapsed
+                    || !model.services.locks.isHeld(actual.key, with: grant.fence)
+            default: return false
+            }
+        default: break
+        }
+        guard case .received(let messages)? = expected.answer(of: Queues.self) else {
+            return actual == expected
+        }
+        var delivered: [Delivery] = []
+        if case .received(let some)? = actual.answer(of: Queues.self) {
+            delivered = some
+        } else if actual.answer(of: Queues.self) != .empty {
+            return false
+        }
+        for message in messages {
+            let content = model.services.queues.content(of: message.receipt, in: actual.key)
+            if var delivery = delivered.first, delivery.receipt == message.receipt {
+                delivered.removeFirst()
+                guard let body = delivery.body, body == message.body ?? content ?? body else {
+                    return false
+                }
+                delivery.body = message.body
+                guard delivery == message else { return false }
+            } else if content != nil {
+                // The answer omits a message that the client still holds.
+                return false
+            }
+        }
+        return delivered.isEmpty
+    }
+
+    // MARK: Undelivered grants
+
+    /// Locks and messages that were granted to a client that never got the answer must be revoked,
+    /// provided that its node is still running.
+    mutating func checkUndeliveredGrants(_ clients: ClientViews, _ step: Step) throws(Violation) {
+        let before = undeliveredGrants
+        undeliveredGrants = [:]
+        guard model.version >= 7 else { return }
+        for (commandID, grant) in model.services.unrenewedGrants {
+            guard let session = model.sessions.first(where: { $0.id == commandID.session }),
+                let node = session.node,
+                let outcome = outcomes.last(where: { $0.commandID == commandID }),
+                !outcome.wasDelivered,
+                outcome.command.batch?.key == nil,
+                !(node == step.id ? clients : clientViews[node]).isAwaiting(outcome.command)
+            else { continue }
+            let since = before[commandID] ?? model.stamp
+            undeliveredGrants[commandID] = since
+            // The node has completed other commands since then.
+            try step.require(
+                session.lastActive - since <= Self.revocationTimeout,
+                "\(grant) is kept for a client of \(node) that disconnected without receiving it, "
+                    + "\((session.lastActive - since).milliseconds) ms after that was seen")
+        }
+    }
+
+    /// The maximum time until an undelivered grant is revoked.
+    private static let revocationTimeout = Interval.seconds(6)
+}
+
+extension ModelChecker.ClientViews {
+    /// True if a client is still waiting for the outcome of this command.
+    fileprivate func isAwaiting(_ command: ServiceMessage) -> Bool {
+        connections.contains { connection in
+            connection.pendingRequests.contains {
+                if case .service(command, _) = $0.request { true } else { false }
+            }
+        }
+    }
+
+    /// What the node knows about the time in this step. `didApply` is true if it has applied
+    /// entries.
+    mutating func beginStep(
+        _ now: Instant, _ node: UnsafePointer<Node>, didApply: Bool
+    ) -> ModelChecker.StepTime {
+        var timing = ModelChecker.StepTime(
+            now: now, stamp: stamp, timeout: node.pointee.configuration.limits.requestTimeout)
+        if didApply {
+            appliedAt = now
+            stamp = node.pointee.state.stamp
+        }
+        let elapsed = now - appliedAt
+        timing.latest = stamp + (elapsed + elapsed / 16 + .milliseconds(50))
+        return timing
+    }
+}
+
+extension ModelChecker.PendingRequest {
+    /// True if the request may be a retry, because it has a session number or an idempotency key.
+    fileprivate var mayBeRetry: Bool {
+        guard case .service(let message, let numbering) = request else { return false }
+        return numbering != nil || message.batch?.key != nil
+    }
+}
+
+extension ServiceMessage {
+    /// True if this is the logged form of `request`, in which an idempotency key is prefixed with
+    /// its caller.
+    fileprivate func isLogged(_ request: ServiceMessage) -> Bool {
+        guard self != request else { return true }
+        guard let logged = batch, let sent = request.batch, let key = sent.key else {
+            return false
+        }
+        return logged.commands == sent.commands && logged.key?.hasSuffix(":" + key) == true
+    }
+
+    fileprivate var isGrant: Bool {
+        if case .granted? = answer(of: Locks.self) { true } else { false }
+    }
+}

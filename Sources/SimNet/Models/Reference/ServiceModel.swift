@@ -1,0 +1,359 @@
+/// Identifies a command by the session of its client or node and its sequence number.
+struct CommandID: Hashable, Sendable {
+    let session: SessionID
+    let sequence: UInt64
+}
+
+/// The entry that the service models are applying, and the deferred answers that it produces.
+struct ModelEntry: Sendable {
+    var index = LogIndex.zero
+    var stamp = ClusterTime.zero
+    /// The current cluster version.
+    var version = NodeConfiguration.oldestVersion
+    /// Answers to commands that were waiting.
+    var settled: [(commandID: CommandID, answer: [UInt8])] = []
+
+    /// A number that exceeds those of all earlier entries. A new cluster starts at 1.
+    var fence: UInt64 { index.rawValue }
+    func number(after last: UInt64) -> UInt64 { last + 1 }
+
+    mutating func settle<S: Service>(_ commandID: CommandID?, _: S.Type, _ answer: S.Answer) {
+        guard let commandID else { return }
+        settled.append((commandID, answer.encoded()))
+    }
+}
+
+/// The expected outcome of a command.
+enum ExpectedOutcome<Answer: Sendable>: Sendable {
+    case done(Answer)
+    /// The answer reports that the command had no effect.
+    case refused(Answer)
+    /// The answer is deferred.
+    case waiting
+    /// The client would wait for itself. The payload is the wait-for graph, which may have several
+    /// cycles; the answer names one of them.
+    case deadlock([String: Set<String>])
+}
+
+/// The reference model of locks, queues, the cache, registers and batches. It computes the expected
+/// answer to each command in the log.
+struct ServiceModel: Sendable {
+    private(set) var locks = LockModel()
+    private(set) var queues = QueueModel()
+    private(set) var cache = SortedMap<TextKey, CachedValue>()
+    private(set) var registers = SortedMap<TextKey, RegisterValue>()
+    /// The answers to batches with an idempotency key.
+    private var keyedBatches = SortedMap<TextKey, KeyedBatch>()
+    /// The answers since the last comparison.
+    var answers:
+        [(commandID: CommandID, command: ServiceMessage, expected: ExpectedOutcome<[UInt8]>)] = []
+    /// The commands that are waiting for a lock or a message.
+    private(set) var waiting: [(commandID: CommandID, command: ServiceMessage)] = []
+    /// The entry that is being applied.
+    private var entry = ModelEntry()
+    /// The last entry that changed each key, by service and key.
+    private var changes: [String: LogIndex] = [:]
+
+    private struct KeyedBatch: Sendable {
+        let commands: [ServiceMessage]
+        let answer: BatchAnswer
+        let expiresAt: ClusterTime
+    }
+
+    static func covers(_ service: UInt8) -> Bool {
+        [0, Registers.number, Locks.number, Queues.number, Cache.number].contains(service)
+    }
+
+    // MARK: Entries
+
+    mutating func begin(_ index: LogIndex, _ stamp: ClusterTime, version: UInt32) {
+        entry = ModelEntry(index: index, stamp: stamp, version: version)
+    }
+
+    /// Finishes an entry by recording the answers that it produced for waiting commands.
+    mutating func finish() {
+        for (commandID, answer) in entry.settled {
+            guard let index = waiting.firstIndex(where: { $0.commandID == commandID }) else {
+                continue
+            }
+            let command = waiting.remove(at: index).command
+            recordChange(command.service, command.key)
+            answers.append((commandID, command, .done(answer)))
+        }
+    }
+
+    /// Executes a command that is not a duplicate.
+    mutating func apply(_ command: ServiceMessage, by commandID: CommandID) {
+        guard Self.covers(command.service) else { return }
+        let batch = command.batch
+        let expected = batch.map { apply($0, commandID) } ?? execute(command, commandID)
+        answers.append((commandID, command, expected))
+        if case .waiting = expected { waiting.append((commandID, command)) }
+        for command in batch?.commands ?? [command] { recordChange(command.service, command.key) }
+    }
+
+    private mutating func recordChange(_ service: UInt8, _ key: String) {
+        changes["\(service) \(key)"] = entry.index
+        changes["\(service)"] = entry.index
+    }
+
+    private mutating func execute(_ command: ServiceMessage, _ commandID: CommandID)
+        -> ExpectedOutcome<[UInt8]>
+    {
+        if let change = command.command(to: Locks.self) {
+            return locks.apply(change, to: command.key, by: commandID, &entry).encoded
+        }
+        if let change = command.command(to: Queues.self) {
+            return queues.apply(change, to: command.key, by: commandID, &entry).encoded
+        }
+        if let change = command.command(to: Cache.self) {
+            return apply(change, to: TextKey(command.key)).encoded
+        }
+        if let change = command.command(to: Registers.self) {
+            return apply(change, to: TextKey(command.key)).encoded
+        }
+        return .waiting
+    }
+
+    /// Each write gets a version that is higher than all earlier ones in the whole cache.
+    private mutating func apply(
+        _ command: CacheCommand, to key: TextKey
+    ) -> ExpectedOutcome<CacheAnswer> {
+        let current = cache[key]?.version ?? 0
+        switch command {
+        case .put(let value, let expected, let lifetime):
+            guard expected ?? current == current else {
+                return .refused(.changed(version: current))
+            }
+            cache[key] = CachedValue(
+                value, version: entry.fence, end: lifetime.map { entry.stamp + $0 })
+            return .done(.written(version: entry.fence))
+        case .remove(let expected):
+            guard expected ?? current == current else {
+                return .refused(.changed(version: current))
+            }
+            guard current > 0 else { return .refused(.absent) }
+            cache[key] = nil
+            return .done(.removed(version: entry.fence))
+        }
+    }
+
+    /// A register's version counts its writes.
+    private mutating func apply(
+        _ command: RegisterOperation, to key: TextKey
+    ) -> ExpectedOutcome<RegisterAnswer> {
+        let current = registers[key] ?? RegisterValue()
+        let next = entry.number(after: current.version)
+        switch command {
+        case .set(let value): registers[key] = RegisterValue(value: value, version: next)
+        case .compareAndSet(let expected, let value):
+            guard expected == current.version else { return .refused(.mismatch(current)) }
+            registers[key] = RegisterValue(value: value, version: next)
+        }
+        return .done(.written(version: next))
+    }
+
+    /// Executes all commands or none. A batch with an idempotency key is executed once. The key is
+    /// remembered for ten minutes, or until a later request in its slot is executed.
+    private mutating func apply(_ batch: Batch, _ commandID: CommandID) -> ExpectedOutcome<[UInt8]>
+    {
+        if let name = batch.key, let known = keyedBatches[TextKey(name)] {
+            let answer = known.commands == batch.commands ? known.answer : .keyReused
+            return .done(answer.encoded())
+        }
+        let slot = entry.version >= 11 ? batch.key.flatMap(Self.slot) : nil
+        let earlier = keyedBatches.keys.filter {
+            slot != nil && Self.slot($0.text)?.name == slot?.name
+        }
+        if let slot, earlier.contains(where: { Self.slot($0.text)?.sequence ?? 0 > slot.sequence })
+        {
+            return .done(BatchAnswer.keyReused.encoded())
+        }
+        let before = self
+        var answers: [ServiceMessage] = []
+        for (index, command) in batch.commands.enumerated() {
+            let answer: [UInt8]
+            switch execute(command, commandID) {
+            case .done(let done):
+                answers.append(command.answer(done))
+                continue
+            case .refused(let refusal): answer = refusal
+            case .waiting, .deadlock:
+                preconditionFailure("a node takes no batch of which a part waits")
+            }
+            self = before
+            return .done(BatchAnswer.stopped(at: index, command.answer(answer)).encoded())
+        }
+        let answer = BatchAnswer.done(answers)
+        if let name = batch.key {
+            for key in earlier { keyedBatches[key] = nil }
+            keyedBatches[TextKey(name)] = KeyedBatch(
+                commands: batch.commands, answer: answer, expiresAt: entry.stamp + .seconds(600))
+        }
+        return .done(answer.encoded())
+    }
+
+    /// The slot of a key and the request's sequence number in it. Nil for a plain key.
+    private static func slot(_ key: String) -> (name: Substring, sequence: Int)? {
+        let parts = key.split(separator: "/")
+        guard parts.count >= 3, parts[parts.count - 3].hasSuffix("parley-slot"),
+            let last = parts.last, let sequence = Int(last)
+        else { return nil }
+        return (key.dropLast(last.count), sequence)
+    }
+
+    // MARK: Cancellation and expiry
+
+    /// True while a command of the session is waiting for a lock or a message.
+    func isWaiting(_ session: SessionID) -> Bool {
+        waiting.contains { $0.commandID.session == session }
+    }
+
+    /// No client is waiting for the answer anymore, so anything granted to the command is revoked.
+    mutating func cancel(_ commandID: CommandID, of service: UInt8, _ key: String) {
+        waiting.removeAll { $0.commandID == commandID }
+        if service == Locks.number { locks.cancel(commandID, of: key, &entry) }
+        if service == Queues.number { queues.cancel(commandID, of: key, &entry) }
+        recordChange(service, key)
+    }
+
+    /// Ends a session by canceling its waiting commands. Locks and messages that it holds remain
+    /// until their leases expire.
+    mutating func endSession(_ session: SessionID) {
+        let canceled = waiting.filter { $0.commandID.session == session }
+            .sorted { $0.commandID.sequence < $1.commandID.sequence }
+        waiting.removeAll { $0.commandID.session == session }
+        for (commandID, command) in canceled {
+            cancel(commandID, of: command.service, command.key)
+        }
+    }
+
+    /// When the next lease, wait, cache value or idempotency key expires.
+    var nextExpiry: ClusterTime? {
+        let values = cache.compactMap { $0.value.end }.min()
+        let expiries = [
+            locks.nextExpiry, queues.nextExpiry, values, keyedBatches.map(\.value.expiresAt).min(),
+        ]
+        return expiries.compactMap { $0 }.min()
+    }
+
+    mutating func expire() {
+        guard let next = nextExpiry, next <= entry.stamp else { return }
+        lastExpiry = entry.index
+        locks.expire(&entry)
+        queues.expire(&entry)
+        for key in cache.keys where cache[key]?.end.map({ $0 <= entry.stamp }) ?? false {
+            cache[key] = nil
+        }
+        for key in keyedBatches.keys
+        where keyedBatches[key].map({ $0.expiresAt <= entry.stamp }) ?? false {
+            keyedBatches[key] = nil
+        }
+    }
+
+    /// The last entry at which something expired.
+    private var lastExpiry = LogIndex.zero
+
+    // MARK: Queries
+
+    /// The last entry that changed the answer to this query.
+    func lastChange(of request: ServiceMessage) -> LogIndex {
+        let isList = request.isListQuery
+        let name = isList ? "\(request.service)" : "\(request.service) \(request.key)"
+        return max(lastExpiry, changes[name] ?? .zero)
+    }
+
+    /// The cluster time at which a query was answered, if the answer reveals it. It is known to be
+    /// no earlier than `stamp`.
+    func time(of answer: ServiceMessage, since stamp: ClusterTime) -> ClusterTime? {
+        if case .list(_, _, let time)? = answer.answer(of: Cache.self) { return time }
+        switch answer.answer(of: Locks.self) {
+        case .state(let view)?:
+            return locks.time(of: [NamedLock(name: answer.key, view: view)], since: stamp)
+        case .list(let list, _)?: return locks.time(of: list, since: stamp)
+        default: break
+        }
+        switch answer.answer(of: Queues.self) {
+        case .state(let view)?: return queues.time(of: answer.key, view)
+        case .list(let list, _)?:
+            return list.lazy.compactMap { queues.time(of: $0.name, $0.view) }.first
+        default: return nil
+        }
+    }
+
+    /// The locks and messages that were granted and not renewed since, each with the command that
+    /// obtained it.
+    var unrenewedGrants: [(commandID: CommandID, what: String)] {
+        var unrenewedGrants: [(commandID: CommandID, what: String)] = []
+        for (name, lock) in locks.locks {
+            for holder in lock.holders {
+                if let commandID = holder.commandID {
+                    unrenewedGrants.append((commandID, "lock \(name.text)"))
+                }
+            }
+        }
+        for (name, queue) in queues.queues {
+            for message in queue.messages {
+                guard case .taken(_, let commandID?) = message.state else { continue }
+                unrenewedGrants.append((commandID, "message \(message.number) of \(name.text)"))
+            }
+        }
+        return unrenewedGrants
+    }
+
+    /// The current answer to a query. Nil for services that are not modeled.
+    func answer(to request: ServiceMessage, at now: ClusterTime) -> ServiceMessage? {
+        switch request.service {
+        case Locks.number:
+            guard let query = try? LockQuery(decoding: request.body) else { return nil }
+            return request.answer(locks.answer(query, of: request.key, at: now).encoded())
+        case Queues.number:
+            guard let query = try? QueueQuery(decoding: request.body) else { return nil }
+            return request.answer(queues.answer(query, of: request.key, at: now).encoded())
+        case Cache.number where request.isListQuery:
+            // No run has more keys than fit in one answer.
+            let keys = cache.filter { $0.key >= TextKey(request.key) }
+                .map { CachedKey($0.key.text, $0.value) }
+            return request.answer(CacheAnswer.list(keys, next: nil, at: now).encoded())
+        case Cache.number:
+            guard case .value? = try? CacheQuery(decoding: request.body) else { return nil }
+            let value = cache[TextKey(request.key)].map { CacheAnswer.value($0) }
+            return request.answer((value ?? .absent).encoded())
+        case Registers.number:
+            let value = registers[TextKey(request.key)] ?? RegisterValue()
+            return request.answer(RegisterAnswer.value(value).encoded())
+        default: return nil
+        }
+    }
+}
+
+extension ExpectedOutcome where Answer: Wire {
+    fileprivate var encoded: ExpectedOutcome<[UInt8]> {
+        switch self {
+        case .done(let answer): .done(answer.encoded())
+        case .refused(let answer): .refused(answer.encoded())
+        case .waiting: .waiting
+        case .deadlock(let waitsFor): .deadlock(waitsFor)
+        }
+    }
+}
+
+extension ServiceMessage {
+    /// An answer to this request with the given body.
+    func answer(_ body: [UInt8]) -> ServiceMessage {
+        var answer = self
+        answer.isAnswer = true
+        answer.body = body
+        return answer
+    }
+
+    /// True for a query that lists all keys.
+    var isListQuery: Bool {
+        switch service {
+        case Locks.number: (try? LockQuery(decoding: body)) == .list
+        case Queues.number: (try? QueueQuery(decoding: body)) == .list
+        case Cache.number: (try? CacheQuery(decoding: body)) == .list
+        default: false
+        }
+    }
+}

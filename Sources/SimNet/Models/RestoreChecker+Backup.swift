@@ -1,0 +1,84 @@
+// Founding a new cluster from a backup.
+extension RestoreChecker {
+    /// The new cluster must have all data of the old one. Every number that it issues, such as a
+    /// fence, must exceed any that the old cluster could have issued after the backup.
+    package func checkRefounding(_ id: NodeID, _ state: ReplicatedState) throws(Violation) {
+        guard let session = state.sessions.table.first?.key else { return }
+        var new = state.restoredAsNewCluster(by: state.members.map(\.id), images: [])
+        func compare<S: Service>(_ service: S.Type) throws(Violation) {
+            let difference = StructuralDiff.difference(
+                state.services.state(of: service) as Any, new.services.state(of: service) as Any)
+            try Self.require(
+                difference == nil,
+                "a cluster restored from the state of \(id) has a different \(S.name)"
+                    + (difference ?? ""))
+        }
+        try compare(Registers.self)
+        try compare(Locks.self)
+        try compare(Queues.self)
+        try compare(Cache.self)
+        try compare(IdempotencyKeys.self)
+        for (room, old) in state.rooms.table where old.host == nil {
+            let last = new.rooms.table[room]?.history.lastSequence ?? 0
+            try Self.require(
+                last == 0 && old.history.lastSequence == 0 || last >= Self.firstNewNumber,
+                "a restored cluster numbers messages from \(last)")
+        }
+        let name = "begins anew"
+        let value = Array(name.utf8)
+        let options = AcquireOptions(owner: "", isShared: false, lease: .seconds(1), wait: .zero)
+        let requests: [Operation] = [
+            .openClientSession, .service(.lock(name, .acquire(options))),
+            .service(.queue(name, .send(NewMessage(value)))),
+            .service(.cache(name, .put(value, ifVersion: nil, life: nil))),
+            .service(
+                ServiceMessage(Registers.self, "r0", command: RegisterOperation.set(value: value))),
+        ]
+        for (index, request) in requests.enumerated() {
+            let outcome = new.outcome(of: request, session, UInt64(1 << 50 + index))
+            try Self.require(
+                outcome.flatMap { request.number(in: $0) }.map { $0 >= Self.firstNewNumber }
+                    ?? false,
+                "a cluster restored from the state of \(id) answers \(request) with "
+                    + "\(outcome.map { "\($0)" } ?? "nothing"), which the old cluster may have issued"
+            )
+        }
+    }
+
+    /// The lowest number that a cluster issues after its first restore from a backup.
+    private static let firstNewNumber: UInt64 = 1 << 40
+}
+
+extension ReplicatedState {
+    /// Applies one more command and returns its outcome.
+    fileprivate mutating func outcome(
+        of operation: Operation, _ session: SessionID, _ sequence: UInt64
+    ) -> Outcome? {
+        let command = Command(
+            session: session, sequence: sequence, acknowledgedBelow: 0, operation: operation)
+        var effects: [StateEffect] = []
+        apply(
+            Entry(
+                index: applied.index.next, term: applied.term, stamp: stamp, kind: .command,
+                payload: command.encoded()), into: &effects)
+        for case .outcome(session, sequence, let outcome) in effects { return outcome }
+        return nil
+    }
+}
+
+extension Operation {
+    /// The session ID, fence, message number or version that the outcome returns to the client.
+    fileprivate func number(in outcome: Outcome) -> UInt64? {
+        switch (self, outcome) {
+        case (_, .sessionOpened(let session)): return session.rawValue
+        case (.service(let command), .answered(let bytes)):
+            let answer = command.answer(bytes)
+            if case .granted(let grant)? = answer.answer(of: Locks.self) { return grant.fence }
+            if case .sent(let number, _)? = answer.answer(of: Queues.self) { return number }
+            if case .written(let version)? = answer.answer(of: Cache.self) { return version }
+            if case .written(let version)? = answer.answer(of: Registers.self) { return version }
+            return nil
+        default: return nil
+        }
+    }
+}

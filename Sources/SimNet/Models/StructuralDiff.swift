@@ -1,0 +1,48 @@
+/// Finds the first difference between the stored properties of two values, including derived ones
+/// that `==` ignores.
+///
+/// It uses reflection, so that a new property is compared without being listed anywhere. The block
+/// layout of maps and queues is ignored.
+enum StructuralDiff {
+    /// The path to the first difference, with both values; nil if there is none.
+    static func difference(_ a: Any, _ b: Any) -> String? {
+        if let a = a as? any Writable { return a.isEqual(to: b) ? nil : ": \(a) and \(b)" }
+        if let a = a as? any Sequence { return elementsDifference(a, b) }
+        let (left, right) = (Mirror(reflecting: a).children, Mirror(reflecting: b).children)
+        guard left.count > 0 else { return "\(a)" == "\(b)" ? nil : ": \(a) and \(b)" }
+        // Some queues remove their front lazily, so only their elements are compared, as `==` does.
+        let isQueue = left.contains { $0.label == "head" }
+        if isQueue, let a = a as? any Equatable, !a.isEqual(to: b) { return ": \(a) and \(b)" }
+        let others = right.makeIterator()
+        for (name, value) in left {
+            guard let other = others.next(), other.label == name else { return ": \(a) and \(b)" }
+            if isQueue, value is any Sequence || name == "head" { continue }
+            if let found = difference(value, other.value) { return ".\(name ?? "some")" + found }
+        }
+        return nil
+    }
+
+    private static func elementsDifference<Items: Sequence>(_ a: Items, _ b: Any) -> String? {
+        guard let b = b as? Items else { return ": \(a) and \(b)" }
+        var others = b.makeIterator()
+        var index = 0
+        for value in a {
+            guard let other = others.next() else { return ": more than \(index) and \(index)" }
+            if !hasSameBytes(value, other), let found = difference(value, other) {
+                return "[\(index)]" + found
+            }
+            index += 1
+        }
+        return others.next() == nil ? nil : ": \(index) and more"
+    }
+
+    /// A fast path for table elements: true if both values have the same bytes. False does not
+    /// imply that they differ.
+    private static func hasSameBytes<Value>(_ a: Value, _ b: Value) -> Bool {
+        withUnsafeBytes(of: a) { a in withUnsafeBytes(of: b) { a.elementsEqual($0) } }
+    }
+}
+
+extension Equatable {
+    fileprivate func isEqual(to other: Any) -> Bool { self == other as? Self }
+}

@@ -1,0 +1,52 @@
+/// A leader's log contains every entry that was committed in an earlier term (Raft section 5.4).
+///
+/// This would break if a leader committed an entry of an earlier term just because a majority has
+/// it (figure 8). A leader's commit index must therefore always advance to an entry of its own
+/// term.
+package struct LeaderCompletenessChecker: Checker {
+    package static let name = "leader-completeness"
+    /// How many new leaders and how many advances of a leader's commit index were checked.
+    package private(set) var exercised = 0
+
+    package init() {}
+
+    /// A leader's commit index advances only to an entry of its own term (section 5.4.2).
+    public mutating func checkCommit(
+        _ id: NodeID, from before: ReplicaSummary, to now: ReplicaSummary, _ node: some Replica
+    ) throws(Violation) {
+        guard before.role == .leader, now.role == .leader, before.term == now.term,
+            now.commit > before.commit, let term = node.term(at: now.commit)
+        else { return }
+        exercised += 1
+        try Self.require(
+            term == now.term,
+            "\(id) leads term \(now.term.rawValue) and committed \(now.commit.rawValue), an "
+                + "entry of term \(term.rawValue)")
+    }
+
+    /// Checks only the entries that the new leader does not know to be committed. The others were
+    /// checked when its commit index passed them.
+    public mutating func becameLeader(
+        _ id: NodeID, _ now: ReplicaSummary, _ node: some Replica,
+        _ committed: borrowing CommittedLog
+    ) throws(Violation) {
+        var index = committed.last
+        // A candidate may win an old term late, and need not have entries committed in later terms.
+        while let item = committed[index], item.committedIn >= now.term { index = index.previous }
+        guard index > .zero else { return }
+        exercised += 1
+        let floor = min(max(now.commit, now.start.index), index.previous)
+        while index > floor, let item = committed[index] {
+            defer { index = index.previous }
+            if index < now.start.index { return }
+            let local = node.term(at: index)
+            guard local != item.term else { continue }
+            throw Violation(
+                Self.name,
+                "\(id) leads term \(now.term.rawValue) without the committed entry "
+                    + "\(index.rawValue) of term \(item.term.rawValue): "
+                    + (local.map { "its entry there has term \($0.rawValue)" }
+                        ?? "its log ends at \(now.last.index.rawValue)"))
+        }
+    }
+}

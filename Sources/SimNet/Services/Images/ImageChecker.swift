@@ -1,0 +1,56 @@
+/// An image grows only through entries from the coordinator that was valid at that point in the
+/// log.
+///
+/// The checker reads coordinator appointments and added pieces directly from the log.
+/// `World.checkImages` verifies at the end of a run that the bytes are on a majority of disks.
+package struct ImageChecker: ServiceChecker {
+    package static let name = "images"
+    /// How many lengths were compared.
+    package private(set) var exercised = 0
+    private var index = LogIndex.zero
+    /// The epoch of the last coordinator and of any that may have been appointed in this step. One
+    /// of those may have been refused, but the state between two entries is not visible here.
+    private var epochs: [UInt64] = [0]
+    /// Appointment commands by session and sequence number, so that a duplicate counts once.
+    private var appointments: Set<[UInt64]> = []
+    /// How many bytes of each image were added by a valid coordinator.
+    private var added: [String: UInt64] = [:]
+
+    package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let applied = node.pointee.state.applied.index
+        var touched: [String] = []
+        while index < applied, let entry = node.pointee.raft.log.entry(at: index.next) {
+            index = entry.index
+            guard case .command = entry.kind, let command = try? Command(decoding: entry.payload),
+                case .service(let message) = command.operation,
+                let change = message.command(to: Images.self)
+            else { continue }
+            switch change {
+            case .appoint:
+                let new = node.pointee.state.epoch << 40 + entry.index.rawValue
+                // An appointment that was refused because its session had expired is not in the
+                // state.
+                let isNew = appointments.insert([command.session.rawValue, command.sequence])
+                    .inserted
+                if isNew, new <= node.pointee.state.images.coordinator?.epoch ?? 0 {
+                    epochs.append(new)
+                }
+            case .add(let new):
+                touched.append(message.key)
+                guard epochs.contains(new.epoch) else { continue }
+                let end = new.pieces.reduce(new.start) { $0 + $1.length }
+                added[message.key] = max(added[message.key] ?? 0, end)
+            case .make, .makeWithin, .take, .hold, .lose, .remove: break
+            }
+        }
+        epochs.removeFirst(epochs.count - 1)
+        for key in touched where index == applied {
+            exercised += 1
+            let offset = node.pointee.state.images.offset(of: key)
+            try Self.require(
+                offset <= added[key] ?? 0,
+                "\(id) has \(offset) bytes of \(key), and \(added[key] ?? 0) were added under the "
+                    + "coordinator that was valid at the time")
+        }
+    }
+}

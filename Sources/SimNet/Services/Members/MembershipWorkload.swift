@@ -1,0 +1,104 @@
+/// An operator that replaces members whose disks were wiped, and sometimes removes a healthy member
+/// or transfers the leadership.
+struct MembershipWorkload: ServiceWorkload {
+    private var rows: [MemberRow] = []
+    private(set) var isSatisfied = false
+
+    init(_ options: WorkloadOptions, _ id: ClientID) {}
+
+    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+        let current = rows.filter { $0.desiredState != .leaves }
+        // A node's newest incarnation replaces its oldest one that is still a member.
+        let newcomer = current.first { row in
+            row.desiredState == .none && row.id.formerDirectory != nil
+                && !current.contains { $0.id.number == row.id.number && $0.id > row.id }
+        }
+        if let newcomer, !isQuiescing {
+            let old = current.first {
+                $0.id.number == newcomer.id.number && $0.id < newcomer.id
+            }
+            return .member(newcomer.id, .add(replacing: old?.id))
+        }
+        guard !isQuiescing, !current.isEmpty else { return Self.list }
+        let row = current[prng.int(in: 0..<current.count)]
+        switch prng.int(in: 0..<40) {
+        case 0..<4: return .member(row.id, .lead)
+        case 4 where current.count > 2: return .member(row.id, .remove)
+        default: return Self.list
+        }
+    }
+
+    private static let list = ServiceMessage(Members.self, "node1", query: Nothing())
+
+    mutating func accept(
+        _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
+    ) -> Bool {
+        switch answer.answer(of: Members.self) {
+        case .rows(let rows)? where request.isQuery:
+            self.rows = rows
+            isSatisfied = isQuiescing
+        case .accepted?, .unknown?: if request.isQuery { return false }
+        case .rows?, .refused?, nil: return false
+        }
+        return true
+    }
+}
+
+/// A removed member never returns under the same ID, each ID belongs to one incarnation, and all
+/// nodes compute quorums from the agreed membership.
+package struct MembershipChecker: RequestChecker {
+    package static let name = "members"
+    /// How many rows and member lists were compared.
+    package private(set) var exercised = 0
+    /// The latest row that any client received for each ID.
+    private var known: [NodeID: MemberRow] = [:]
+    /// The rows that were known when each request began.
+    package var pendingRequests: [OperationID: [NodeID: MemberRow]] = [:]
+    /// The members as of the newest entry that any node has applied, its index, and all former
+    /// members.
+    private var members: [NodeID] = []
+    private var membersIndex = LogIndex.zero
+    private var removed: Set<NodeID> = []
+
+    /// A node that has applied its whole log must compute quorums from the members in its state.
+    package mutating func stepped(_ id: NodeID, _ node: UnsafePointer<Node>) throws(Violation) {
+        let members = node.pointee.state.members.map(\.id)
+        let applied = node.pointee.state.applied.index
+        if applied > membersIndex, !members.isEmpty {
+            removed.formUnion(self.members.filter { !members.contains($0) })
+            (self.members, membersIndex) = (members, applied)
+            try Self.require(
+                removed.isDisjoint(with: members),
+                "\(members) are members, and \(removed) have left")
+        }
+        guard !members.isEmpty,
+            node.pointee.raft.log.last.index == node.pointee.state.applied.index
+        else { return }
+        exercised += 1
+        let voters = node.pointee.raft.quorum.voters
+        try Self.require(
+            voters == members.sorted(),
+            "\(id) uses the voters \(voters), but \(members) are members")
+        let (others, learners) = (node.pointee.raft.others, node.pointee.state.learners.map(\.id))
+        try Self.require(
+            others == (members + learners).filter { $0 != id }.sorted(),
+            "\(id) replicates to \(others), but \(members) are members, \(learners) learn")
+    }
+
+    package func onRequest(_ request: ServiceMessage, at now: Instant) -> [NodeID: MemberRow]? {
+        request.service == Members.number ? known : nil
+    }
+
+    package mutating func onAnswer(
+        _ answer: ServiceMessage?, to before: [NodeID: MemberRow], _ client: ClientID,
+        at now: Instant
+    ) throws(Violation) {
+        guard case .rows(let rows)? = answer?.answer(of: Members.self) else { return }
+        for row in rows {
+            exercised += 1
+            known[row.id] = row
+            guard let old = before[row.id] else { continue }
+            try Self.require(old.incarnation == row.incarnation, "\(row) was \(old) before")
+        }
+    }
+}

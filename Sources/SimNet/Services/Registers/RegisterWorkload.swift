@@ -1,0 +1,96 @@
+/// Sends reads, writes and compare-and-set operations to a few registers.
+struct RegisterWorkload: ServiceWorkload {
+    /// The next operation to try after faults have stopped.
+    private enum Goal: Equatable, Sendable {
+        case set, compareAndSet, read, done
+    }
+
+    private let keys: [String]
+    /// The prefix of its values.
+    private let tag: String
+    /// The versions last seen, by position in `keys`.
+    private var versions: [UInt64]
+    private var goal = Goal.set
+
+    init(_ options: WorkloadOptions, _ id: ClientID) {
+        keys = options.keys
+        tag = options.tag ?? "c\(id.rawValue)"
+        versions = Array(repeating: 0, count: options.keys.count)
+    }
+
+    var isSatisfied: Bool { goal == .done }
+
+    mutating func next(_ operation: Int, isQuiescing: Bool, _ prng: inout Prng) -> ServiceMessage {
+        let index = prng.int(in: 0..<keys.count)
+        let value = Array("\(tag).\(operation)".utf8)
+        var write: RegisterOperation?
+        if isQuiescing {
+            switch goal {
+            case .set: write = .set(value: value)
+            case .compareAndSet:
+                write = .compareAndSet(expectedVersion: versions[index], value: value)
+            case .read, .done: break
+            }
+        } else {
+            let choice = prng.int(in: 0..<10)
+            if choice < 3 {
+                write = .set(value: value)
+            } else if choice < 6 {
+                write = .compareAndSet(expectedVersion: guess(index, &prng), value: value)
+            }
+        }
+        return request(keys[index], write)
+    }
+
+    /// The last known version, or sometimes a wrong one.
+    private func guess(_ index: Int, _ prng: inout Prng) -> UInt64 {
+        prng.chance(1, in: 8) ? versions[index] + prng.below(3) : versions[index]
+    }
+
+    /// The word for an answer in a scenario's expectations.
+    static func word(for answer: ServiceMessage) -> String {
+        switch answer.answer(of: Registers.self) {
+        case .value(let content)?:
+            content.version == 0
+                ? Answers.nothing : String(decoding: content.value, as: UTF8.self)
+        case .written?: Answers.done
+        case .mismatch?, nil: Answers.failed
+        }
+    }
+
+    func request(for order: ClientOrder, _ operation: Int) -> ServiceMessage? {
+        switch order {
+        case .go, .join, .say, .leave: nil
+        case .write(let key, let value):
+            request(key, .set(value: Array((value ?? "\(tag).\(operation)").utf8)))
+        case .read(let key): request(key, nil)
+        }
+    }
+
+    private func request(_ key: String, _ write: RegisterOperation?) -> ServiceMessage {
+        guard let write else { return ServiceMessage(Registers.self, key, query: Nothing()) }
+        return ServiceMessage(Registers.self, key, command: write)
+    }
+
+    mutating func accept(
+        _ answer: ServiceMessage, to request: ServiceMessage, isQuiescing: Bool
+    ) -> Bool {
+        let write = request.command(to: Registers.self)
+        let version: UInt64
+        switch (answer.answer(of: Registers.self), write) {
+        case (.value(let content)?, nil), (.mismatch(let content)?, .compareAndSet?):
+            version = content.version
+        case (.written(let written)?, .some): version = written
+        case (.value?, _), (.mismatch?, _), (.written?, _), (nil, _): return false
+        }
+        if let index = keys.firstIndex(of: request.key) { versions[index] = version }
+        guard isQuiescing else { return true }
+        switch (goal, write) {
+        case (.set, .set): goal = .compareAndSet
+        case (.compareAndSet, .compareAndSet): goal = .read
+        case (.read, nil): goal = .done
+        case (.set, _), (.compareAndSet, _), (.read, _), (.done, _): break
+        }
+        return true
+    }
+}

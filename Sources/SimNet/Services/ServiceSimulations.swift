@@ -1,0 +1,19 @@
+/// The workload and checker of each service. A new service needs an entry here.
+///
+/// The first entry also executes the `read` and `write` orders of scenarios.
+package let serviceSimulations = [
+    ServiceSimulation(Registers.number, RegisterWorkload.self) { LinearizabilityChecker() },
+    ServiceSimulation(Locks.number, LockWorkload.self) { LockChecker() },
+    ServiceSimulation(Queues.number, QueueWorkload.self) { QueueChecker() },
+    ServiceSimulation(Cache.number, CacheWorkload.self) { CacheChecker() },
+    ServiceSimulation(0, minVersion: Cache.since, BatchWorkload.self) { BatchAtomicityChecker() },
+    ServiceSimulation(Members.number, speaksHTTP: false, MembershipWorkload.self) {
+        MembershipChecker()
+    },
+]
+
+/// The checkers of all services, plus two without a `ServiceWorkload`. Images are uploaded by
+/// `ImageClient`.
+package func makeServiceCheckers() -> [any ServiceChecker] {
+    serviceSimulations.map { $0.makeChecker() } + [ImageChecker(), WaiterChecker()]
+}

@@ -1,0 +1,54 @@
+/// A message between a conversation and its node. In a real node, they may run on different
+/// threads.
+enum ConversationMessage: Sendable {
+    case toNode(NodeEvent)
+    case toConversation(ConnectionID, ConversationEvent)
+}
+
+// These messages usually arrive immediately. Sometimes a whole batch is late, so that messages of
+// the two sides cross.
+extension World {
+    /// Delivers a message now, or with the host's next batch.
+    mutating func post(_ message: ConversationMessage, _ host: Int) {
+        if hosts[host].lateBatch == nil {
+            guard phase == .chaos, !options.ablation.excludes(.lateBatch),
+                lateBatchStream.chance(1, in: 24)
+            else { return dispatch(message, host) }
+            statistics.count(.lateBatch)
+            hosts[host].lateBatch = []
+            scheduleBatch(host)
+        }
+        hosts[host].lateBatch?.append(message)
+    }
+
+    private mutating func scheduleBatch(_ host: Int) {
+        let delay = lateBatchStream.interval(from: .microseconds(10), to: .milliseconds(5))
+        push(.messageBatch, after: delay, host: host, epoch: hosts[host].processEpoch)
+    }
+
+    /// Delivers the late batch. Messages that it causes go into the next batch, which preserves
+    /// their order.
+    mutating func onMessageBatch(_ host: Int) {
+        let processEpoch = hosts[host].processEpoch
+        for message in exchange(&hosts[host].lateBatch, with: []) ?? []
+        where hosts[host].processEpoch == processEpoch && verdict == nil {
+            dispatch(message, host)
+        }
+        if hosts[host].lateBatch?.isEmpty == false {
+            scheduleBatch(host)
+        } else {
+            hosts[host].lateBatch = nil
+        }
+    }
+
+    private mutating func dispatch(_ message: ConversationMessage, _ host: Int) {
+        switch message {
+        case .toNode(let event):
+            deliver(host, event)
+            if case .request(let connection, let request) = event {
+                tryUnauthorized(request, of: Int(connection.slot), host)
+            }
+        case .toConversation(let connection, let event): stepHTTP(connection, host, event)
+        }
+    }
+}

@@ -1,0 +1,150 @@
+import Console
+import EdgeCodecs
+import Glibc
+import LiveNet
+import Protocols
+import TerminalClient
+
+/// The access token that `parley` sends with every request.
+///
+/// It is looked up anew each time: `parley lock run` may outlive a token, and another program may
+/// write a new one to the file.
+struct ClientToken {
+    let text: String
+    /// Where the token was found, for error messages.
+    let source: String
+
+    /// The lifetime of a locally signed token.
+    private static let lifetime = Interval.seconds(300)
+
+    static let usage = """
+        Each command sends the first token that it finds:
+          1. PARLEY_ACCESS: a token, or a file as /PATH or @PATH
+          2. the file ~/.config/parley/access
+          3. a token signed with the CLUSTER_KEY from the environment, CONFIG_FILE, .parley/key (make up) or
+             /etc/parley/parley.env; sent only to this machine and the nodes in PEERS and PARLEY_HTTP_NODES
+        """
+
+    /// The token to send to `host`, if any. A locally signed token allows everything, so it goes
+    /// only to this machine and to the cluster's own nodes.
+    static func find(for host: String) throws(UsageError) -> ClientToken? {
+        if let configured = variable("PARLEY_ACCESS").map(SettingValue.trimmed) {
+            guard configured.hasPrefix("/") || configured.hasPrefix("@") else {
+                return try ClientToken(configured, from: "PARLEY_ACCESS")
+            }
+            return try ClientToken(
+                file: configured.hasPrefix("@") ? String(configured.dropFirst()) : configured)
+        }
+        if let home = variable("HOME") {
+            let path = home + "/.config/parley/access"
+            if access(path, F_OK) == 0 { return try ClientToken(file: path) }
+        }
+        guard let (key, hosts) = try cluster(), hosts.contains(host) else { return nil }
+        let expiry = WallTime(milliseconds: WallTime.now.milliseconds + lifetime.milliseconds)
+        let token = AccessKeys.token(
+            issuer: "parley", user: operatorName, write: [Scope("*")!], issued: .now,
+            expires: expiry,
+            cluster: key)
+        return try ClientToken(token, from: "the CLUSTER_KEY of this machine")
+    }
+
+    private init(file path: String) throws(UsageError) {
+        try self.init(Files.text(of: path), from: path)
+    }
+
+    private init(_ text: String, from source: String) throws(UsageError) {
+        do { self.text = try PastedText.token(text) } catch {
+            throw UsageError("\(source) \(error)")
+        }
+        self.source = source
+    }
+
+    /// `login@host`, which identifies the operator in the nodes' logs. The host name keeps it
+    /// distinct from ordinary users: revoking ann's token must not lock her out as an
+    /// administrator.
+    private static var operatorName: String {
+        var host = [CChar](repeating: 0, count: 256)
+        gethostname(&host, host.count - 1)
+        let user = getpwuid(getuid()).map { String(cString: $0.pointee.pw_name) }
+        let login = variable("SUDO_USER") ?? user ?? "user\(getuid())"
+        return "\(login)@\(host.withUnsafeBufferPointer { String(cString: $0.baseAddress!) })"
+    }
+
+    /// The cluster key, if this machine has it.
+    static func clusterKey() throws(UsageError) -> EncryptionKey? { try cluster()?.key }
+
+    private static func cluster() throws(UsageError) -> (key: EncryptionKey, hosts: Set<String>)? {
+        func credentials(
+            _ environment: [String: String]
+        ) throws(SettingError) -> (key: EncryptionKey, hosts: Set<String>)? {
+            guard let key = try NodeSettings.clusterKey(in: environment) else { return nil }
+            let configured = NodeAddresses.list(NodeClient.environmentNodes ?? "")
+                .compactMap { NodeAddresses.http($0).flatMap { Endpoint($0.authority) } }
+            let members = (try? NodeSettings.peers(in: environment)) ?? []
+            let loopback = ["127.0.0.1", "::1", "localhost"]
+            return (key, Set((configured + members).map(\.host) + loopback))
+        }
+        let environment = Setting.environment
+        do {
+            if let cluster = try credentials(environment) { return cluster }
+        } catch {
+            // Without CLUSTER_KEY, ignore the error: CONFIG_FILE may belong to another program.
+            if environment["CLUSTER_KEY"] != nil { throw UsageError("\(error)") }
+        }
+        var sources: [[String: String]] = []
+        if let key = try? Files.text(of: ".parley/key") { sources.append(["CLUSTER_KEY": key]) }
+        if let serverVariables { sources.append(serverVariables) }
+        for source in sources {
+            if let cluster = try? credentials(source) { return cluster }
+        }
+        return nil
+    }
+
+    /// The settings of the nodes on this machine; nil if the file is missing or unreadable.
+    static var serverVariables: [String: String]? {
+        try? EnvironmentFile(path: "/etc/parley/parley.env").variables
+    }
+
+    /// An environment variable. An empty one counts as unset.
+    private static func variable(_ name: String) -> String? {
+        getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+    }
+}
+
+/// A node refused a request because the token is missing, invalid or insufficient.
+struct AccessRefusal: Error, CustomStringConvertible {
+    /// The message for a node that requires a token when none was sent.
+    static let noToken =
+        "this node requires a token: set PARLEY_ACCESS, or run this on one of the cluster's servers"
+
+    let response: HTTPResponse
+    let description: String
+
+    /// Returns nil unless the response is an authentication or authorization failure.
+    init?(_ response: HTTPResponse, to token: ClientToken?) {
+        switch (response.status.code, token) {
+        case (401, nil): description = Self.noToken
+        case (401, let token?):
+            description = "the node refuses the token from \(token.source): \(response.detail)"
+        case (403, let token?):
+            description = "the token from \(token.source) does not allow this: \(response.detail)"
+        default: return nil
+        }
+        self.response = response
+    }
+}
+
+extension HTTPClient {
+    /// Sends a request with the user's token. Throws `AccessRefusal` if the node denies access.
+    func requestWithToken(
+        _ method: String, _ path: String, _ headers: HTTPFields = [:], _ body: [UInt8] = [],
+        within timeout: Interval
+    ) throws -> HTTPResponse {
+        let token = try ClientToken.find(for: endpoint.host)
+        var headers = headers
+        if let token { headers.append("Authorization", "Bearer \(token.text)") }
+        let response = try request(method, path, headers, body, within: timeout)
+        if let refusal = AccessRefusal(response, to: token) { throw refusal }
+        return response
+    }
+}

@@ -1,0 +1,288 @@
+import Console
+import EdgeCodecs
+import Glibc
+import LiveNet
+import Protocols
+
+/// The checks of `parley doctor`: queries the nodes and diagnoses their responses.
+struct ClusterDiagnostics {
+    private struct Node {
+        let address: String
+        let report: NodeReport
+        /// How far its clock is ahead of this machine's, in milliseconds.
+        let clockOffset: Int64
+        /// True if anyone who can reach the node can read and change everything.
+        let isOpenToOthers: Bool
+
+        var name: String { report.name ?? address }
+        var members: [String] { report.names("members") }
+        var connected: [String] { report.names("connected") }
+        var cluster: String { report.cluster ?? "" }
+        var newest: Int64 { report.number("newest_version") ?? 0 }
+        var applied: Int64 { report.number("applied_index") ?? 0 }
+        /// The number of committed entries that the node has not applied.
+        var applyLag: Int64 { (report.number("commit_index") ?? 0) - applied }
+    }
+
+    let report: DoctorCommand.Report
+    private var nodes: [Node] = []
+    /// The count and total duration of each node's log syncs since it started.
+    private var disks: [(name: String, server: HTTPClient, count: Int64, seconds: Double)] = []
+
+    init(_ report: DoctorCommand.Report) { self.report = report }
+
+    mutating func run(_ servers: [HTTPClient]) {
+        for server in servers { checkNode(server) }
+        guard !nodes.isEmpty else { return }
+        checkDisks()
+        checkAccess()
+        checkQuorum()
+        checkLinks()
+        checkDifferences()
+    }
+
+    // MARK: Per-node checks
+
+    private func wallMilliseconds() -> Int64 {
+        var now = timespec()
+        clock_gettime(CLOCK_REALTIME, &now)
+        return Int64(now.tv_sec) * 1_000 + Int64(now.tv_nsec) / 1_000_000
+    }
+
+    private mutating func checkNode(_ server: HTTPClient) {
+        let address = "\(server.endpoint)"
+        let node: Node
+        do {
+            let before = wallMilliseconds()
+            let response = try server.requestWithToken("GET", "/cluster", within: .seconds(2))
+            let after = wallMilliseconds()
+            let report = try NodeReport(response)
+            let clockOffset = (report.number("time") ?? after) - (before + after) / 2
+            // With `watch`, a node only logs what it would refuse. Older nodes omit the field.
+            let isOpen = ["open", "watch"].contains(report.text("access"))
+            node = Node(
+                address: address, report: report, clockOffset: clockOffset,
+                isOpenToOthers: isOpen && isReachable(server.endpoint))
+        } catch let refusal as AccessRefusal {
+            report.bad(
+                "\(address): \(refusal)",
+                "On one of the cluster's servers, create a token with parley access token and --read 'node*:'."
+            )
+            return
+        } catch {
+            report.bad(
+                "no response from \(address): \((error as? HTTPClient.Failure)?.reason ?? "\(error)")",
+                "Check that the node is running, and read the last line of its log. If it is running, a firewall "
+                    + "may be blocking this machine.")
+            return
+        }
+        nodes.append(node)
+        guard let ready = try? server.request("GET", "/ready", within: .seconds(2)) else { return }
+        if ready.status == .ok {
+            report.ok("\(node.name) at \(address) is ready as \(node.report.role)")
+        } else {
+            report.bad("\(node.name) at \(address) is not ready", ready.detail)
+        }
+        let reader = JSONReader()
+        guard let metrics = try? server.requestWithToken("GET", "/metrics", within: .seconds(2)),
+            (try? reader.parse(metrics.body)) != nil
+        else { return }
+        let (count, seconds) = syncTotals(reader)
+        disks.append((node.name, server, count, seconds))
+        checkMetrics(node.name, reader)
+    }
+
+    /// True if other machines can connect: the address is not loopback, or `/proc/net/tcp` shows
+    /// the same port listening on another address.
+    private func isReachable(_ endpoint: Endpoint) -> Bool {
+        guard endpoint.isLoopback else { return true }
+        return ["/proc/net/tcp", "/proc/net/tcp6"].contains { path in
+            let lines = String(decoding: Files.contents(of: path) ?? [], as: UTF8.self)
+                .split(separator: "\n")
+            return lines.contains { line in
+                // `0: 0100007F:1F41 00000000:0000 0A ...`: local address, remote address, state (0A
+                // is LISTEN).
+                let columns = line.split(separator: " ")
+                let localAddress = columns.count > 3 ? columns[1].split(separator: ":") : []
+                guard localAddress.count == 2, columns[3] == "0A" else { return false }
+                let isLocal =
+                    localAddress[0].hasSuffix("7F")
+                    || localAddress[0] == "00000000000000000000000001000000"
+                return !isLocal && UInt16(localAddress[1], radix: 16) == endpoint.port
+            }
+        }
+    }
+
+    private func syncTotals(_ metrics: JSONReader) -> (count: Int64, seconds: Double) {
+        (
+            metrics.int64("log_sync_seconds", "count") ?? 0,
+            metrics.double("log_sync_seconds", "sum") ?? 0
+        )
+    }
+
+    /// A disk that was fast for weeks may be slow now, so this prefers the syncs of the last two
+    /// seconds if there were enough of them.
+    private func checkDisks() {
+        sleep(2)
+        for disk in disks {
+            let reader = JSONReader()
+            guard
+                let metrics = try? disk.server.requestWithToken(
+                    "GET", "/metrics", within: .seconds(2)),
+                (try? reader.parse(metrics.body)) != nil
+            else { continue }
+            let later = syncTotals(reader)
+            let new = (count: later.count - disk.count, seconds: later.seconds - disk.seconds)
+            // A slow disk completes only a few syncs in that time.
+            let isEnough = new.count >= 5 || new.count > 0 && new.seconds >= 0.5
+            let (count, seconds) = isEnough ? new : later
+            if count > 0, seconds / Double(count) > 0.02 {
+                report.warn(
+                    "\(disk.name)'s disk takes \(Int64(seconds / Double(count) * 1_000)) ms per write",
+                    "Every write waits for the second-fastest disk. Use a local SSD.")
+            }
+        }
+    }
+
+    private func checkMetrics(_ name: String, _ metrics: JSONReader) {
+        let (size, limit) = (
+            metrics.int64("state_bytes") ?? 0, metrics.int64("state_limit_bytes") ?? .max
+        )
+        let exhausted = checkPools(name, metrics)
+        if size > limit / 5 * 4, !exhausted.contains("state") {
+            report.warn(
+                "the state uses \(size >> 20) MB of the \(limit >> 20) MB that \(name) allows",
+                "Writes are refused at the limit: delete data, or raise STATE_LIMIT on all nodes."
+            )
+        }
+        if metrics.int64("connections_refused_total") ?? 0 > 0 {
+            report.warn(
+                "\(name) has refused clients",
+                "The limit on open files is too low: raise ulimit -n.")
+        }
+    }
+
+    /// Warns of the shared resources that are nearly exhausted, and returns their names.
+    private func checkPools(_ node: String, _ metrics: JSONReader) -> [String] {
+        var exhausted: [String] = []
+        metrics.forEach("pools") {
+            guard metrics.bool("nearly_exhausted") == true, let pool = metrics.string("name"),
+                let used = metrics.double("used"), let limit = metrics.double("limit"), limit > 0
+            else { return true }
+            exhausted.append(pool)
+            let caller = metrics.string("caller")
+            report.warn(
+                "the pool \(pool) is \(Int(used / limit * 100)) % full at \(node)"
+                    + (caller.map { "; \($0) holds the most" } ?? ""),
+                (Self.remedies[pool] ?? "")
+                    + (caller == nil ? "" : " To block a caller, use parley access revoke."))
+            return true
+        }
+        return exhausted
+    }
+
+    private static let remedies = [
+        "state": "Delete data, or raise STATE_LIMIT on all nodes.",
+        "idempotency_keys": "Keys expire after ten minutes. The current libraries need only a few.",
+        "waiting_requests": "Reduce the number of waiting requests, or spread them over the nodes.",
+        "client_memory": "Find the clients that do not read, or raise CLIENT_MEMORY.",
+        "connections": "Set CALLER_CONNECTIONS, or raise ulimit -n.",
+        "image_quota": "Delete images or unfinished uploads, or raise IMAGE_QUOTA on all nodes.",
+        "rooms": "Delete rooms, or raise ROOM_LIMIT on all nodes.",
+    ]
+
+    // MARK: Cluster-wide checks
+
+    private func checkAccess() {
+        let open = nodes.filter(\.isOpenToOthers).map(\.name).joined(separator: ", ")
+        if !open.isEmpty { report.warnAboutOpenAccess(to: open) }
+    }
+
+    private func checkQuorum() {
+        // The node with the highest applied index has the most recent membership.
+        guard let mostRecent = nodes.max(by: { $0.applied < $1.applied }) else { return }
+        let members = mostRecent.members
+        let reachable = members.filter { name in
+            nodes.contains { $0.name == name || $0.connected.contains(name) }
+        }
+        let unreachable = members.filter { !reachable.contains($0) }.joined(separator: ", ")
+        let majority = members.count / 2 + 1
+        if reachable.count < majority {
+            report.bad(
+                "\(reachable.count) of \(members.count) members are up: writes are unavailable",
+                "Start \(unreachable).")
+        } else if reachable.count < members.count {
+            report.warn(
+                "\(reachable.count) of \(members.count) members are up"
+                    + (reachable.count == majority
+                        ? ": one more failure would make writes unavailable" : ""),
+                "Start \(unreachable) or, if it is permanently lost, run: parley cluster remove \(unreachable)."
+            )
+        } else if members.count == 1 {
+            report.warn(
+                "the cluster has one member", "Its disk is the only copy: add two more nodes.")
+        } else {
+            report.ok("all \(members.count) members are up")
+        }
+        for (name, count) in mostRecent.report.missingImages {
+            report.warn(
+                "images missing at \(name): \(count)",
+                "It is fetching them from its peers. Do not replace another disk until it has them."
+            )
+        }
+        for name in mostRecent.report.names("newcomers") {
+            report.warn("\(name) asks to join", NodeID(name: name)?.joinCommand ?? "")
+        }
+    }
+
+    private func checkLinks() {
+        for node in nodes {
+            for other in nodes
+            where other.name != node.name && node.members.contains(other.name)
+                && !node.connected.contains(other.name) && other.cluster == node.cluster
+            {
+                report.bad(
+                    "\(node.name) cannot reach \(other.name)",
+                    "\(node.name)'s log gives the reason after 'link down': a different CLUSTER_KEY, a wrong address in "
+                        + "PEERS, or a firewall that blocks port 7000.")
+            }
+        }
+    }
+
+    private func checkDifferences() {
+        let clusters = Set(nodes.map(\.cluster).filter { !$0.isEmpty })
+        if clusters.count > 1 {
+            report.bad(
+                "these nodes belong to \(clusters.count) clusters",
+                "They were started separately. Keep one cluster, and restart the other nodes with empty data directories and "
+                    + "the PEERS of its nodes.")
+        }
+        let leaders = Set(nodes.compactMap(\.report.leader)).sorted()
+        if leaders.count > 1, clusters.count < 2 {
+            report.warn(
+                "the nodes disagree about the leader: \(leaders.joined(separator: ", "))",
+                "This is normal for a second after an election. If it persists, check the links.")
+        }
+        let offsets = nodes.map(\.clockOffset)
+        if let first = offsets.min(), let last = offsets.max(), last - first > 1_000 {
+            report.warn(
+                "the clocks of the nodes differ by \((last - first) / 1_000) s",
+                "Nothing breaks, but message timestamps jump: run chrony or systemd-timesyncd on all machines."
+            )
+        }
+        let clusterVersion = nodes.compactMap { $0.report.number("cluster_version") }.max() ?? 0
+        if let oldest = nodes.map(\.newest).min(),
+            let newest = nodes.map(\.newest).max(), oldest < newest, clusterVersion > 0
+        {
+            let old = nodes.filter { $0.newest < newest }.map(\.name).joined(separator: ", ")
+            report.warn(
+                "\(old) runs an older version",
+                "New features are enabled once all nodes have been upgraded.")
+        }
+        for node in nodes where node.applyLag > 10_000 {
+            report.warn(
+                "\(node.name) is \(node.applyLag) entries behind",
+                "It should catch up by itself; if it does not, its disk or CPU is too slow.")
+        }
+    }
+}

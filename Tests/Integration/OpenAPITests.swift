@@ -1,0 +1,85 @@
+import Testing
+
+extension Live {
+    @Suite("OpenAPI description")
+    struct OpenAPITests {
+        /// Skips the check with a message if PyPI cannot be reached.
+        private static let check = """
+            tools=$1/.parley/openapi
+            if [ ! -x "$tools/bin/openapi-spec-validator" ]; then
+                { python3 -m venv "$tools" && "$tools/bin/pip" install openapi-spec-validator; } >"$2.log" 2>&1 ||
+                    { echo "skipped: openapi-spec-validator cannot be installed from PyPI"; exit 0; }
+            fi
+            "$tools/bin/openapi-spec-validator" "$2" && exec "$tools/bin/python" -c "$3" "$2" "$4"
+            """
+
+        /// Sends requests, and validates them and their responses against the description.
+        private static let exchanges = #"""
+            import http.client, json, sys, urllib.parse
+            import jsonschema, yaml
+
+            api = yaml.safe_load(open(sys.argv[1]))
+            assert api["components"]["securitySchemes"]["bearer"]["scheme"] == "bearer"
+            assert {"bearer": []} in api["security"] and api["paths"]["/ready"]["get"]["security"] == []
+            calls = {call["operationId"]: (method.upper(), path, call)
+                     for path, methods in api["paths"].items() for method, call in methods.items()}
+
+            def fits(value, content):
+                schema = {**next(iter(content.values()))["schema"], "components": api["components"]}
+                return jsonschema.Draft202012Validator(schema).is_valid(value)
+
+            def ask(name, body=None, **query):
+                method, path, call = calls[name]
+                for parameter in call.get("parameters", []):
+                    if parameter["in"] == "path":
+                        path = path.replace("{%s}" % parameter["name"], "a")
+                    elif parameter["name"] in query:
+                        jsonschema.validate(query[parameter["name"]], parameter["schema"])
+                connection = http.client.HTTPConnection("127.0.0.1", int(sys.argv[2]))
+                connection.request(method, path + "?" + urllib.parse.urlencode(query),
+                                   None if body is None else json.dumps(body))
+                response = connection.getresponse()
+                if body is not None:
+                    assert fits(body, call["requestBody"]["content"]) == (response.status != 400), (name, body)
+                answer = json.load(response)
+                form = call["responses"][str(response.status)]
+                if "$ref" in form:
+                    form = api["components"]["responses"][form["$ref"].split("/")[-1]]
+                assert fits(answer, form["content"]), (name, answer)
+                return answer
+
+            for name in ["register.set", "cache.set", "queue.ack", "batch"]:
+                ask(name, {})
+            ask("register.set", {"value": "red"}), ask("register.get")
+            for data in [7, None, ["a"], {"b": 1}]:
+                ask("cache.set", {"data": data}, ttl=60.5), ask("cache.get")
+                ask("queue.send", {"other": data}, priority=9, attempts=2)
+            ask("cache.delete"), ask("cache.get")
+            token = ask("lock.acquire", ttl=60, lock_type="exclusive")["token"]
+            ask("lock.acquire"), ask("lock.renew", token=token), ask("lock.release", token=token)
+            ask("queue.ack", {"receipt": ask("queue.take", wait=0.5)["receipt"]})
+            ask("queue.receive", ack="auto"), ask("queue.receive", max=5)
+            ask("batch", {"operations": [{"method": "POST", "path": "/cache/a", "body": {"data": 1}}]})
+            ask("access.revoke", issued_before="now"), ask("access.list")
+            """#
+
+        @Test(
+            "/openapi.yaml passes a public validator, and real requests and responses conform to it"
+        )
+        func isValid() throws {
+            let cluster = try Cluster(1)
+            let file = cluster.directory.path + "/openapi.yaml"
+            let answer = try HTTPAnswer.get(cluster.nodes[0].ports.http, "/openapi.yaml")
+            try write(answer.body, to: file)
+            let (end, output) = try runToEnd(
+                "/bin/bash",
+                [
+                    "-c", Self.check, "check", package, file, Self.exchanges,
+                    "\(cluster.nodes[0].ports.http)",
+                ],
+                ["PATH": "/usr/local/bin:/usr/bin:/bin"], within: 120)
+            if output.contains("skipped") { print(output) }
+            #expect(end == .exited(0), "\(output)")
+        }
+    }
+}
