@@ -3,6 +3,8 @@ import LiveNet
 import Protocols
 import Testing
 
+@testable import ParleyCore
+
 /// `Tests/Directories` has a data directory for every format so far, each written by the release
 /// that used it. `1.tgz` has those of all members of a version 1 cluster. CONTRIBUTING explains how
 /// to add one.
