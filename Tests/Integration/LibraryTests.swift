@@ -33,7 +33,7 @@ extension Live {
             }
         }
 
-        @Test("everything in Tests/Promises/API.txt is still there")
+        @Test("every declaration in Tests/Promises/API.txt still exists")
         func symbols() throws {
             let (end, output) = try run("python3 '\(package)/scripts/api' check")
             #expect(end == .exited(0), "\(output)")

@@ -60,7 +60,7 @@ final class ChildProcess {
         if !hasExited { _ = Glibc.kill(id, number) }
     }
 
-    /// `kill -9`, and waits until the process is gone.
+    /// Sends SIGKILL and reaps the process.
     func kill() {
         guard !hasExited else { return }
         _ = Glibc.kill(id, SIGKILL)
@@ -72,7 +72,7 @@ final class ChildProcess {
         return end != nil
     }
 
-    /// Waits until the process ends by itself.
+    /// Waits until the process exits.
     func waitForExit(within seconds: Double = 30) throws -> ProcessEnd {
         try eventually("process \(id) ends", within: seconds) { hasExited }
         return end!
@@ -99,7 +99,7 @@ final class ChildProcess {
     }
 }
 
-/// Runs a program until it ends by itself, and returns what it has printed, including errors.
+/// Runs a program to completion, and returns its combined standard output and standard error.
 func runToEnd(
     _ path: String, _ arguments: [String], _ environment: [String: String] = [:],
     within seconds: Double = 30

@@ -1,13 +1,13 @@
 import Glibc
 
-/// A cluster of processes, with its data in a temporary directory. All is removed after the test.
+/// A cluster of processes, with its data in a temporary directory. Both are removed after the test.
 final class Cluster {
     static let key = String(repeating: "5a", count: 32)
 
     let directory = TemporaryDirectory()
     let nodes: [NodeProcess]
 
-    /// Starts nodes and waits until all of them serve; one node alone has no member list.
+    /// Starts the nodes and waits until they are ready. A single node gets no member list.
     init(_ count: Int = 3, starts: Bool = true) throws {
         let path = directory.path
         let ports = (0..<count).map { _ in NodeProcess.Ports() }
@@ -41,14 +41,13 @@ final class Cluster {
         for node in nodes { try node.waitUntilReady() }
     }
 
-    /// Kills all nodes with `kill -9`.
     func killAll() {
         for node in nodes { node.kill() }
     }
 
     var running: [NodeProcess] { nodes.filter(\.isRunning) }
 
-    /// The node that leads, once there is one on which all running nodes agree.
+    /// Waits until all running nodes agree on a leader, and returns it.
     func leader(within seconds: Double = 30) throws -> NodeProcess {
         var found: NodeProcess?
         try eventually("there is a leader\n\(logTails)", within: seconds) {
@@ -62,18 +61,16 @@ final class Cluster {
         return found!
     }
 
-    /// A node that does not lead.
     func follower() throws -> NodeProcess {
         let leader = try leader()
         return running.first { $0 !== leader }!
     }
 
-    /// All but one.
     func others(than node: NodeProcess) -> [NodeProcess] { nodes.filter { $0 !== node } }
 
-    /// Waits until all running nodes have applied the same entries to the same state.
+    /// Waits until all running nodes have the same applied index and state digest.
     func waitUntilEqual(within seconds: Double = 30) throws {
-        try eventually("all nodes have applied the same\n\(logTails)", within: seconds) {
+        try eventually("all nodes have the same state\n\(logTails)", within: seconds) {
             let states = running.map(\.status)
             let indices = states.map { $0?["applied_index"] as? Int }
             let digests = states.map { $0?["state_digest"] as? String }

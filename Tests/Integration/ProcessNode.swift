@@ -19,9 +19,9 @@ final class NodeProcess {
 
     let number: Int
     let ports: Ports
-    /// The variables with which it starts; a test may change them between two starts.
+    /// A test may change these between two starts.
     var environment: [String: String]
-    /// The most files that the process may have open; `nil`: as many as the tests.
+    /// The process's limit of open files; `nil` inherits that of the tests.
     var openFiles: Int?
     private(set) var process: ChildProcess?
     private let log: String
@@ -40,7 +40,7 @@ final class NodeProcess {
             "RATE_LIMIT": "0",
         ]
         environment["PEERS"] = peers
-        // Clusters have both kinds of nodes, unless the tests are run with THREADS.
+        // Clusters mix single-threaded and multi-threaded nodes, unless THREADS is set.
         environment["THREADS"] =
             getenv("THREADS").map { String(cString: $0) } ?? (number == 2 ? "1" : "3")
     }
@@ -64,7 +64,7 @@ final class NodeProcess {
         }
     }
 
-    /// Starts it and waits until it serves.
+    /// Starts the node and waits until it is ready.
     func startAndServe() throws {
         try start()
         try waitUntilReady()
@@ -72,7 +72,7 @@ final class NodeProcess {
 
     func kill() { process?.kill() }
 
-    /// Sends SIGTERM and waits for the end.
+    /// Sends a signal and waits for the process to exit.
     @discardableResult
     func terminate(_ signal: Int32 = SIGTERM) throws -> ProcessEnd {
         guard let process else { throw LiveFailure("\(name) was never started") }
@@ -93,7 +93,7 @@ final class NodeProcess {
 
     func logged(_ text: String) -> Bool { output.contains(text) }
 
-    /// The lines of the latest start that are errors.
+    /// The error lines since the latest start.
     var errors: [String] {
         output.split(separator: "\n").filter { $0.contains(" ERROR ") }.map(String.init)
     }
@@ -105,7 +105,7 @@ final class NodeProcess {
 
     // MARK: Status
 
-    /// `/cluster`; `nil` when it does not answer.
+    /// The response to `GET /cluster`; `nil` if the node does not respond.
     var status: [String: Any]? {
         guard isRunning, let answer = try? HTTPAnswer.get(ports.http, "/cluster") else {
             return nil
@@ -117,7 +117,7 @@ final class NodeProcess {
 
     var isLeader: Bool { status?["role"] as? String == "leader" }
 
-    /// Waits until it serves; throws when it ends instead.
+    /// Waits until `/ready` succeeds; throws if the process exits first.
     func waitUntilReady(within seconds: Double = 40) throws {
         try eventually("\(name) is ready\n\(logTail)", within: seconds) {
             guard isRunning else {
@@ -127,7 +127,7 @@ final class NodeProcess {
         }
     }
 
-    /// Waits until a line with this text is in the log of the latest start.
+    /// Waits until the node has logged this text since its latest start.
     func waitForLog(_ text: String, within seconds: Double = 30) throws {
         try eventually("\(name) logs '\(text)'\n\(logTail)", within: seconds) { logged(text) }
     }
@@ -205,7 +205,7 @@ final class NodeProcess {
     }
 }
 
-/// One message of a room.
+/// A chat message.
 struct RoomMessage: Equatable {
     let sequence: Int
     let id: String

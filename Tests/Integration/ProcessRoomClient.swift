@@ -1,21 +1,21 @@
 import Glibc
 
-/// A client that stays in a room whatever happens to its node: it goes to another node, asks for
-/// what it missed with `since`, and repeats what was not acknowledged under the same name.
+/// A client that stays in a room when its node fails: it fails over, requests the messages it
+/// missed with `since`, and resends unacknowledged messages with the same `client_message_id`.
 ///
-/// It never waits; `run` steps many of them together.
+/// It never blocks; `run` steps many of them together.
 final class RoomClient {
     let name: String
     let room: String
-    /// The received messages, in the order in which they came.
+    /// The received messages, in order of arrival.
     private(set) var received: [RoomMessage] = []
     /// The acknowledged messages, in the order of their acknowledgements.
     private(set) var acknowledged: [RoomMessage] = []
-    /// Messages to send. The content is also the client's name for the message.
+    /// Messages to send. The content also serves as the `client_message_id`.
     var queue: [String] = []
     /// Errors that the test must report.
     private(set) var faults: [String] = []
-    /// How often it has joined.
+    /// The number of successful joins.
     private(set) var joins = 0
     private(set) var socket: ChatSocket?
     private(set) var isJoined = false
@@ -27,7 +27,7 @@ final class RoomClient {
     private var responseDeadline: Deadline?
     private let window: Int
 
-    /// At most `window` messages are under way at a time. The member begins at the node at `place`.
+    /// At most `window` messages are in flight at a time. `at:` is the index of the first node.
     init(
         _ name: String, _ room: String, nodes: [NodeProcess], at nodeIndex: Int = 0, window: Int = 4
     ) {
@@ -38,7 +38,6 @@ final class RoomClient {
         self.window = window
     }
 
-    /// The node it talks to.
     var node: NodeProcess { nodes[nodeIndex % nodes.count] }
     var lastSequence: Int { received.last?.sequence ?? 0 }
     var isDone: Bool { queue.isEmpty && unacknowledged.isEmpty }
@@ -49,7 +48,7 @@ final class RoomClient {
         isJoined = false
     }
 
-    /// Does what can be done now.
+    /// Makes progress without blocking.
     func step() {
         guard let socket else { return connect() }
         socket.pump()
@@ -102,7 +101,7 @@ final class RoomClient {
             joins += 1
             responseDeadline = .init(seconds: 3_600)
             if message.data["history_complete"] as? Bool != true {
-                faults.append("\(name): the history has a hole after \(lastSequence)")
+                faults.append("\(name): the history has a gap after \(lastSequence)")
             }
             for content in unacknowledged { sendMessage(content) }
         case "join_room_error": failOver()
@@ -132,10 +131,10 @@ final class RoomClient {
         let clientMessageID = message.text("client_message_id")
         guard let index = unacknowledged.firstIndex(where: { $0.prefix(64) == clientMessageID })
         else {
-            // The answer to the first of two attempts may come after that to the second.
+            // A message that was sent twice may be acknowledged twice.
             let earlier = acknowledged.first { $0.content.prefix(64) == clientMessageID }
             if earlier?.sequence != message.number("sequence_number") {
-                faults.append("\(name): an acknowledgement that does not fit: \(message.data)")
+                faults.append("\(name): unexpected acknowledgement: \(message.data)")
             }
             return
         }
@@ -160,7 +159,7 @@ final class RoomClient {
                         + "acknowledged \($0.acknowledged.count), waiting \($0.unacknowledged.count)"
                 }
                 throw LiveFailure(
-                    "not within \(Int(seconds)) s:\n" + states.joined(separator: "\n") + "\n"
+                    "timed out after \(Int(seconds)) s:\n" + states.joined(separator: "\n") + "\n"
                         + (clients.first?.nodes.map(\.logTail).joined(separator: "\n") ?? ""))
             }
             for client in clients { client.step() }

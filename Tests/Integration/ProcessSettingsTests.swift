@@ -2,7 +2,7 @@ import Glibc
 import Testing
 
 extension Live {
-    @Suite("how a node process says no")
+    @Suite("startup errors and help of parley-node")
     struct ProcessSettings {
         private func run(
             _ arguments: [String], _ environment: [String: String] = [:]
@@ -11,7 +11,7 @@ extension Live {
             return (end, text.split(separator: "\n").map(String.init))
         }
 
-        @Test("bad settings are one line and exit status 2")
+        @Test("a bad setting prints one line and exits with status 2")
         func badSettings() throws {
             let cases: [(arguments: [String], environment: [String: String], word: String)] = [
                 ([], ["NODE_ID": "first"], "NODE_ID=first"),
@@ -30,7 +30,7 @@ extension Live {
             }
         }
 
-        @Test("--help tells of every setting and ends with 0")
+        @Test("--help lists the settings and exits with status 0")
         func help() throws {
             let (end, lines) = try run(["--help"])
             #expect(end == .exited(0))

@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 import Protocols
 
-/// A TCP connection to loopback. All waits have a time limit.
+/// A TCP connection to loopback. All waits have a timeout.
 final class RawSocket {
     private(set) var descriptor: Int32
 
@@ -29,7 +29,7 @@ final class RawSocket {
         descriptor = -1
     }
 
-    /// Cuts the connection with a reset.
+    /// Closes the connection with a TCP reset.
     func reset() {
         var linger = linger(l_onoff: 1, l_linger: 0)
         setsockopt(
@@ -40,7 +40,7 @@ final class RawSocket {
 
     func endSending() { shutdown(descriptor, Int32(SHUT_WR)) }
 
-    /// Sends everything; false if the other side has closed, or has not taken all of it within `seconds`.
+    /// Sends everything; false if the peer has closed, or has not accepted it within `seconds`.
     @discardableResult
     func send(_ bytes: [UInt8], within seconds: Double = 10) -> Bool {
         let deadline = Deadline(seconds: seconds)
@@ -68,7 +68,7 @@ final class RawSocket {
         case end
     }
 
-    /// The received bytes; waits for some for up to `seconds`. A reset counts as the end.
+    /// Waits up to `seconds` for data. A reset counts as the end of the stream.
     func receive(within seconds: Double = 0) -> Received {
         let deadline = Deadline(seconds: seconds)
         var chunk = [UInt8](repeating: 0, count: 1 << 16)
@@ -81,7 +81,7 @@ final class RawSocket {
         }
     }
 
-    /// Everything up to the end; throws when the end does not come in time.
+    /// Reads to the end of the stream; throws on timeout.
     func receiveAll(within seconds: Double = 20) throws -> [UInt8] {
         let deadline = Deadline(seconds: seconds)
         var all: [UInt8] = []
@@ -102,7 +102,7 @@ final class RawSocket {
     }
 }
 
-/// An answer of an HTTP server.
+/// An HTTP response.
 struct HTTPAnswer {
     let status: Int
     let head: String
@@ -114,7 +114,7 @@ struct HTTPAnswer {
         return object as? [String: Any] ?? [:]
     }
 
-    /// Reads a whole answer; `nil` if the bytes are not one.
+    /// Parses a complete response; `nil` if the bytes are malformed.
     init?(_ bytes: [UInt8]) {
         guard let end = bytes.firstRange(of: Array("\r\n\r\n".utf8)) else { return nil }
         let text = String(decoding: bytes[..<end.lowerBound], as: UTF8.self)
@@ -135,7 +135,7 @@ struct HTTPAnswer {
         let bytes = try socket.receiveAll(within: seconds)
         guard let answer = HTTPAnswer(bytes) else {
             throw LiveFailure(
-                "no HTTP answer but \(String(decoding: bytes.prefix(200), as: UTF8.self))")
+                "not an HTTP response: \(String(decoding: bytes.prefix(200), as: UTF8.self))")
         }
         return answer
     }
@@ -152,7 +152,7 @@ struct HTTPAnswer {
     }
 }
 
-/// Asks a node over HTTP, with JSON in the body.
+/// Sends an HTTP request with a JSON body to a node.
 func sendRequest(
     _ method: String, _ node: NodeProcess, _ target: String, _ body: String = "",
     _ field: String = ""
@@ -185,7 +185,7 @@ struct WireMessage {
 /// A WebSocket client of the chat protocol.
 final class ChatSocket {
     let socket: RawSocket
-    /// Received messages that no call has taken yet.
+    /// Received messages that have not been consumed yet.
     var inbox: [WireMessage] = []
     /// The code of the received close frame; 1006 if the connection ended without one.
     private(set) var closeCode: Int?
@@ -194,7 +194,7 @@ final class ChatSocket {
     private var parser = WebSocketParser(role: .client, maximumMessageBytes: 1 << 20)
     private var mask: UInt32 = 0x1B2C_3D4E
 
-    /// Connects and asks for the upgrade, with further `fields`; `pump` or any wait does the rest.
+    /// Connects and sends the upgrade request with extra `fields`. `pump` completes the handshake.
     init(port: UInt16, receiveBuffer: Int32? = nil, fields: String = "") throws {
         socket = try RawSocket(port: port, receiveBuffer: receiveBuffer)
         let request = WebSocketHandshake.request(
@@ -204,7 +204,7 @@ final class ChatSocket {
 
     var isClosed: Bool { closeCode != nil }
 
-    /// Reads what has arrived; waits for something for up to `seconds`.
+    /// Processes received data, waiting up to `seconds` for some.
     func pump(within seconds: Double = 0) {
         guard !isClosed else { return }
         switch socket.receive(within: seconds) {
@@ -306,7 +306,7 @@ final class ChatSocket {
         }
     }
 
-    /// The code with which the other side closes; 1006 for a cut.
+    /// The peer's close code; 1006 if the connection ends without a close frame.
     func waitForClose(within seconds: Double = 20) throws -> Int {
         let deadline = Deadline(seconds: seconds)
         while !isClosed {
@@ -318,7 +318,7 @@ final class ChatSocket {
         return closeCode!
     }
 
-    /// Sends a request and returns the first answer of these types.
+    /// Sends a request and returns the first response of these types.
     func request(
         _ type: String, _ data: [String: Any]? = nil, for types: String...,
         within seconds: Double = 20

@@ -7,14 +7,14 @@ import Testing
 @Suite("live processes", .serialized)
 enum Live {}
 
-/// One line that says what a test has waited for in vain, or what the machine has refused.
+/// A wait that timed out, or a system call that failed.
 struct LiveFailure: Error, CustomStringConvertible {
     let description: String
 
     init(_ description: String) { self.description = description }
 }
 
-/// A time limit on the monotonic clock.
+/// A deadline on the monotonic clock.
 struct Deadline: Sendable {
     private let end: UInt64
 
@@ -28,14 +28,14 @@ struct Deadline: Sendable {
 
     var hasPassed: Bool { Deadline.now >= end }
 
-    /// The time that is left, for `poll`.
+    /// The remaining time, for `poll`.
     var milliseconds: Int32 {
         let now = Deadline.now
         return now >= end ? 0 : Int32(min((end - now) / 1_000_000 + 1, 1_000_000))
     }
 }
 
-/// Checks a condition repeatedly until it holds; throws if it does not hold in time.
+/// Polls a condition until it holds; throws on timeout.
 func eventually(
     _ what: @autoclosure () -> String, within seconds: Double = 30,
     _ condition: () throws -> Bool
@@ -43,7 +43,7 @@ func eventually(
     let deadline = Deadline(seconds: seconds)
     while !(try condition()) {
         guard !deadline.hasPassed else {
-            throw LiveFailure("not within \(Int(seconds)) s: \(what())")
+            throw LiveFailure("timed out after \(Int(seconds)) s: \(what())")
         }
         usleep(10_000)
     }
@@ -101,7 +101,6 @@ func withLoopback(
     }
 }
 
-/// The directory of the package.
 let package = #filePath.split(separator: "/").dropLast(3).map { "/\($0)" }.joined()
 /// The directory of the Python programs that talk to nodes, ending in a slash.
 let peerPrograms = package + "/Tests/Integration/peers/"
@@ -116,12 +115,12 @@ func program(_ name: String) throws -> String {
     if let override = getenv("PARLEY_BIN_DIR") { directory = String(cString: override) }
     let file = directory + "/" + name
     guard access(file, X_OK) == 0 else {
-        throw LiveFailure("\(file) is not there: build the package, or set PARLEY_BIN_DIR")
+        throw LiveFailure("\(file) is missing: build the package, or set PARLEY_BIN_DIR")
     }
     return file
 }
 
-/// The content of a file; empty when there is none.
+/// The contents of a file; empty if it does not exist.
 func contents(of path: String) -> [UInt8] {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return [] }
@@ -135,7 +134,7 @@ func contents(of path: String) -> [UInt8] {
     }
 }
 
-/// Writes bytes into a file at an offset; without one it replaces the content.
+/// Writes bytes to a file at `offset`. Without an offset, replaces the contents.
 func write(_ bytes: [UInt8], to path: String, at offset: Int? = nil) throws {
     let flags = O_WRONLY | O_CREAT | O_CLOEXEC | (offset == nil ? O_TRUNC : 0)
     let descriptor = open(path, flags, 0o640)
@@ -146,7 +145,7 @@ func write(_ bytes: [UInt8], to path: String, at offset: Int? = nil) throws {
     }
 }
 
-/// The names in a directory that begin with `prefix`, ascending.
+/// The names in a directory that begin with `prefix`, sorted.
 func names(in path: String, prefix: String) -> [String] {
     Files.names(in: path).filter { $0.hasPrefix(prefix) }
 }
