@@ -16,18 +16,36 @@ final class ChildProcess {
     init(_ path: String, _ arguments: [String], environment: [String: String], output: String)
         throws
     {
-        var actions = posix_spawn_file_actions_t()
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
-        posix_spawn_file_actions_addopen(
-            &actions, 1, output, O_WRONLY | O_CREAT | O_APPEND, 0o640)
-        posix_spawn_file_actions_adddup2(&actions, 1, 2)
-        id = try ChildProcess.spawn(path, arguments, environment, &actions)
+        id = try ChildProcess.spawner.run {
+            var actions = posix_spawn_file_actions_t()
+            posix_spawn_file_actions_init(&actions)
+            defer { posix_spawn_file_actions_destroy(&actions) }
+            posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
+            posix_spawn_file_actions_addopen(
+                &actions, 1, output, O_WRONLY | O_CREAT | O_APPEND, 0o640)
+            posix_spawn_file_actions_adddup2(&actions, 1, 2)
+            return try ChildProcess.spawn(path, arguments, environment, &actions)
+        }
         ProcessGuard.shared.add(id)
     }
 
     deinit { kill() }
+
+    /// A thread with a descriptor table of its own, which holds only the standard streams.
+    ///
+    /// Until it calls `exec`, a child has a copy of each descriptor of the thread that spawned it. A
+    /// concurrent test that closes a listener or a lock file could not open it again in that time.
+    private static let spawner: ThreadPool = {
+        // Swift does not import GNU extensions.
+        typealias CloseRange = @convention(c) (UInt32, UInt32, Int32) -> Int32
+        let pool = ThreadPool(threads: 1)
+        pool.submit {
+            guard let symbol = dlsym(nil, "close_range") else { return }
+            let closeRangeUnshare: Int32 = 2
+            _ = unsafeBitCast(symbol, to: CloseRange.self)(3, .max, closeRangeUnshare)
+        }
+        return pool
+    }()
 
     fileprivate static func spawn(
         _ path: String, _ arguments: [String], _ environment: [String: String],

@@ -3,8 +3,8 @@ import Glibc
 import Synchronization
 import Testing
 
-/// All tests that start real processes. They run one after the other, because they share two cores.
-@Suite("live processes", .serialized)
+/// All tests that start real processes. A few run at a time, so each needs its own ports and files.
+@Suite("live processes", DedicatedThreads())
 enum Live {}
 
 /// A wait that timed out, or a system call that failed.
@@ -49,20 +49,36 @@ func eventually(
     }
 }
 
-/// Free ports on loopback. They are below the range that the kernel uses for outgoing connections, so a
-/// port stays free while its node is down.
+/// Loopback ports that no other test uses, in this process or in another.
+///
+/// A process reserves a block of 100 TCP ports by binding the block's first port for UDP, and hands
+/// out each port once. `clients/tests/ports.py` follows the same rule. The ports are below the
+/// ephemeral range, so a port stays free while its node is down.
 enum FreePorts {
-    private static let next = Mutex<UInt16>(10_000 + UInt16(getpid() % 1_000) * 20)
+    private static let blockSize: UInt16 = 100
+    private static let unused = Mutex<Range<UInt16>>(0..<0)
 
+    /// Consecutive ports.
     static func take(_ count: Int) -> [UInt16] {
-        next.withLock { next in
-            var ports: [UInt16] = []
-            while ports.count < count {
-                next = next >= 32_000 ? 10_000 : next + 1
-                if isFree(next) { ports.append(next) }
+        precondition(count <= blockSize)
+        return unused.withLock { unused in
+            while true {
+                if unused.count < count { unused = reserveBlock() }
+                let ports = unused.prefix(count)
+                unused = unused.dropFirst(count)
+                if ports.allSatisfy(isFree) { return Array(ports) }
             }
-            return ports
         }
+    }
+
+    /// The reservation lasts until the process exits.
+    private static func reserveBlock() -> Range<UInt16> {
+        let descriptor = socket(AF_INET, Int32(SOCK_DGRAM.rawValue) | O_CLOEXEC, 0)
+        for first in stride(from: UInt16(10_000), to: 32_000, by: Int(blockSize)).shuffled() {
+            let code = withLoopback(first) { bind(descriptor, $0, $1) }
+            if code == 0 { return first..<first + blockSize }
+        }
+        preconditionFailure("all blocks of ports are reserved")
     }
 
     private static func isFree(_ port: UInt16) -> Bool {
